@@ -37,8 +37,8 @@ class Lab:
         command = [self.tool, "lab", verb, "--dir", self.folder / "lab", *arguments]
         return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=check)
 
-    def first_process(self, host):
-        """The systemd of a host, which is the child of its systemd-nspawn; `None` while the host reboots."""
+    def processes(self, host):
+        """The systemd-nspawn of a host, and its child, the host's systemd; `None` while the host reboots."""
         nspawn, parents = None, {}
         for pid in filter(str.isdigit, os.listdir("/proc")):
             try:
@@ -49,11 +49,18 @@ class Lab:
                     parents[pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1]] = pid
             except OSError:
                 continue
-        return parents.get(nspawn)
+        return nspawn, parents.get(nspawn)
+
+    def separate_var(self, host):
+        """Moves a host's /var to a file system of its own, which can be filled. It is mounted outside of the host to survive reboots."""
+        script = 'cd "$0" && mkdir var && mount -t tmpfs -o size=16g var var && cp -a root/var/. var && mount --bind var root/var'
+        nspawn, _ = self.processes(host)
+        subprocess.run(["nsenter", "--target", nspawn, "--mount", "--pid", "sh", "-c", script, self.folder.resolve() / "lab/hosts" / host], check=True)
+        self.lab("reboot", host, check=True)
 
     def on(self, host, script):
         """The output of a shell script on a host, and whether it succeeded. It needs neither the host's network nor its sshd."""
-        first = self.first_process(host)
+        _, first = self.processes(host)
         enter = ["nsenter", "--target", str(first), "--mount", "--uts", "--ipc", "--net", "--pid", "--"]
         command = ["timeout", str(LIMIT), *enter, "sh", "-c", f"cd /; {script}"]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True)
