@@ -32,3 +32,14 @@ fn the_header_of_a_changed_package_is_sent_to_no_host() {
     assert!(bench.apply(&three(&[]), &packages).all_well());
     assert_eq!(asked(&bench), 3);
 }
+
+#[test]
+fn a_truncated_upload_is_sent_again() {
+    let (bench, packages) = Bench::settled();
+    bench.forget_what_was_done();
+    bench.hosts.all().for_each(|mut host| host.packages.clear());
+    bench.hosts.host("a").cache.values_mut().for_each(|size| *size -= 1);
+    assert!(bench.apply(&three(&[]), &packages).all_well());
+    let uploads = |host| bench.hosts.host(host).done.iter().filter(|step| step.starts_with("upload")).count();
+    assert_eq!(["a", "b"].map(uploads), [3, 0]);
+}

@@ -38,7 +38,7 @@ pub(super) fn steps(
         let (set, built) = find(wanted, packages)?;
         let several = facts.duplicates.get(&wanted.name).map(|versions| repair(versions, built));
         if let Some((change, reason)) = several.or_else(|| change(installed, built)) {
-            if !facts.cache.contains_key(&cached_name(built.sha256)) {
+            if !is_uploaded(built, facts) {
                 uploads.push(Step::new(upload(set, built, desired), "not uploaded yet"));
             }
             changes.push(change);
@@ -49,9 +49,7 @@ pub(super) fn steps(
     let mirrored = packages.into_iter().flat_map(|set| {
         desired.mirrored.iter().filter_map(|name| set.find(name)).map(move |built| (set, built))
     });
-    let is_missing = |built: &BuiltPackage| {
-        !facts.cache.contains_key(&cached_name(built.sha256)) && !installed.contains(&built.sha256)
-    };
+    let is_missing = |built: &BuiltPackage| !is_uploaded(built, facts) && !installed.contains(&built.sha256);
     let for_others = mirrored.filter(|(_, built)| is_missing(built));
     let mut steps = uploads;
     steps.extend(
@@ -69,6 +67,12 @@ pub(super) fn steps(
         steps.push(Step::new(Action::Packages(packages), reasons.join(", ")));
     }
     Ok(steps)
+}
+
+/// Whether the host has the whole RPM: a crash can leave a truncated file. The size of a package that only the record of an
+/// earlier run names is unknown, and 0.
+fn is_uploaded(built: &BuiltPackage, facts: &Facts) -> bool {
+    facts.cache.get(&cached_name(built.sha256)).is_some_and(|size| [*size, 0].contains(&built.size))
 }
 
 /// Whether a step writes a file that the package manager needs for downloads from mirrors.

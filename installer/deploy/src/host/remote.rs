@@ -182,6 +182,8 @@ impl<'c> RemoteHost<'c> {
         )?;
         match output.status {
             0 => Ok(()),
+            // The beginning was an earlier run's, and is deleted now.
+            ARRIVED_DAMAGED if offset > 0 => self.upload(upload, progress),
             ARRIVED_DAMAGED => Err(HostError::Damaged { package: package.to_string() }),
             _ => Err(HostError::command(format!("verify {part}"), &output)),
         }
