@@ -134,7 +134,7 @@ fn a_verification_waits_only_for_services_after_recent_starts() {
 
 /// During an election nobody leads, and the checks would refuse the run that completes an interrupted one.
 #[test]
-fn members_are_judged_after_the_election_that_recent_starts_caused() {
+fn members_are_judged_after_an_election() {
     let (bench, packages) = Bench::settled();
     for (host, said) in [("a", "member leader number=1"), ("b", "member leader number=2")] {
         bench.hosts.host(host).values.insert("zookeeper_member".parse().unwrap(), said.to_owned());
@@ -147,8 +147,9 @@ fn members_are_judged_after_the_election_that_recent_starts_caused() {
         assert!(matches!(&refused, RunError::Checks(failed) if failed[0].name == "membership"), "{refused}");
         bench.hosts.host("b").done.clone()
     };
-    assert_eq!(waited(Duration::ZERO), [""; 0]);
-    assert_eq!(waited(UPTIME), ["wait for zookeeper.service to be healthy"]);
+    for started in [Duration::ZERO, UPTIME] {
+        assert_eq!(waited(started), ["wait for zookeeper.service to be healthy"]);
+    }
 }
 
 #[test]

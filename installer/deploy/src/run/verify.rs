@@ -13,11 +13,15 @@ use crate::mission::Mission;
 use cluster::desired::ManagedUnit;
 use cluster::facts::problems;
 use cluster::finding::Finding;
-use cluster::plan::AwaitHealthy;
+use cluster::plan::{AwaitHealthy, Payload};
 use cluster::verify::{self, Asked, Proof};
 
 /// The time within which services may need others that were just started to be ready.
 const RECENT: Duration = Duration::from_secs(60);
+
+/// The time for an election that no start has caused: a busy leader misses heartbeats. The defaults of election timeouts are
+/// seconds.
+const ELECTION: Duration = Duration::from_secs(10);
 
 /// The pause between two rounds of questions.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -50,7 +54,7 @@ impl Run<'_> {
         }
     }
 
-    /// Waits for members of ensembles that were just started: until their election, nothing can be said about an ensemble. An
+    /// Waits for running members of ensembles: until the end of an election, nothing can be said about an ensemble. An
     /// ensemble with stopped members may need the run to recover.
     pub(super) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
@@ -58,7 +62,7 @@ impl Run<'_> {
     }
 
     /// Waits for those of the services in `which` that are not healthy yet because services of their role, or of one that they
-    /// need, were just started. Then plans all hosts again.
+    /// need, were just started, and briefly for members of quorums. Then plans all hosts again.
     fn await_started(
         &mut self,
         mission: &dyn Mission,
@@ -69,14 +73,19 @@ impl Run<'_> {
         let events = self.options.events.clone();
         let waited = self.on_all(|host| {
             let desired = Arc::clone(host.desired());
-            let is_affected = |wait: &AwaitHealthy| {
-                let unit = desired.units.iter().find(|unit| unit.name == wait.unit);
-                unit.filter(|unit| which(unit)).is_some_and(|unit| {
-                    unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role))
-                })
+            let allowed = |wait: &AwaitHealthy| {
+                let unit = desired.units.iter().find(|unit| unit.name == wait.unit && which(unit))?;
+                if unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role)) {
+                    return Some(wait.clone());
+                }
+                let brief = ManagedUnit { patience: unit.patience.min(ELECTION), ..unit.clone() };
+                unit.quorum.then(|| AwaitHealthy { managed: Payload::new(brief), ..wait.clone() })
             };
             let (Some(Ok(plan)), Ok(connected)) = (&host.plan, &mut host.connection) else { return false };
-            let waits: Vec<_> = plan.waits_for_running().filter(|(wait, _)| is_affected(wait)).collect();
+            let waits: Vec<_> = plan
+                .waits_for_running()
+                .filter_map(|(wait, reason)| Some((allowed(wait)?, reason)))
+                .collect();
             for (wait, reason) in &waits {
                 // The facts show whether the service is healthy then.
                 connected.await_healthy(&plan.host, wait, reason, &events).unwrap_or_default();
