@@ -15,7 +15,7 @@ use std::process::{Child, Command, Stdio};
 use cluster::data::Data;
 use cluster::desired::DesiredHost;
 use cluster::render::{self, Templates};
-use cluster::resolve::Cluster;
+use cluster::resolve::{Cluster, ListedMember};
 
 const INVENTORY: &str = r#"
 [cluster]
@@ -197,6 +197,23 @@ fn a_registry_is_new_only_after_the_old_one_was_put_aside() {
 }
 
 #[test]
+fn a_member_of_etcd_is_not_taken_for_removed_without_an_answer() {
+    let place = Place::new();
+    let host = host("m1", "", |cluster| {
+        let ensemble = cluster.ensembles.get_mut("etcd").unwrap();
+        ensemble.old = vec!["m1".parse().unwrap()];
+        ensemble.leaving = vec![ListedMember { id: "ab".to_owned(), address: "10.0.0.9".to_owned() }];
+    });
+    let settings = host.units.iter().flat_map(|unit| &unit.settings);
+    let members = { settings }.find(|setting| setting.name.as_str() == "etcd-members").unwrap();
+    place.program("sleep", "");
+    place.program("etcdctl", "echo 'deadline exceeded' >&2; exit 1");
+    assert_eq!(place.run(&members.write), (false, "deadline exceeded".to_owned()));
+    place.program("etcdctl", "echo 'cd, started, m1'");
+    place.says(&members.write);
+}
+
+#[test]
 fn a_first_start_without_a_majority_is_not_over() {
     let place = Place::new();
     let member = fact(&host("m1", "", |_| ()), "etcd_member");
@@ -322,7 +339,7 @@ fn a_user_on_the_port_of_zookeeper_is_no_server() {
     }
 }
 
-/// A master that has these pages; its address.
+/// A master that has these pages, each a body or a status line; its address.
 fn master(pages: &[(&'static str, &str)]) -> String {
     let pages: Vec<(&str, String)> = pages.iter().map(|(path, body)| (*path, (*body).to_owned())).collect();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -332,6 +349,7 @@ fn master(pages: &[(&'static str, &str)]) -> String {
             let lines = BufReader::new(&client).lines().map_while(Result::ok);
             let request: String = lines.take_while(|line| !line.is_empty()).collect();
             let _ = match pages.iter().find(|(path, _)| request.contains(path)) {
+                Some((_, status)) if status.starts_with("HTTP") => write!(client, "{status}\r\n\r\n"),
                 Some((_, body)) => write!(client, "HTTP/1.1 200 OK\r\nDate: now\r\n\r\n{body}"),
                 None => write!(client, "HTTP/1.1 403 Forbidden\r\n\r\n"),
             };
@@ -360,6 +378,7 @@ fn a_master_has_rejoined_when_it_follows_a_leader_with_a_registry() {
     assert!(rejoined(&place, &host, &follower(Some(&elected))).ends_with("has not recovered the registry"));
     assert_eq!(rejoined(&place, &host, &follower(Some(&ready))), "");
     assert_eq!(rejoined(&place, &host, &ready), "");
+    assert!(rejoined(&place, &host, &master(&[("/", "HTTP/1.1 503 Busy")])).contains("does not answer"));
 }
 
 #[test]
@@ -386,5 +405,6 @@ fn an_agent_has_rejoined_when_the_elected_master_lists_it_as_active() {
     for leader in [None, Some("127.0.0.1:1")] {
         assert_eq!(rejoined(&place, &host, &follower(leader)), "no elected master answers");
     }
+    assert_eq!(rejoined(&place, &host, &master(&[("/", "HTTP/1.1 503 Busy")])), "no elected master answers");
     assert_eq!(rejoined(&place, &host, &master(&[])), "", "masters may refuse to say it");
 }
