@@ -154,6 +154,17 @@ fn the_inventory_decides_whether_tasks_are_moved() {
 }
 
 #[test]
+fn the_plan_names_the_tasks_that_a_stopped_service_loses() {
+    for (content, reason) in [(0, "it is failed"), (1, "it is failed; this ends tasks: web.1")] {
+        let (bench, packages) = settled();
+        bench.hosts.host("a").units.get_mut(&unit(2)).unwrap().active = "failed".to_owned();
+        let done = bench.apply(&files(&[(2, content)]), &packages);
+        let start = done.plans[0].steps.iter().find(|step| step.action.to_string().starts_with("start"));
+        assert_eq!(start.unwrap().reason, reason);
+    }
+}
+
+#[test]
 fn a_reset_moves_no_tasks() {
     let (bench, _) = settled();
     bench.forget_what_was_done();

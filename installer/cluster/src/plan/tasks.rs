@@ -19,11 +19,11 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
     let is_stopped = |unit: &&ManagedUnit| steps.iter().any(|step| stops(step, &unit.name));
     let stopped: Vec<&ManagedUnit> = desired.left.iter().filter(is_stopped).collect();
     for unit in desired.units.iter().chain(stopped) {
-        if let Some(tasks) = &unit.tasks
-            && facts.units.get(&unit.name).is_some_and(UnitFacts::is_running)
-        {
-            let place = ServiceOnHost { cluster, desired, unit };
-            of_unit(&place, tasks, facts, &mut steps);
+        let Some(tasks) = &unit.tasks else { continue };
+        if facts.units.get(&unit.name).is_some_and(UnitFacts::is_running) {
+            of_unit(&ServiceOnHost { cluster, desired, unit }, tasks, facts, &mut steps);
+        } else {
+            of_stopped_unit(unit, tasks, facts, &mut steps);
         }
     }
     HostPlan { unhealthy, leads, ..HostPlan::new(name, steps) }
@@ -63,7 +63,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     }
     if ended.is_empty() {
         let own = steps.iter_mut().find(|step| restarts(step, &unit.name));
-        own.into_iter().for_each(|step| step.reason.push_str("; its tasks live on"));
+        own.into_iter().for_each(|step| step.reason.push_str("; its checkpointed tasks live on"));
         return;
     }
     let lists = match always {
@@ -79,9 +79,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     let Some(procedure) = procedure else {
         for Ended { by, listed_by, .. } in &ended {
             let step = steps.iter_mut().find(|step| restarts(step, by) || stops(step, by));
-            step.into_iter().for_each(|step| {
-                step.reason = format!("{}; this ends tasks: {}", step.reason, listed(facts, listed_by));
-            });
+            step.into_iter().for_each(|step| name_lost(step, facts, listed_by));
         }
         return;
     };
@@ -102,6 +100,23 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
         let wait = AwaitHealthy { unit: unit.name.clone(), managed: Payload::new((*unit).clone()) };
         steps.push(Step::new(Action::AwaitHealthy(wait), "it is started"));
     }
+}
+
+/// Names the tasks that a start ends. They outlive their service, which cannot move them while it is stopped.
+fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut [Step]) {
+    let has_tasks =
+        facts.values.get(&tasks.listed_by).is_some_and(|list| list.split_whitespace().count() > 1);
+    let starts = |step: &&mut Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
+    if has_tasks
+        && changed(unit, tasks, facts, steps).is_some()
+        && let Some(step) = steps.iter_mut().find(starts)
+    {
+        name_lost(step, facts, &tasks.listed_by);
+    }
+}
+
+fn name_lost(step: &mut Step, facts: &Facts, listed_by: &FactName) {
+    step.reason = format!("{}; this ends tasks: {}", step.reason, listed(facts, listed_by));
 }
 
 pub(super) fn restarts(step: &Step, unit: &UnitName) -> bool {
