@@ -12,12 +12,15 @@ use base64::Engine as _;
 use camino::{Utf8Path, Utf8PathBuf};
 use cluster::facts::{FactsQuery, Nonce};
 use model::{Digest, HostPath};
+use rustix::fs::FlockOperation;
 
 const ENTER: &str = include_str!("../../cluster/src/shell/enter.sh");
 const ON_DISK: &str = include_str!("../../cluster/src/plan/actions/on_disk.sh");
 const FILES: &str = include_str!("../../cluster/src/plan/actions/files.sh");
 const PACKAGES: &str = include_str!("../../cluster/src/plan/actions/packages.sh");
 const SYSTEM: &str = include_str!("../../cluster/src/plan/actions/system.sh");
+const ARM: &str = include_str!("../../cluster/src/plan/actions/arm.sh");
+const UNDO: &str = include_str!("../../cluster/src/plan/actions/undo.sh");
 const WORK: &str = include_str!("../src/host/work.sh");
 const LOCK: &str =
     concat!(include_str!("../../cluster/src/plan/actions/confirm.sh"), include_str!("../src/host/lock.sh"));
@@ -352,6 +355,45 @@ fn a_silent_command_gives_signs_of_life() {
 }
 
 #[test]
+fn signs_of_life_end_with_a_killed_shell() {
+    let place = Place::new();
+    let mut child = at_work(&place);
+    let mut signs = child.stdout.take().unwrap();
+    signs.read_exact(&mut [0]).unwrap();
+    child.kill().unwrap();
+    child.wait().unwrap();
+    let later = signs.take(100).read_to_end(&mut Vec::new()).unwrap();
+    place.write("gate", "");
+    assert!(later < 100, "the session would never end");
+}
+
+#[test]
+fn a_new_run_confirms_only_changes_that_are_in_effect() {
+    // The holder of the lock before, the unit that awaits its restart; the file afterwards, and whether it can still be undone.
+    for (holder, pending, expected) in [
+        ("alice", "other", ("new", false)),
+        ("alice", "sshd", ("old", false)),
+        ("bob", "sshd", ("new", true)),
+    ] {
+        let place = Place::new();
+        for program in ["systemctl", "systemd-run"] {
+            place.program(program, "");
+        }
+        // As on CentOS 7.
+        place.program("sync", "[ $# = 0 ]");
+        place.write("config", "old");
+        let arm = ARM.replace("/etc/systemd/system", place.path("root").as_str());
+        let kept = format!("file {}\nunit sshd\n", place.path("config"));
+        judged(&place.run(&arm, &[place.path("state").as_str(), "60", UNDO], &kept)).unwrap();
+        place.write("config", "new");
+        place.write("state/holder", holder);
+        fs_err::create_dir_all(place.path(&format!("state/pending/{pending}"))).unwrap();
+        judged(&lock(&place, "0")).unwrap();
+        assert_eq!((place.read("config").as_str(), place.path("state/guard/armed").exists()), expected);
+    }
+}
+
+#[test]
 fn a_command_outlives_its_connection_and_no_run_begins_beside_it() {
     let place = Place::new();
     place.write("state/holder", "alice\n");
@@ -425,8 +467,9 @@ fn packages(place: &Place, rpm: &str, records: &str) -> Result<(), String> {
     place.program(
         "rpm",
         &format!(
-            "[ \"$1\" = -q ] && exec cat {}; echo rpm \"$@\" >>{}",
+            "case $1 in -q) cat {} ;; --eval) echo {} ;; *) echo rpm \"$@\" >>{} ;; esac",
             place.path("rpm"),
+            place.path("root"),
             place.path("log")
         ),
     );
@@ -448,6 +491,19 @@ fn a_transaction_is_whole_or_an_error() {
     assert!(two.contains("these are not what was asked for: a"), "{two}");
     packages(&place, "abc\n", &format!("signed\n{records}end\n")).unwrap();
     assert!(place.read("log").ends_with("dnf -y --setopt=localpkg_gpgcheck=1 reinstall /a.rpm\n"));
+}
+
+#[test]
+fn a_transaction_waits_a_minute_for_the_lock_of_rpm() {
+    let place = Place::new();
+    place.program("sleep", &format!("echo sleep >>{}", place.path("log")));
+    let lock = fs_err::File::create(place.path("root/.rpm.lock")).unwrap().into_file();
+    for (operation, seconds) in [(FlockOperation::LockExclusive, 60), (FlockOperation::Unlock, 0)] {
+        place.write("log", "");
+        rustix::fs::fcntl_lock(&lock, operation).unwrap();
+        packages(&place, "", "install\ta\nend\n").unwrap();
+        assert_eq!(place.read("log"), "sleep\n".repeat(seconds) + "dnf -y install a\n");
+    }
 }
 
 #[test]

@@ -37,9 +37,11 @@ exchange() {
 
 # request URL FOLDER: a request over TLS, with the client certificate in the folder if there is one.
 request() {
-    own=()
-    if [ -s "$2/cert.pem" ]; then own=(--cert "$2/cert.pem" --key "$2/key.pem"); fi
-    curl -s -i --http1.1 --noproxy '*' --cacert "$2/ca.pem" "${own[@]}" "$1"
+    options=(-s -i --noproxy '*' --cacert "$2/ca.pem")
+    if [ -s "$2/cert.pem" ]; then options+=(--cert "$2/cert.pem" --key "$2/key.pem"); fi
+    curl --http1.1 "${options[@]}" "$1" 2>/dev/null
+    # The curl of CentOS 7 knows neither HTTP/2 nor that option.
+    case $? in 2) curl "${options[@]}" "$1" ;; *) return ;; esac
 }
 
 # ask KIND FIELD…: asks one question.

@@ -41,12 +41,22 @@ for place in "$1"/block.*; do
     [ ! -f "$place" ] || rm -f -- "$place" || exit 1
 done
 
-# This connection proves that the host can be reached after the changes of a run that has ended in between.
-case $(confirm "$1") in
+# Decides about unconfirmed changes, see arm.sh. This connection proves them harmless, but only if they are in effect.
+settle() {
+    if [ -d "$1/guard/armed" ]; then
+        # The same run has connected again, and confirms them after the last one.
+        [ "$(cat -- "$1/holder")" != "$2" ] || return 0
+        while read -r _ _ unit; do
+            if [ -e "$1/pending/$unit" ] || ! systemctl is-active -q -- "$unit"; then sh "$1/guard/undo" "$1" >/dev/null 2>&1 9>&-; fi
+        done <"$1/guard/armed/units"
+    fi
+    confirm "$1"
+}
+case $(settle "$1" "$2") in
 undoing) echo 'the host itself, which undoes changes of an earlier run' >&2; exit 75 ;;
 undone)
     left="${left:+$left
-}the host has undone changes of an earlier run, after which it could not be reached"
+}the host has undone changes of an earlier run, which were not confirmed"
     ;;
 esac
 

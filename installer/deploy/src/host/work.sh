@@ -32,8 +32,8 @@ setsid $scope sh -c '"$@" 8>&-; status=$?; echo "$status" >"$0.status"; exit "$s
     <&3 3<&- >"$work.out" 2>"$work.err" &
 worker=$!
 exec 3<&-
-# The sleep outlives its loop, so it must not keep the session's streams open.
-{ while sleep "$pause" >/dev/null 2>&1; do echo; done; } </dev/null 2>/dev/null 8>&- &
+# Open streams keep the session waiting. So the sleep, which outlives its loop, has none, and the loop ends if this shell is killed.
+{ while sleep "$pause" >/dev/null 2>&1 && kill -0 $$; do echo; done; } </dev/null 2>/dev/null 8>&- &
 signs=$!
 wait "$worker"
 status=$?

@@ -62,6 +62,15 @@ printf '%s' "$expected" | while read -r name _; do rpm -q --configfiles "$name" 
     mkdir -p -- "$kept${file%/*}" && cp -a -- "./${file##*/}" "$kept$file" || exit
 done || fail "$kept cannot be written"
 
+# The process that holds the lock of rpm's database, which any user can. Without a terminal rpm does not wait for it.
+lock=$(rpm --eval '%_dbpath')/.rpm.lock
+holder() { inode=$(stat -c %i -- "$lock" 2>/dev/null) && awk -v lock=":$inode\$" '$2 == "POSIX" && $6 ~ lock { print $5; exit }' /proc/locks; }
+waited=0
+while [ "$waited" -lt 60 ] && [ -n "$(holder)" ]; do
+    sleep 1
+    waited=$((waited + 1))
+done
+
 # Names and paths of uploads contain no blanks. dnf's `install` also downgrades packages; yum refuses that, and has
 # the separate command `downgrade`.
 # shellcheck disable=SC2086
@@ -79,9 +88,7 @@ done || fail "$kept cannot be written"
 status=$?
 put_back
 if [ "$status" != 0 ]; then
-    # Any user can hold the lock of rpm's database.
-    lock=$(stat -c %i -- "$(rpm --eval '%_dbpath')/.rpm.lock" 2>/dev/null)
-    holder=$(awk -v lock=":$lock\$" '$6 ~ lock { print $5; exit }' /proc/locks)
+    holder=$(holder)
     [ -z "$holder" ] || echo "process $holder of the user $(stat -c %U "/proc/$holder") holds the lock of rpm's database" >&2
     exit "$status"
 fi
