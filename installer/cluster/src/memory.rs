@@ -41,6 +41,8 @@ pub struct MemoryHost {
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
     /// Files with their content.
     pub files: BTreeMap<HostPath, MemoryFile>,
+    /// The files from before the first run that runs have replaced.
+    pub originals: BTreeMap<HostPath, MemoryFile>,
     /// Units; missing ones are unknown to systemd.
     pub units: BTreeMap<UnitName, UnitFacts>,
     /// The tool's blocks in shared files.

@@ -50,6 +50,12 @@ pub struct Receipt {
     /// The files that existed with their desired content before the tool's first run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub found_files: BTreeSet<HostPath>,
+    /// The files that existed with another content before the tool wrote them. `reset` restores them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaced_files: BTreeSet<HostPath>,
+    /// The units that were running before the tool's first run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub found_units: BTreeSet<UnitName>,
     /// The data folders of the services, and whether each had content before the tool's first run. `reset` never deletes
     /// these.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -88,6 +94,8 @@ impl Receipt {
             readers: BTreeMap::new(),
             found: BTreeMap::new(),
             found_files: BTreeSet::new(),
+            replaced_files: BTreeSet::new(),
+            found_units: BTreeSet::new(),
             data: BTreeMap::new(),
             settings: BTreeMap::new(),
             blocks: Vec::new(),
@@ -95,6 +103,11 @@ impl Receipt {
             keys: BTreeSet::new(),
             unconfirmed: false,
         }
+    }
+
+    /// Whether a run has written the file, or was about to.
+    pub fn wrote(&self, path: &HostPath) -> bool {
+        self.files.contains_key(path) && !self.found_files.contains(path)
     }
 
     /// Merges this receipt with `other`: everything that an interrupted run may leave.
@@ -110,6 +123,8 @@ impl Receipt {
         self.found.extend(other.found.iter().map(|(name, found)| (name.clone(), *found)));
         self.found_files.retain(|path| !other.files.contains_key(path));
         self.found_files.extend(other.found_files.iter().cloned());
+        self.replaced_files.extend(other.replaced_files.iter().cloned());
+        self.found_units.extend(other.found_units.iter().cloned());
         for (path, found) in &other.data {
             self.data.entry(path.clone()).or_insert(*found);
         }
@@ -142,8 +157,8 @@ impl Receipt {
 
     /// Whether the lists whose entries become steps are as short as on any host, without repetitions.
     fn is_regular(&self) -> bool {
-        let Self { units, blocks, system, keys, packages, files, .. } = self;
-        let lengths = [blocks.len(), keys.len(), packages.len(), files.len()];
+        let Self { units, blocks, system, keys, packages, files, replaced_files, .. } = self;
+        let lengths = [blocks.len(), keys.len(), packages.len(), files.len(), replaced_files.len()];
         let is_short = units.len() <= MOST_UNITS
             && system.len() <= MOST_SETTINGS
             && lengths.iter().all(|length| *length <= MOST);

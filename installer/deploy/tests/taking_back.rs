@@ -149,11 +149,34 @@ fn a_reset_leaves_what_was_there_as_wanted_before_the_tool_came() {
         let other = bench.hosts.host("b");
         assert!(other.files.is_empty() && other.packages.is_empty());
     }
-    // A file that the tool has changed since then belongs to the tool.
+    // A file that the tool has changed since then is restored.
     bench.apply(&desired, &set);
     bench.apply(&three(&[(0, 7)]), &set);
     bench.reset(&desired, false);
-    assert!(bench.hosts.host("a").files.is_empty());
+    assert_eq!(*bench.hosts.host("a").files[&path(&0)].content, *"content 0\n");
+}
+
+#[test]
+fn a_reset_restores_replaced_files_and_leaves_earlier_services_running() {
+    for cut in 0..3 {
+        // A host that was installed by hand.
+        let (bench, set) = Bench::settled();
+        bench.hosts.host("a").receipt = None;
+        bench.hosts.host("a").files.insert(path(&1), file("by hand"));
+        let before = bench.hosts.host("a").files.clone();
+        for (steps_left, content) in [(Some(cut), 7), (None, 7), (None, 8)] {
+            bench.hosts.host("a").steps_left = steps_left;
+            bench.apply(&three(&[(1, content)]), &set);
+        }
+        bench.forget_what_was_done();
+        assert!(bench.reset(&three(&[]), false).all_well());
+        let host = bench.hosts.host("a");
+        assert_eq!(host.files, before);
+        assert_eq!(
+            host.done[..3],
+            ["stop and disable zookeeper.service", "restore /etc/file-1", "restart mesos.service"]
+        );
+    }
 }
 
 #[test]

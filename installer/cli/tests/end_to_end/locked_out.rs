@@ -34,4 +34,7 @@ fn a_rule_that_locks_the_operator_out_is_undone_by_the_host() {
 
     lab.set("vars", "login_users", "root bob");
     assert_eq!(apply(&lab).exit(0).totals(), [1, 0, 0, 0, 0]);
+
+    lab.run("reset", &["--yes", "--roles", folder.as_str()]).exit(0);
+    lab.on("master-1", "systemctl is-enabled ssh.service && ! test -e /etc/ssh/sshd_config.d/login.conf");
 }

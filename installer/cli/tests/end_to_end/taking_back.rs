@@ -19,12 +19,12 @@ const HOSTS: [&str; 2] = ["master-1", "agent-1"];
 fn what_is_there_is_adopted_changes_are_taken_back_and_all_of_it_goes_again() {
     let mut lab = Lab::up("taking-back", 1, 1);
     lab.install("agent-1", "mesos-0");
+    lab.on("agent-1", &format!("echo by-hand >{BY_HAND}; chmod 0640 {BY_HAND}; echo mine >/etc/mesos/note"));
     let listings = HOSTS.map(|host| lab.on(host, LISTING));
     let packages = HOSTS.map(|host| lab.on(host, "rpm -qa | sort"));
     a_host_with_mesos(&lab);
     there_and_back(&mut lab);
     all_of_it_goes(&lab, &packages);
-    lab.on("agent-1", "rm /etc/mesos/note");
     for (host, before) in HOSTS.iter().zip(listings) {
         let after = lab.on(host, LISTING);
         let differs = |line: &&str| !before.lines().any(|other| other == *line);
@@ -34,7 +34,6 @@ fn what_is_there_is_adopted_changes_are_taken_back_and_all_of_it_goes_again() {
 }
 
 fn a_host_with_mesos(lab: &Lab) {
-    lab.on("agent-1", &format!("echo by-hand >{BY_HAND}; echo mine >/etc/mesos/note"));
     let plan = lab.run("plan", &["--detailed-exitcode"]).exit(3);
     let plans = plan.events.iter().find(|event| event["type"] == "plan" && event["host"] == "agent-1");
     let steps = plans.unwrap()["steps"].as_array().unwrap();
@@ -86,10 +85,7 @@ fn all_of_it_goes(lab: &Lab, before: &[String; 2]) {
     lab.on("master-1", "! systemctl list-unit-files --no-legend | grep -E 'mesos|zookeeper|etcd'");
     lab.on("master-1", "! ls /usr/sbin/mesos-* /etc/mesos-master/[a-z]* 2>/dev/null | grep .");
     // The existing Mesos and the operator's file stay, but Mesos is stopped.
-    lab.on(
-        "agent-1",
-        "! systemctl is-active mesos-slave && ! ls /calico/* /etc/mesos-slave/isolation 2>/dev/null",
-    );
+    lab.on("agent-1", "! systemctl is-active mesos-slave && ! ls /calico/* 2>/dev/null");
     for host in HOSTS {
         assert_eq!(lab.on(host, "ls -A /var/cache | grep calico-mesos-install || true"), "");
     }

@@ -6,14 +6,13 @@ use super::{
 };
 use crate::desired::{DesiredHost, ManagedFile};
 use crate::facts::{Facts, FileFacts};
-use model::{Digest, HostPath};
+use model::HostPath;
 
 /// The steps that create the desired files.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, PlanError> {
     let mut steps = Vec::new();
     for (path, file) in &desired.files {
-        let receipt = facts.receipt.as_ref().and_then(|receipt| receipt.files.get(path)).copied();
-        steps.extend(write(path, file, facts.files.get(path), receipt)?);
+        steps.extend(write(path, file, facts)?);
     }
     let left_behind = facts.receipt.iter().flat_map(|receipt| &receipt.files);
     for (path, written) in left_behind.filter(|(path, _)| !desired.files.contains_key(*path)) {
@@ -55,13 +54,14 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
     Ok(steps)
 }
 
-fn write(
-    path: &HostPath,
-    file: &ManagedFile,
-    now: Option<&FileFacts>,
-    receipt: Option<Digest>,
-) -> Result<Option<Step>, PlanError> {
-    let digest = file.digest();
+fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<Step>, PlanError> {
+    let (digest, now) = (file.digest(), facts.files.get(path));
+    let receipt = facts.receipt.as_ref().and_then(|receipt| receipt.files.get(path)).copied();
+    // After an interrupted run the receipt names a file that may still be the original.
+    let is_foreign = facts
+        .receipt
+        .as_ref()
+        .is_none_or(|receipt| !receipt.wrote(path) || receipt.replaced_files.contains(path));
     let (change, backup, reason) = match now {
         None if receipt.is_some() => {
             (FileChange::Create, false, "it was deleted since the last run".to_owned())
@@ -111,6 +111,7 @@ fn write(
         backup,
         diff,
         file: Payload::new(file.clone()),
+        keeps_original: Payload::new(is_foreign && change == FileChange::Replace),
         restarts: Payload::default(),
     });
     let reason = match &file.note {

@@ -76,6 +76,7 @@ fn replaced(action: &Action) -> Option<Kept> {
     let path = match action {
         Action::WriteFile(file) => &file.path,
         Action::RemoveFile(file) => &file.path,
+        Action::RestoreFile(file) => &file.path,
         Action::SetSystem(set) => return of_system(&set.setting),
         Action::UnsetSystem(unset) => return of_system(&unset.setting),
         Action::WriteBlock(block) => &block.path,

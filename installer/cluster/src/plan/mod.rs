@@ -29,8 +29,8 @@ pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
     ImportKey, Invocation, Kept, ManualStep, NoPayload, ON_DISK_SCRIPT, PackageChange, Packages, Payload,
     Publish, PurgeData, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
-    ScriptRecord, Set, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload, WriteBlock, WriteFile,
-    cached_name, put_file,
+    RestoreFile, ScriptRecord, Set, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload, WriteBlock,
+    WriteFile, cached_name, put_file,
 };
 pub use diff::unified_diff;
 pub use drift::drift;
@@ -47,10 +47,10 @@ pub use step::{HostPlan, Step};
 pub use tasks::with_drain;
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, leading};
+use crate::facts::{Facts, UnitFacts, leading};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
-use model::{Digest, HostPath, PackageName};
+use model::{Digest, HostPath, PackageName, UnitName};
 
 /// Plans one host.
 ///
@@ -177,16 +177,7 @@ pub fn receipt(
     };
     let units = desired.units.iter().chain(desired.left.iter().filter(before));
     receipt.units = units.map(|unit| unit.name.clone()).collect();
-    for (path, digest) in &receipt.files {
-        let as_wanted = facts.files.get(path).is_some_and(|now| now.digest == Some(*digest));
-        let ours = facts
-            .receipt
-            .as_ref()
-            .is_some_and(|before| before.files.contains_key(path) && !before.found_files.contains(path));
-        if as_wanted && !ours {
-            receipt.found_files.insert(path.clone());
-        }
-    }
+    note_found(&mut receipt, facts);
     for unit in &desired.units {
         for setting in &unit.settings {
             receipt.settings.insert(setting.name.clone(), setting.wanted.clone());
@@ -221,6 +212,25 @@ pub fn receipt(
         receipt.found.insert(package.name.clone(), as_wanted && before.copied().unwrap_or(true));
     }
     receipt
+}
+
+/// Notes which files and units of the receipt existed before the tool's first run.
+fn note_found(receipt: &mut Receipt, facts: &Facts) {
+    let before = facts.receipt.as_ref();
+    receipt.replaced_files = before.map(|before| before.replaced_files.clone()).unwrap_or_default();
+    for (path, digest) in
+        receipt.files.iter().filter(|(path, _)| before.is_none_or(|before| !before.wrote(path)))
+    {
+        let Some(now) = facts.files.get(path) else { continue };
+        let list =
+            if now.digest == Some(*digest) { &mut receipt.found_files } else { &mut receipt.replaced_files };
+        list.insert(path.clone());
+    }
+    let is_found = |unit: &&UnitName| match before.filter(|before| before.units.contains(unit)) {
+        Some(before) => before.found_units.contains(*unit),
+        None => facts.units.get(*unit).is_some_and(UnitFacts::is_running),
+    };
+    receipt.found_units = receipt.units.iter().filter(is_found).cloned().collect();
 }
 
 /// The facts after a successful run. Files that the receipt still names, but that are neither desired nor present,

@@ -11,9 +11,9 @@ use super::serving::PlannedHost;
 use super::units::{is_enabled, is_unit_file, is_up};
 use super::{
     Action, Forget, HostPlan, PackageChange, Packages, Payload, PurgeData, ReloadSystemd, RemoveBlock,
-    RemoveFile, Step, Stop, UnsetSystem,
+    RemoveFile, Restart, RestoreFile, Step, Stop, UnsetSystem,
 };
-use crate::desired::{DesiredHost, SystemSetting};
+use crate::desired::{DesiredHost, ManagedUnit, SystemSetting};
 use crate::facts::Facts;
 use crate::receipt::Receipt;
 use camino::Utf8Path;
@@ -27,11 +27,15 @@ use model::{HostPath, PackageName, UnitName};
 pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPlan {
     let mut steps = Vec::new();
     if let Some(receipt) = &facts.receipt {
-        steps.extend(stops(receipt, facts));
+        let kept: Vec<&ManagedUnit> =
+            desired.units.iter().filter(|unit| keeps_running(unit, receipt)).collect();
+        steps.extend(stops(receipt, facts, &kept));
         let files = files(receipt, facts);
         let packages = packages(receipt, facts);
         let concerns_systemd = |step: &Step| match &step.action {
-            Action::RemoveFile(file) => is_unit_file(&file.path),
+            Action::RemoveFile(RemoveFile { path, .. }) | Action::RestoreFile(RestoreFile { path, .. }) => {
+                is_unit_file(path)
+            }
             _ => false,
         };
         let reload = packages.is_some() || files.iter().any(concerns_systemd);
@@ -42,6 +46,15 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
         if reload {
             steps.push(Step::new(Action::ReloadSystemd(ReloadSystemd {}), "units were removed"));
         }
+        let running = kept.iter().filter(|unit| facts.units.get(&unit.name).is_some_and(is_up));
+        let readers = running.filter(|unit| unit.reads.iter().any(|path| receipt.wrote(path)));
+        steps.extend(readers.map(|unit| {
+            let restart = Restart { unit: unit.name.clone(), others: Payload::default() };
+            Step::new(
+                Action::Restart(restart),
+                "it ran before the first run, and has its earlier files again",
+            )
+        }));
         let found = receipt.data.iter().filter(|(_, found)| **found).map(|(folder, _)| folder);
         let found: Vec<&HostPath> =
             found.chain(data.iter().filter(|folder| facts.has_data(folder))).collect();
@@ -56,36 +69,48 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
     HostPlan::new(desired.host.clone(), steps)
 }
 
-/// The steps that stop running or enabled units, in reverse start order.
-fn stops(receipt: &Receipt, facts: &Facts) -> Vec<Step> {
+/// Whether a unit ran before the first run, and can go on. The earlier files of a member of a quorum may name other members.
+fn keeps_running(unit: &ManagedUnit, receipt: &Receipt) -> bool {
+    let has_packages = unit.packages.iter().all(|name| receipt.found.get(name) == Some(&true));
+    receipt.found_units.contains(&unit.name) && has_packages && !unit.quorum
+}
+
+/// The steps that stop running or enabled units besides the `kept` ones, in reverse start order.
+fn stops(receipt: &Receipt, facts: &Facts, kept: &[&ManagedUnit]) -> Vec<Step> {
+    let ours = receipt.units.iter().rev().filter(|unit| kept.iter().all(|kept| kept.name != **unit));
     let is_there = |unit: &&UnitName| facts.units.get(*unit).is_some_and(|now| is_up(now) || is_enabled(now));
     let stop =
         |unit: &UnitName| Step::new(Action::Stop(Stop { unit: unit.clone() }), "an earlier run started it");
-    receipt.units.iter().rev().filter(is_there).map(stop).collect()
+    ours.filter(is_there).map(stop).collect()
 }
 
+/// The steps that remove the tool's files, and restore those that it replaced.
 fn files(receipt: &Receipt, facts: &Facts) -> Vec<Step> {
-    let written = receipt.files.iter().filter(|(path, _)| !receipt.found_files.contains(*path));
-    let still_there = written.filter_map(|(path, written)| Some((path, written, facts.files.get(path)?)));
-    still_there
-        .map(|(path, written, now)| {
-            let ours = now.digest == Some(*written);
-            let reason = if ours {
-                "an earlier run wrote it"
-            } else {
-                "an earlier run wrote it, and it was changed since"
-            };
-            let (path, backup) = (path.clone(), !ours);
-            Step::new(
-                Action::RemoveFile(RemoveFile {
-                    path,
-                    backup,
-                    held_by: Payload::default(),
-                    restarts: Payload::default(),
-                }),
-                reason,
-            )
-        })
+    let is_edited = |path: &HostPath| {
+        let now = facts.files.get(path).and_then(|now| now.digest);
+        now.is_none_or(|now| receipt.files.get(path) != Some(&now))
+    };
+    let remove = |path: &HostPath| {
+        let (path, backup) = (path.clone(), is_edited(path));
+        let reason = if backup {
+            "an earlier run wrote it, and it was changed since"
+        } else {
+            "an earlier run wrote it"
+        };
+        let file = RemoveFile { path, backup, held_by: Payload::default(), restarts: Payload::default() };
+        Step::new(Action::RemoveFile(file), reason)
+    };
+    let restore = |path: &HostPath| {
+        let file = RestoreFile { path: path.clone(), backup: is_edited(path) };
+        Step::new(Action::RestoreFile(file), "an earlier run replaced it")
+    };
+    let is_created = |path: &&HostPath| receipt.wrote(path) && !receipt.replaced_files.contains(*path);
+    facts
+        .files
+        .keys()
+        .filter(is_created)
+        .map(remove)
+        .chain(receipt.replaced_files.iter().map(restore))
         .collect()
 }
 

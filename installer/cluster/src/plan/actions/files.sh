@@ -2,6 +2,7 @@
 # Writes and removes files. Standard input: records with tab-separated fields, each followed by SIZE bytes of content.
 #   write SIZE MODE OWNER GROUP BACKUP(1|0) PATH  | block SIZE - - - BACKUP PATH | unblock 0 - - - BACKUP PATH
 #   | remove 0 - - - BACKUP PATH | purge 0 - - - 0 PATH: a folder with all that is in it
+#   | take-over …: like `write`, and keeps the first original of the file | restore 0 - - - BACKUP PATH: puts it back
 # $1: the state folder, $2: the name of this run's backups, the rest: units that must be restarted, even if this run
 # is interrupted. Prints a line for each completed record. A failure ends the script with a message that names the
 # path; later records are not processed.
@@ -33,12 +34,23 @@ go() {
     entered=${path%/*}/
 }
 
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+
+keep_original() {
+    copy=$state/original$path
+    if exists "$copy" || ! { [ -f "$name" ] || [ -L "$name" ]; }; then return 0; fi
+    {
+        (umask 077 && mkdir -p -- "${copy%/*}") && rm -rf -- "$copy~" && cp -pPRT -- "$name" "$copy~" &&
+            { [ -L "$copy~" ] || [ ! -f "$copy~" ] || on_disk "$copy~"; } && mv -T -- "$copy~" "$copy" && on_disk "${copy%/*}"
+    } || fail "its original cannot be kept as $copy"
+}
+
 # Copies the current file to this run's backups.
 keep_backup() {
-    if [ "$backup" != 1 ] || ! { [ -e "$name" ] || [ -L "$name" ]; }; then return 0; fi
+    if [ "$backup" != 1 ] || ! exists "$name"; then return 0; fi
     copy="$state/backup/$run$path"
     # A run with several plans may find it changed again.
-    while [ -e "$copy" ] || [ -L "$copy" ]; do copy=$copy~; done
+    while exists "$copy"; do copy=$copy~; done
     # `-R` copies a pipe as a pipe; its content would never end.
     keep='cp -pPRT'
     # A folder in the place of a file has to go before the file can come.
@@ -85,9 +97,9 @@ put() {
         # The label is determined by the final path, and set before the file is moved into a
         # folder that others can change.
         if [ -e /sys/fs/selinux/enforce ] && context=$(matchpathcon -n -m file "$path" 2>/dev/null); then
-            chcon -- "$context" "$new" || fail "SELinux's label $context cannot be given"
+            chcon -h -- "$context" "$new" || fail "SELinux's label $context cannot be given"
         fi
-        on_disk "$new" || fail 'it cannot be written to the disk'
+        [ -L "$new" ] || on_disk "$new" || fail 'it cannot be written to the disk'
         if [ "$place" = "$state" ]; then
             # `mv` copies to another file system, into a file that it creates itself.
             note "$(pwd -P)"
@@ -154,8 +166,9 @@ drop_users() {
 
 while IFS=$tab read -r verb size mode owner group backup path; do
     case $verb in
-    write)
+    write | take-over)
         go make || fail "$refused"
+        [ "$verb" = write ] || keep_original
         keep_backup
         stage
         head -c "$size" >"$new" || fail 'it cannot be written'
@@ -168,6 +181,15 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         # Later runs rely on the state files, which must therefore be complete even after a power cut.
         case $path in "$state"/*) on_disk "$new" || fail 'it cannot be written to the disk' ;; esac
         put
+        ;;
+    restore)
+        go make || fail "$refused"
+        if exists "$state/original$path"; then
+            keep_backup
+            stage
+            cp -pPRT --remove-destination -- "$state/original$path" "$new" || fail 'its original cannot be copied'
+            put
+        fi
         ;;
     block)
         piece=$(umask 077; mktemp "$state/block.XXXXXX") || fail 'no file can be made for its block'

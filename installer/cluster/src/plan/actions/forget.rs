@@ -35,7 +35,8 @@ impl ActionKind for Forget {
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let state = ["pending", "runs", "receipt.json", "holder"].map(|name| format!("{STATE_DIR}/{name}"));
+        let state = ["pending", "runs", "original", "receipt.json", "holder"]
+            .map(|name| format!("{STATE_DIR}/{name}"));
         let commands = format!("rm -rf {} {CACHE_DIR}", state.join(" "));
         Ok(ManualStep::new("Remove the tool's own files", commands)
             .text("Backups stay, since they contain files of others."))
@@ -45,6 +46,7 @@ impl ActionKind for Forget {
     fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
         host.receipt = None;
         host.cache.clear();
+        host.originals.clear();
         host.records.clear();
         host.pending.clear();
         Ok(())

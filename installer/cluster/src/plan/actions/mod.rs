@@ -24,6 +24,7 @@ mod remove_block;
 mod remove_file;
 mod remove_key;
 mod restart;
+mod restore_file;
 mod set;
 mod set_system;
 mod start;
@@ -53,6 +54,7 @@ pub use remove_block::RemoveBlock;
 pub use remove_file::RemoveFile;
 pub use remove_key::RemoveKey;
 pub use restart::Restart;
+pub use restore_file::RestoreFile;
 pub use set::Set;
 pub use set_system::SetSystem;
 pub use start::Start;
@@ -96,6 +98,8 @@ pub enum Action {
     WriteFile(WriteFile),
     /// Removes a file of an earlier run that the inventory no longer requires.
     RemoveFile(RemoveFile),
+    /// Restores the original of a file that an earlier run replaced.
+    RestoreFile(RestoreFile),
     /// Deletes a service's data folder.
     PurgeData(PurgeData),
     /// Removes the tool's own files: receipt, records of runs, uploads.
@@ -237,6 +241,7 @@ macro_rules! kind {
             Action::Packages($kind) => $kind,
             Action::WriteFile($kind) => $kind,
             Action::RemoveFile($kind) => $kind,
+            Action::RestoreFile($kind) => $kind,
             Action::PurgeData($kind) => $kind,
             Action::Forget($kind) => $kind,
             Action::WriteBlock($kind) => $kind,

@@ -35,6 +35,9 @@ pub struct WriteFile {
     /// The desired file.
     #[serde(skip)]
     pub file: Payload<ManagedFile>,
+    /// Whether the current file is kept for `reset`, unless an earlier one is.
+    #[serde(skip)]
+    pub keeps_original: Payload<bool>,
     /// The unit right before whose restart the file is written, if it must not be written earlier.
     #[serde(skip)]
     pub held_by: Payload<UnitName>,
@@ -101,8 +104,8 @@ impl ActionKind for WriteFile {
         let mode = self.mode.to_string();
         // The file is also replaced if only owner or mode differ: before a change in place, another user could
         // exchange it for a file whose owner must not change.
-        let record =
-            FileRecord::new("write", &self.path).backup(self.backup).content(&self.file.get()?.content);
+        let verb = if *self.keeps_original.get()? { "take-over" } else { "write" };
+        let record = FileRecord::new(verb, &self.path).backup(self.backup).content(&self.file.get()?.content);
         Ok(record.attributes(&mode, &self.owner, &self.group).remote(run, self.restarts.get()?))
     }
 
@@ -127,7 +130,11 @@ impl ActionKind for WriteFile {
         host.pending.extend(self.restarts.get()?.iter().cloned());
         let content = self.file.get()?.content.shared();
         let (owner, group) = (self.owner.clone(), self.group.clone());
-        host.files.insert(self.path.clone(), MemoryFile { content, owner, group, mode: self.mode });
+        let before =
+            host.files.insert(self.path.clone(), MemoryFile { content, owner, group, mode: self.mode });
+        if let (Some(before), true) = (before, self.keeps_original.get()?) {
+            host.originals.entry(self.path.clone()).or_insert(before);
+        }
         Ok(())
     }
 }
