@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::desired::SystemSetting;
 use model::{
-    Digest, HostName, HostPath, KeyFingerprint, Nevra, PackageName, RoleName, SettingName, UnitName,
+    Digest, HostName, HostPath, KeyFingerprint, Nevra, PackageName, RoleName, RunName, SettingName, UnitName,
 };
 
 /// The format version of receipts.
 const FORMAT: u32 = 1;
 
-/// Everything that a run installed on a host. It contains no timestamps, so that equal states have equal receipts.
+/// Everything that a run installed on a host. Once confirmed it has no timestamps, so that equal states have equal receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The format version.
@@ -76,6 +76,9 @@ pub struct Receipt {
     /// that may exist, and there is no record of the run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unconfirmed: bool,
+    /// The first `apply` since the last confirmed run, which `rollback` takes back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub begun_by: Option<RunName>,
 }
 
 impl Receipt {
@@ -102,6 +105,7 @@ impl Receipt {
             system: Vec::new(),
             keys: BTreeSet::new(),
             unconfirmed: false,
+            begun_by: None,
         }
     }
 

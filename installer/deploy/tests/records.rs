@@ -119,6 +119,13 @@ fn a_record_makes_no_host_a_member_of_what_others_rely_on() {
     ");
 }
 
+#[test]
+fn a_member_does_not_return_to_an_earlier_data_folder() {
+    let (bench, _) = changed();
+    forge(&bench, |record| record["data"]["zookeeper"][0] = json!("/old"));
+    assert!(only_c_fails(&bench).contains("`zookeeper` had other data folders"));
+}
+
 /// A package is sent from the repository, by its digest; a record cannot name a file.
 #[test]
 fn only_packages_of_the_repository_are_sent() {

@@ -347,3 +347,31 @@ fn a_rollback_does_not_bring_back_earlier_members_of_an_ensemble() {
         assert!(bench.hosts.host(host).done.is_empty());
     }
 }
+
+/// The inventory was reverted as well, so it agrees with the records.
+#[test]
+fn a_rollback_is_refused_while_other_members_run() {
+    let (bench, set) = Bench::settled();
+    bench.apply(&three(&[(1, 7)]), &set);
+    for mut host in bench.hosts.all() {
+        let said = "member follower 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3 4@10.0.0.4 5@10.0.0.5";
+        host.values.insert("zookeeper_member".parse().unwrap(), said.to_owned());
+    }
+    let Err(RunError::Checks(findings)) = bench.try_rollback(&three(&[]), None, None) else { panic!() };
+    assert_eq!(findings[0].seen, "zookeeper has other members than the inventory");
+}
+
+#[test]
+fn a_rollback_takes_back_runs_that_failed_and_no_more() {
+    let (bench, set) = Bench::settled();
+    bench.apply(&three(&[(1, 7)]), &set);
+    let before = contents(&bench);
+    for content in [8, 9] {
+        bench.hosts.all().for_each(|mut host| host.steps_left = Some(1));
+        assert!(!bench.apply(&three(&[(1, content)]), &set).all_well());
+    }
+    bench.hosts.all().for_each(|mut host| host.steps_left = None);
+    assert_ne!(contents(&bench), before);
+    assert!(bench.rollback(&three(&[(1, 9)]), None).all_well());
+    assert_eq!(contents(&bench), before);
+}

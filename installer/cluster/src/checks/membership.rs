@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Input, Problem, Subject};
 use crate::components;
 use crate::facts::{Answer, Facts, Question, UnitFacts};
-use crate::finding::Level;
+use crate::finding::{Finding, Level};
 use crate::membership::{Membership, View};
 use crate::resolve::{Cluster, ClusterHost, ListedMember, Member, majority};
 use crate::roles::{PathRef, Role};
@@ -15,6 +15,27 @@ use model::{HostName, UnitName};
 pub(super) fn membership(input: &Input<'_>) -> Vec<Problem> {
     let facts = input.hosts.iter().map(|subject| (&subject.host.name, subject.facts)).collect();
     Membership::all(input.cluster, &facts).flat_map(|ensemble| of_ensemble(input, &ensemble)).collect()
+}
+
+/// The ensembles whose existing members are not the inventory's, for missions that cannot change members.
+pub fn other_members(input: &Input<'_>) -> Vec<Finding> {
+    let facts = input.hosts.iter().map(|subject| (&subject.host.name, subject.facts)).collect();
+    let finding = |ensemble: Membership<'_>| {
+        let unasked = ensemble.unasked();
+        let new = ensemble.joining().into_iter().map(|member| &member.name);
+        let new = new.filter(|name| !unasked.contains(&name.as_str()));
+        let leaving = ensemble.leaving();
+        let has_others = |view: &View| {
+            view.quorum.is_some_and(|quorum| usize::from(quorum) != ensemble.wanted.quorum)
+                || view.knows.iter().any(|known| leaving.contains(&known))
+        };
+        let witnesses = ensemble.views().filter(|(_, view)| has_others(view)).map(|(host, _)| host);
+        let host = new.chain(ensemble.moved.iter().copied()).chain(witnesses).next()?;
+        let seen = format!("{} has other members than the inventory", ensemble.role.name);
+        let remedy = "Run `apply`, which changes members one after another: with earlier files the ensemble could split.";
+        Some(Finding::new("membership", Some(host), Level::Failed, seen).with_remedy(remedy))
+    };
+    Membership::all(input.cluster, &facts).filter_map(finding).collect()
 }
 
 /// Whether an ensemble has more than one member, or may have.

@@ -24,6 +24,7 @@ mod security;
 mod tls;
 mod transaction;
 
+pub use membership::other_members;
 pub use peers::Surroundings;
 pub use ports::service_ports;
 

@@ -67,6 +67,18 @@ pub enum RecordError {
         /// Its members in the inventory.
         now: String,
     },
+    /// A member of an ensemble had its data elsewhere.
+    #[error(
+        "`{role}` had other data folders, and would start without its current data\n\
+         Apply the inventory of that time with the current folders instead."
+    )]
+    Data {
+        /// The role.
+        role: RoleName,
+    },
+    /// The run has left no record.
+    #[error("the run was not completed on this host\nChoose an earlier one with `--to`.")]
+    Unfinished,
     /// A package is neither on the host nor in the repository.
     #[error(
         "{package} is neither on the host nor, as the same build, in [packages] repo\n\

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use model::{RunName, UnitName};
 
 use crate::desired::{DesiredHost, ManagedUnit};
+use crate::receipt::Receipt;
 use crate::repository::{BuiltPackage, PackageSet};
 use crate::resolve::Cluster;
 
@@ -36,6 +37,13 @@ pub struct RunRecord {
     pub run: RunName,
     /// The state of the host after the run, or the reason why it cannot be restored.
     pub state: Result<EarlierState, RecordError>,
+}
+
+impl RunRecord {
+    /// The `apply` that began to change a host and was not confirmed. It can be taken back, but not returned to.
+    pub fn unfinished(receipt: &Receipt) -> Option<Self> {
+        Some(Self { run: receipt.begun_by.clone()?, state: Err(RecordError::Unfinished) })
+    }
 }
 
 /// The state of a host after a run.
@@ -66,7 +74,8 @@ impl StoredRecord {
 /// Units by their names.
 pub type Units = BTreeMap<UnitName, ManagedUnit>;
 
-/// The record that describes a host at the time of `run`: the latest one that is not later.
+/// The record that describes a host at the time of `run`: the latest finished one that is not later.
 pub fn as_of<'a>(records: &'a [RunRecord], run: &RunName) -> Option<&'a RunRecord> {
-    records.iter().filter(|record| record.run <= *run).max_by(|a, b| a.run.cmp(&b.run))
+    let finished = records.iter().filter(|record| !matches!(record.state, Err(RecordError::Unfinished)));
+    finished.filter(|record| record.run <= *run).max_by(|a, b| a.run.cmp(&b.run))
 }

@@ -14,8 +14,8 @@ use crate::desired::{
 use crate::receipt::{MOST, MOST_SETTINGS, MOST_UNITS, is_unique};
 use crate::repository::{BuiltPackage, PackageSet};
 use crate::resolve::{Cluster, Member};
-use crate::roles::Where;
-use model::diagnostic::few;
+use crate::roles::{PathRef, Where};
+use model::diagnostic::{Spanned, few};
 use model::{
     AccountName, Digest, HostName, HostPath, Nevra, PackageName, RoleName, SettingName, UnitName, UrlPath,
 };
@@ -57,6 +57,20 @@ pub(super) struct Record {
     mirrored: Vec<Digest>,
     /// The members of the cluster's ensembles, which are in the configuration of many hosts.
     members: Members,
+    /// The data folders of the ensembles that the host is a member of.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    data: BTreeMap<RoleName, Vec<String>>,
+}
+
+/// The data folders of the ensembles that a host is a member of.
+fn data(cluster: &Cluster, host: &HostName) -> BTreeMap<RoleName, Vec<String>> {
+    let Some(host) = cluster.host(host.as_str()) else { return BTreeMap::new() };
+    let path = |folder: &Spanned<PathRef>| match &folder.value {
+        PathRef::Path(path) => Some(path.to_string()),
+        PathRef::Var(name) => Some(host.vars.get(name)?.as_str()?.to_owned()),
+    };
+    let roles = cluster.roles.iter().filter(|role| role.ensemble.is_some() && host.has(role.name.as_str()));
+    roles.map(|role| (role.name.clone(), role.data.iter().filter_map(path).collect())).collect()
 }
 
 /// The members of each ensemble with their addresses.
@@ -124,6 +138,7 @@ impl Record {
             settings: settings.map(|setting| (setting.name.clone(), setting.wanted.clone())).collect(),
             mirrored: packages.iter().flat_map(|set| set.digests(&desired.mirrored)).collect(),
             members: members(cluster),
+            data: data(cluster, &desired.host),
         }
     }
 
@@ -217,6 +232,11 @@ impl Record {
                 then: names(&self.members),
                 now: names(&now),
             });
+        }
+        let is_moved =
+            |(role, now): &(RoleName, Vec<String>)| self.data.get(role).is_some_and(|then| then != now);
+        if let Some((role, _)) = data(cluster, &self.host).into_iter().find(is_moved) {
+            return Err(RecordError::Data { role });
         }
         let units: Result<Vec<_>, _> = self
             .units

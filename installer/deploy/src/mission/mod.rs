@@ -32,7 +32,7 @@ pub struct Target {
 pub enum Checked {
     /// All checks.
     All,
-    /// Those of files that no run may add or remove while members of an ensemble run.
+    /// Those of the members of ensembles, and of files that no run may add or remove while they run.
     Lasting,
     /// None; only hosts of other clusters are excluded.
     No,

@@ -52,8 +52,9 @@ impl Run<'_> {
             self.refuse_foreign_hosts()?;
             if mission.checked() == Checked::Lasting {
                 let mut input = self.input();
+                let mut findings = checks::other_members(&input);
                 input.hosts.retain(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0));
-                let findings = checks::run_lasting(&input);
+                findings.extend(checks::run_lasting(&input));
                 if !findings.is_empty() {
                     return Err(RunError::Checks(findings));
                 }

@@ -13,7 +13,7 @@ use crate::host::HostError;
 use crate::mission::{Histories, Mission};
 use cluster::desired::DesiredHost;
 use cluster::facts::{Facts, FactsQuery};
-use cluster::history::Units;
+use cluster::history::{RunRecord, Units};
 use cluster::membership;
 use cluster::resolve::ClusterHost;
 
@@ -102,7 +102,8 @@ impl Run<'_> {
                 Ok(records) => {
                     let read =
                         records.iter().filter_map(|record| record.read(&host.inventory, &units, cluster));
-                    Some((host.name().clone(), read.collect()))
+                    let begun = connected.facts.receipt.as_ref().and_then(RunRecord::unfinished);
+                    Some((host.name().clone(), read.chain(begun).collect()))
                 }
                 Err(error) => {
                     host.connection = Err(error);

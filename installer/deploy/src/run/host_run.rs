@@ -10,7 +10,7 @@ use model::{HostName, RoleName, UnitName};
 use crate::event::{Event, Events, HostReport, Outcome};
 use crate::execute::{Executed, HostTask, TaskState};
 use crate::host::{Host, HostError};
-use crate::mission::{Mission, Target};
+use crate::mission::{Checked, Mission, Target};
 use cluster::desired::{DesiredHost, ManagedUnit};
 use cluster::facts::{Answer, Facts, Question};
 use cluster::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanError, PlannedHost};
@@ -220,8 +220,8 @@ impl HostRun<'_> {
     }
 
     /// The task of executing the plan; `None` without a plan.
-    pub(super) fn task(&mut self, mission: &dyn Mission, cluster: &str) -> Option<HostTask<'_>> {
-        let intent = self.intent(mission, cluster)?;
+    pub(super) fn task(&mut self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<HostTask<'_>> {
+        let intent = self.intent(mission, cluster, run)?;
         let plan = self.plan.as_ref()?.as_ref().ok()?;
         let installed = plan.package_changes().filter_map(PackageChange::digest).copied();
         let mirrored = self.packages().into_iter().flat_map(|set| set.digests(&self.desired().mirrored));
@@ -233,7 +233,7 @@ impl HostRun<'_> {
     }
 
     /// The receipt during execution: the union of the old and the new one, until the result is confirmed.
-    fn intent(&self, mission: &dyn Mission, cluster: &str) -> Option<Receipt> {
+    fn intent(&self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<Receipt> {
         let facts = self.facts()?;
         let receipt = self.target.as_ref().and_then(|target| mission.receipt(cluster, target, facts));
         let intent = match (&facts.receipt, receipt) {
@@ -242,7 +242,9 @@ impl HostRun<'_> {
             (None, Some(receipt)) => receipt,
             (None, None) => Receipt::new(cluster, self.resolved.name.clone()),
         };
-        Some(Receipt { unconfirmed: true, ..intent })
+        // An interrupted rollback is completed by the next one, not taken back.
+        let run = run.parse().ok().filter(|_| mission.checked() == Checked::All);
+        Some(Receipt { unconfirmed: true, begun_by: intent.begun_by.or(run), ..intent })
     }
 
     /// Asks a connected host its next questions, after a `pause` on it, and keeps the answers.

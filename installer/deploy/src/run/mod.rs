@@ -200,8 +200,9 @@ impl<'a> Run<'a> {
         if busy > 0 {
             self.options.events.send(Event::Phase { phase: Phase::Execute, hosts: busy });
         }
-        let RunOptions { cluster, forks, cancel, events, .. } = &self.options;
-        let tasks: Vec<_> = self.hosts.iter_mut().map(|host| host.task(mission, &cluster.name)).collect();
+        let RunOptions { cluster, name, forks, cancel, events, .. } = &self.options;
+        let tasks: Vec<_> =
+            self.hosts.iter_mut().map(|host| host.task(mission, &cluster.name, name)).collect();
         Ok(execute(&graph, &tasks, *forks, cancel, events)?)
     }
 
