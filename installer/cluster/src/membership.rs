@@ -26,6 +26,8 @@ pub struct View {
     pub id: Option<String>,
     /// Its list of members, including itself.
     pub knows: Vec<ListedMember>,
+    /// The ids of the members in its list by their names, if the service keeps names.
+    pub ids: BTreeMap<String, String>,
     /// Whether it uses an older list until a pending restart.
     pub is_outdated: bool,
     /// The size of the majority that it was started with, if members do not know one another.
@@ -51,6 +53,8 @@ impl View {
                         view.quorum = quorum.parse().ok();
                     } else if let Some(id) = word.strip_prefix("id=") {
                         view.id = Some(id.to_owned());
+                    } else if let Some((id, name)) = word.split_once(':') {
+                        view.ids.insert(name.to_owned(), id.to_owned());
                     } else if let Some((id, address)) = word.split_once('@')
                         && id.chars().all(|c| c.is_ascii_alphanumeric())
                         && address.parse::<HostName>().is_ok()
@@ -66,7 +70,10 @@ impl View {
 
     /// Its own entry in its list.
     fn own(&self) -> Option<&ListedMember> {
-        let id = self.id.clone().or_else(|| Some(self.number?.to_string()))?;
+        self.entry(&self.id.clone().or_else(|| Some(self.number?.to_string()))?)
+    }
+
+    fn entry(&self, id: &str) -> Option<&ListedMember> {
         self.knows.iter().find(|known| known.id == id)
     }
 }
@@ -107,10 +114,18 @@ impl<'a> Membership<'a> {
     /// longer has, or as `localhost` after its data was restored.
     fn with_own_addresses(mut self) -> Self {
         let is_wanted = |known: &ListedMember| self.wanted.members.iter().any(|member| known.is(member));
-        let serve = self.views().any(|(_, view)| view.serves);
+        let voices = self.voices();
         let own = self.hosts.iter().filter_map(|(_, member, view)| {
-            let view = view.as_ref().filter(|view| view.is_member && view.serves == serve)?;
-            Some((view.own().filter(|own| !is_wanted(own))?.clone(), *member))
+            // Without its old address a member cannot serve, and may not even tell its id.
+            let by_name = || {
+                let mut named =
+                    voices.iter().filter_map(|voice| voice.entry(voice.ids.get(member.name.as_str())?));
+                let all = named.clone();
+                named.find(|own| all.clone().filter(|other| other == own).count() >= majority(voices.len()))
+            };
+            let own = view.as_ref().filter(|view| view.is_member)?.own().or_else(by_name)?;
+            let is_listed = voices.iter().any(|voice| voice.knows.contains(own));
+            (is_listed && !is_wanted(own)).then(|| (own.clone(), *member))
         });
         let own: Vec<(ListedMember, &Member)> = own.collect();
         let is_elsewhere = |known: &ListedMember| {
@@ -119,8 +134,13 @@ impl<'a> Membership<'a> {
                 .parse::<IpAddr>()
                 .is_ok_and(|address| !address.is_loopback() && !address.is_unspecified())
         };
-        self.moved =
-            own.iter().filter(|(known, _)| is_elsewhere(known)).map(|(_, member)| &member.name).collect();
+        // A single member needs its address only when others join.
+        let has_peers = voices.iter().any(|voice| voice.knows.len() > 1);
+        self.moved = own
+            .iter()
+            .filter(|(known, _)| has_peers && is_elsewhere(known))
+            .map(|(_, member)| &member.name)
+            .collect();
         for view in self.hosts.iter_mut().filter_map(|(.., view)| view.as_mut()) {
             for known in &mut view.knows {
                 if let Some((_, member)) = own.iter().find(|(own, _)| own == known) {
@@ -360,7 +380,8 @@ pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option
         ensemble.moved = membership.moved.iter().copied().cloned().collect();
         let comes = ensemble.new.iter().map(|name| format!("with-{name}"));
         let goes = leaving.iter().map(|known| format!("without-{}", known.address));
-        let change = comes.chain(goes).collect::<Vec<_>>().join("-");
+        let moves = ensemble.moved.iter().map(|name| format!("moving-{name}"));
+        let change = comes.chain(goes).chain(moves).collect::<Vec<_>>().join("-");
         // It is part of the names of folders, which have at most 255 bytes.
         ensemble.change = if change.len() > 200 { Digest::of(&change).to_string() } else { change };
         ensemble.leaving = leaving;

@@ -77,6 +77,29 @@ fn members_come_and_go_and_all_data_stays() {
     lab.keep_masters(&all, 3);
     lab.apply().exit(0);
     lab.assert_data(&["before", "with-three", "with-five", "alone"], &MASTERS[..3]);
+    a_member_moves_with_its_data(&mut lab);
+}
+
+/// The third master gets another address, and starts again as after a boot.
+fn a_member_moves_with_its_data(lab: &mut Lab) {
+    let (old, new) = (lab.address(103), lab.address(203));
+    let members = format!("{HERE}; ETCDCTL_API=3 $ctl member list; grep ^server /etc/zookeeper/zoo.cfg");
+    let before = lab.on("master-1", &members);
+    let units = "mesos-dns marathon mesos-master etcd zookeeper";
+    let change = format!(
+        "systemctl stop {units}; ip address flush eth0; ip address add {new}/24 dev eth0; systemctl start --no-block {units}"
+    );
+    lab.on("master-3", &format!("systemd-run --on-active=1 --timer-property=AccuracySec=1 sh -c '{change}'"));
+    lab.eventually_on("master-1", "the new address", &format!(": </dev/tcp/{new}/22"));
+    let known = lab.dir().join("known_hosts");
+    fs_err::write(&known, fs_err::read_to_string(&known).unwrap().replace(&old, &new)).unwrap();
+    let mut hosts = lab.inventory["hosts"].as_array().unwrap().clone();
+    hosts[2]["address"] = new.as_str().into();
+    lab.set_hosts(hosts);
+
+    lab.apply().exit(0);
+    assert_eq!(lab.on("master-1", &members), before.replace(&old, &new), "all keep their ids");
+    lab.on("master-1", "ls /var/lib/calico-mesos-install/backup/{etcd,zookeeper}-moving-master-3");
     lab.run("verify", &[]).exit(0);
 }
 

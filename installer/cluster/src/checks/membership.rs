@@ -280,6 +280,18 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
+/// The leader and a follower of another one: neither has the other in the list that it runs with.
+fn strangers<'a>(ensemble: &Membership<'a>) -> Option<[&'a HostName; 2]> {
+    let views = ensemble.hosts.iter().filter_map(|(_, member, view)| Some((*member, view.as_ref()?)));
+    let mut serving = views.filter(|(_, view)| view.serves && !view.is_outdated);
+    let (leader, of_leader) = serving.clone().find(|(_, view)| view.leads)?;
+    let knows = |view: &View, member: &Member| view.knows.iter().any(|known| known.is(member));
+    let (other, _) = serving.find(|(member, view)| {
+        !view.leads && knows(view, member) && !knows(view, leader) && !knows(of_leader, member)
+    })?;
+    Some([&leader.name, &other.name])
+}
+
 /// A split ensemble: each part may be healthy by itself.
 fn split(ensemble: &Membership<'_>) -> Vec<Problem> {
     let role = &ensemble.role.name;
@@ -301,6 +313,8 @@ fn split(ensemble: &Membership<'_>) -> Vec<Problem> {
         )
     } else if leaders.len() > 1 {
         format!("{role} is split: {} lead at once", names(&mut leaders.iter()))
+    } else if let Some([leader, other]) = strangers(ensemble) {
+        format!("{role} is split: {other} serves, and it and the leader {leader} do not know each other")
     } else {
         return Vec::new();
     };

@@ -23,7 +23,7 @@ pub struct RoleEnsemble {
     pub external: Option<Written>,
     /// The fact of the type text with a host's membership. Its first word is `empty`, `joining` or `member`: whether
     /// the host has data of the ensemble. Optional words: `follower` or `leader` if it serves, `cluster=ID`,
-    /// `number=NUMBER` for its own number, and `ID@ADDRESS` for each member in its list.
+    /// `number=NUMBER` for its own number, and `ID@ADDRESS` for each member in its list, with `ID:NAME` if it knows its name.
     #[schemars(extend("examples" = ["web_member"]))]
     pub member: Option<Spanned<FactName>>,
     /// A name that only the certificates of its members contain, besides the names of the host. Members can thereby refuse

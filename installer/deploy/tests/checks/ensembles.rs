@@ -99,6 +99,14 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
             &["m1, m2 lead at once"],
         ),
         (
+            three,
+            &[
+                ("m1", "zookeeper", "member leader number=1 1@10.0.0.1 2@10.0.0.2".into()),
+                ("m3", "zookeeper", "member follower number=3 1@10.9.0.1 3@10.0.0.3".into()),
+            ],
+            &["m3 serves", "do not know each other"],
+        ),
+        (
             five,
             &[1, 2, 3].map(|n| {
                 (["m1", "m2", "m3"][n - 1], "zookeeper", format!("member follower number={n} {all}"))
@@ -372,6 +380,10 @@ fn a_member_that_is_listed_under_another_address_is_no_stranger() {
     };
     // A restored backup, or a single member that has moved.
     assert_eq!(strangers("etcd", ["member leader cluster=7 id=a a@localhost", "empty", "empty"]), [""; 0]);
+    // A member that cannot run without its old address, and a new host under its name.
+    let other = "member follower cluster=7 a@10.0.0.1 b@10.0.0.2 c@10.9.0.3 c:m3";
+    assert_eq!(strangers("etcd", [other, other, "member"]), [""; 0]);
+    assert_eq!(strangers("etcd", [other, other, "empty"]), ["10.9.0.3"]);
     // Adopted ensembles, with full names.
     let all = "a@m1.example.org b@m2.example.org c@m3.example.org d@m4.example.org";
     let said = ["a", "b", "c"].map(|id| format!("member follower cluster=7 id={id} {all}"));
