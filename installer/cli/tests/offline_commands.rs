@@ -279,10 +279,11 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
         assert!(page.contains("1 unreachable") && page.contains("192.0.2.1"), "{page}");
     }
 
-    // A run that was killed between two steps.
+    // A run that was killed in its second plan.
     let killed = r#"{"time":"2099-01-01T00:00:00Z","type":"run-started","id":"20990101T000000Z-7","command":"apply","version":"0","by":"bob","inventory":"i","cluster":"demo","release":"lab","hosts":[{"name":"m","address":"192.0.2.1","roles":[]}]}
-{"time":"2099-01-01T00:00:01Z","type":"plan","host":"m","steps":[{"action":"restart","unit":"a.service","reason":"r"},{"action":"restart","unit":"b.service","reason":"r"}]}
+{"time":"2099-01-01T00:00:01Z","type":"plan","host":"m","steps":[{"action":"restart","unit":"a.service","reason":"r"}]}
 {"time":"2099-01-01T00:00:02Z","type":"step-finished","host":"m","index":0,"step":"restart a.service","duration_ms":7,"error":null}
+{"time":"2099-01-01T00:00:03Z","type":"plan","host":"m","steps":[{"action":"restart","unit":"b.service","reason":"r"}]}
 "#;
     let journals = folder.path().join(".local/state/calico-mesos-install/runs");
     fs_err::write(journals.join("20990101T000000Z-7.jsonl"), killed).unwrap();
@@ -292,4 +293,11 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
     let json = stdout(&tool(&["apply", "inventory.toml", "--yes", "--resume", "--json"]));
     assert!(json.contains(r#"{"type":"unfinished","run":"20990101T000000Z-7","host":"m","done":1,"left":["restart b.service"]}"#), "{json}");
     assert!(stdout(&tool(&["report", "20990101T000000Z-7"])).contains("m: restart a.service"));
+
+    // Journals of other commands do not push out those of changes.
+    for number in 0..60 {
+        fs_err::write(journals.join(format!("{number}.jsonl")), "").unwrap();
+    }
+    tool(&["plan", "inventory.toml"]);
+    assert_eq!(stdout(&tool(&["report"])).matches("apply").count(), 4);
 }

@@ -1,6 +1,6 @@
 //! The journals of past runs on the operator's machine, for `report`.
 
-use std::io::{self, ErrorKind};
+use std::io::{self, BufRead as _, BufReader, ErrorKind};
 use std::sync::OnceLock;
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -13,6 +13,8 @@ use model::{HostName, RunName};
 
 /// The number of journals to keep.
 const KEPT: usize = 50;
+/// The number of older journals of changes to keep, which frequent runs of `verify` would push out.
+const KEPT_CHANGES: usize = 10;
 const EXTENSION: &str = "jsonl";
 
 /// A unique name for a new run: its start time in UTC, which sorts chronologically across changes to daylight saving
@@ -46,10 +48,16 @@ fn begin(folder: &Utf8Path, name: &str) -> io::Result<Log> {
         |name: &String| Some((fs_err::metadata(file(folder, name)).ok()?.modified().ok()?, name.clone()));
     let mut others: Vec<_> = names(folder).iter().filter(|other| *other != name).filter_map(age).collect();
     others.sort();
-    for (_, old) in &others[..(others.len() + 1).saturating_sub(KEPT)] {
-        fs_err::remove_file(file(folder, old))?;
-    }
+    let older = others.iter().rev().skip(KEPT - 1).map(|(_, name)| file(folder, name));
+    let (changes, rest): (Vec<_>, Vec<_>) = older.partition(|file| is_of_change(file));
+    changes.iter().skip(KEPT_CHANGES).chain(&rest).try_for_each(fs_err::remove_file)?;
     Ok(log)
+}
+
+/// Whether the first line of a journal is that of a command that changes hosts.
+fn is_of_change(file: &Utf8Path) -> bool {
+    let first = fs_err::File::open(file).ok().and_then(|file| BufReader::new(file).lines().next()?.ok());
+    first.is_some_and(|line| Run::read(&line).is_ok_and(|run| run.changes_hosts()))
 }
 
 /// Finds the journal for `run`: a file, the name of a run, or `last`.
@@ -83,12 +91,15 @@ pub(super) fn has_changed(run: &RunName, host: &HostName, cluster: &str) -> bool
         && begun.hosts.iter().any(|changed| changed.name == *host)
 }
 
-/// The last run that changed hosts of `cluster` from this machine, if it did not complete its steps.
+/// The last run that changed hosts of `cluster` from this machine, if it did not come to its end.
 pub(super) fn unfinished(cluster: &str) -> Option<Run> {
     let read = |file: &Utf8PathBuf| Run::read(&fs_err::read_to_string(file).ok()?).ok();
     let of_cluster = |run: &Run| run.changes_hosts() && run.begun.cluster == cluster;
-    let last = all().iter().rev().filter_map(read).find(of_cluster)?;
-    last.hosts.iter().any(|host| !host.steps().1.is_empty()).then_some(last)
+    // A run that was refused, for example because of the locks of the one before it, has changed nothing.
+    let has_begun =
+        |run: &Run| run.error.is_none() || run.hosts.iter().any(|host| !host.steps().0.is_empty());
+    let last = all().iter().rev().filter_map(read).filter(of_cluster).find(has_begun)?;
+    (last.summary.is_none() || last.hosts.iter().any(|host| !host.steps().1.is_empty())).then_some(last)
 }
 
 /// All journals, oldest first.

@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 use super::{CheckRun, HostRun, Run, StepRun};
 use cluster::plan::HostPlan;
 use deploy::event::{Event, RunBegun};
+use model::HostName;
 
 /// The file is not a run's journal.
 #[derive(Debug, thiserror::Error)]
@@ -57,6 +58,8 @@ struct Reader {
     run: Run,
     /// The positions of the hosts, by name.
     places: BTreeMap<String, usize>,
+    /// The numbers of steps in a host's earlier plans: members can join with several plans, which all count from 0.
+    earlier: BTreeMap<HostName, usize>,
 }
 
 impl Reader {
@@ -75,7 +78,8 @@ impl Reader {
         let hosts: Vec<HostRun> = begun.hosts.iter().map(host).collect();
         let places = hosts.iter().enumerate().map(|(place, host)| (host.name.clone(), place)).collect();
         let (duration, checks, apps) = (Duration::ZERO, Vec::new(), Vec::new());
-        Self { run: Run { begun, at, duration, hosts, checks, apps, summary: None, error: None }, places }
+        let run = Run { begun, at, duration, hosts, checks, apps, summary: None, error: None };
+        Self { run, places, earlier: BTreeMap::new() }
     }
 
     fn take(&mut self, line: Json, after: Duration) {
@@ -106,21 +110,24 @@ impl Reader {
                 self.host(host.as_str()).into_iter().for_each(|host| host.os = Some(os.clone()));
             }
             Event::Plan { plan } => {
-                let HostPlan { host, steps, .. } = plan;
-                if let Some(host) = self.host(host.as_str()) {
-                    host.changes = steps.iter().filter(|step| step.action.changes_host()).count();
-                    host.steps = steps.into_iter().map(step).collect();
-                }
+                let HostPlan { host: name, steps, .. } = plan;
+                let Some(host) = self.host(name.as_str()) else { return };
+                let earlier = host.steps.len();
+                host.changes += steps.iter().filter(|step| step.action.changes_host()).count();
+                host.steps.extend(steps.into_iter().map(step));
+                self.earlier.insert(name, earlier);
             }
             Event::StepStarted { host, index, step: started } => {
+                let index = self.place_of_step(&host, index);
                 let Some(host) = self.host(host.as_str()) else { return };
                 // Steps are shown even if their plan is missing in the journal.
-                while host.steps.len() < index + 1 && index < 10_000 {
+                while host.steps.len() <= index && index < 10_000 {
                     host.steps.push(step(started.clone()));
                 }
                 host.steps.get_mut(index).into_iter().for_each(|step| step.begun = Some(after));
             }
             Event::StepFinished { host, index, duration, error, .. } => {
+                let index = self.place_of_step(&host, index);
                 let step = self.host(host.as_str()).and_then(|host| host.steps.get_mut(index));
                 if let Some(step) = step {
                     step.begun = step.begun.or(Some(after.saturating_sub(duration)));
@@ -137,6 +144,10 @@ impl Reader {
             }
             _ => {}
         }
+    }
+
+    fn place_of_step(&self, host: &HostName, index: usize) -> usize {
+        index.saturating_add(self.earlier.get(host).copied().unwrap_or(0))
     }
 
     fn host(&mut self, name: &str) -> Option<&mut HostRun> {
