@@ -109,6 +109,7 @@ pub(super) fn read(text: &str) -> Trial {
     let mut agreed = false;
     for line in text.lines().map(|line| line.trim().trim_start_matches("- ").trim_start_matches("Error: ")) {
         let has = |words: &str| line.contains(words);
+        let unknown_to_yum = || line.strip_prefix("No package ")?.strip_suffix(" available.");
         if let Some(value) = line.strip_prefix("localpkg_gpgcheck=") {
             trial.wants_signatures =
                 ["1", "true", "yes", "on"].contains(&value.trim().to_lowercase().as_str());
@@ -122,7 +123,7 @@ pub(super) fn read(text: &str) -> Trial {
             if trial.silent.len() < MOST && trial.silent.iter().all(|(known, _)| *known != name) {
                 trial.silent.push((name, why));
             }
-        } else if let Some(name) = line.strip_prefix("No match for argument: ") {
+        } else if let Some(name) = line.strip_prefix("No match for argument: ").or_else(unknown_to_yum) {
             match name.trim_start_matches("./").strip_suffix(".rpm") {
                 Some(name) => trial.refuse(RefusalKind::Excluded, &format!("{name} is excluded")),
                 None if trial.unknown.len() < MOST => trial.unknown.push(name.to_owned()),

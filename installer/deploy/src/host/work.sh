@@ -22,8 +22,8 @@ rm -f -- "$work.in" "$work.status" || exit
 # systemd may kill everything that was started through sshd when it stops that; a scope
 # of its own protects the command.
 scope=
-if [ "$apart" = apart ] && systemd-run -q --scope -- true </dev/null >/dev/null 2>&1 8>&-; then
-    scope='systemd-run -q --scope --'
+if [ "$apart" = apart ] && systemd-run --quiet --scope -- true </dev/null >/dev/null 2>&1 8>&-; then
+    scope='systemd-run --quiet --scope --'
 fi
 # The shell holds the lock, and the command does not inherit it: a service started by the
 # command would hold it forever.

@@ -71,15 +71,17 @@ while [ "$waited" -lt 60 ] && [ -n "$(holder)" ]; do
     waited=$((waited + 1))
 done
 
-# Names and paths of uploads contain no blanks. dnf's `install` also downgrades packages; yum refuses that, and has
-# the separate command `downgrade`.
+# Names and paths of uploads contain no blanks. dnf's `install` also downgrades packages; yum fails if all are
+# older, and has the separate command `downgrade`.
 # shellcheck disable=SC2086
 (
     if [ -n "$drops" ]; then rpm -e --nodeps $drops </dev/null || exit; fi
     if [ -n "$installs" ]; then
-        "$manager" -y "$@" install $installs </dev/null || exit
+        "$manager" -y "$@" install $installs </dev/null
+        status=$?
         # A name instead of a file would give the version before the newest one.
-        [ "${manager##*/}" = dnf ] || [ -z "$uploads" ] || "$manager" -y "$@" downgrade $uploads </dev/null >/dev/null 2>&1
+        [ "${manager##*/}" = yum ] && [ -n "$uploads" ] && "$manager" -y "$@" downgrade $uploads </dev/null >/dev/null 2>&1 && status=0
+        [ "$status" = 0 ] || exit "$status"
     fi
     # The package manager would also remove packages that others have installed.
     if [ -n "$removes" ]; then rpm -e --allmatches $removes </dev/null || exit; fi
