@@ -19,6 +19,8 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     assert_quorums(&lab);
     lab.run("verify", &[]).exit(0);
 
+    // What a full disk leaves.
+    lab.on("master-2", "runuser -u zookeeper -- touch /var/lib/zookeeper/version-2/log.1ffffffff");
     let leader = MASTERS.into_iter().find(|master| lab.zookeeper_state(master) == "leader");
     let watch = lab.watch_zookeeper("agent-1", MASTERS.len());
     lab.set("vars", "zookeeper_snapshots_kept", 4);
