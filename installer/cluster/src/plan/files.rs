@@ -80,6 +80,9 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
             let ours = receipt.is_some() && now.digest == receipt;
             let reason = match receipt {
                 _ if ours => "the inventory, a role or a template changed".to_owned(),
+                Some(_) if facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed) => {
+                    "it was changed by hand, or by a run that was not completed".to_owned()
+                }
                 Some(_) => "it was changed by hand since the last run".to_owned(),
                 None => "it was not written by this tool".to_owned(),
             };
