@@ -214,6 +214,23 @@ fn a_member_of_etcd_is_not_taken_for_removed_without_an_answer() {
 }
 
 #[test]
+fn the_first_start_of_etcd_deletes_only_a_truncated_database() {
+    let (place, host) = (Place::new(), host("m1", "", |_| ()));
+    let unit = host.units.iter().find(|unit| unit.name.as_str() == "etcd.service").unwrap();
+    let script = unit.first_start.as_ref().unwrap().script.replace("/run/systemd", "/var/lib/systemd");
+    for (name, script) in [("etcdctl", ""), ("start", ""), ("runuser", "shift 3; exec \"$@\"")] {
+        place.program(name, script);
+    }
+    place.make("etcd/default.etcd/member/snap");
+    let database = place.path("etcd/default.etcd/member/snap/db");
+    for (size, stays) in [(16384, true), (4096, false)] {
+        fs_err::write(&database, vec![0; size]).unwrap();
+        place.says(&script);
+        assert_eq!(database.exists(), stays);
+    }
+}
+
+#[test]
 fn a_first_start_without_a_majority_is_not_over() {
     let place = Place::new();
     let member = fact(&host("m1", "", |_| ()), "etcd_member");
