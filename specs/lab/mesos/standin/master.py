@@ -1,6 +1,7 @@
 """The master: takes part in the election, and records the registered agents with their tasks."""
 
 import logging
+import os
 import threading
 import time
 import uuid
@@ -116,10 +117,9 @@ def work(flags):
         if not flags[name]:
             raise program.Mistake(f"Flag --{name} is required")
     session = zookeeper.Session(flags["zk"], flags.seconds("zk_session_timeout"))
-    identity = program.Identity(flags, "master", 5050)
-    server = web.Server(identity.address)
-    master = Master(flags, identity)
-    server.start(master.answer)
+    os.makedirs(f"{flags['work_dir']}/replicated_log", exist_ok=True)  # a stopped master is a member by this folder
+    master = Master(flags, program.Identity(flags, "master", 5050))
+    web.Server(master.identity.address).start(master.answer)
     session.elect(session.path, master.published, master.see)
     return session
 
