@@ -158,6 +158,12 @@ fn only_the_units_main_process_counts_as_a_master() {
     fs_err::File::open(&receipt).unwrap().into_file().set_modified(std::time::UNIX_EPOCH).unwrap();
     place.make("mesos/replicated_log");
     assert_eq!(place.says(&member), "member", "an interrupted run has started it");
+    fs_err::write(&receipt, "{\"roles\": [], \"unconfirmed\": true}").unwrap();
+    place.make("calico-mesos-install/runs");
+    assert_eq!(place.says(&member), "empty", "a run was confirmed since");
+    let runs = fs_err::File::open(place.path("calico-mesos-install/runs")).unwrap();
+    runs.into_file().set_modified(std::time::UNIX_EPOCH).unwrap();
+    assert_eq!(place.says(&member), "member", "two runs were interrupted");
     place.main_process(alone.0.id());
     assert_eq!(place.says(&member), "member leader quorum=1");
     let one_of_three = Daemon::start(&place, "mesos-master", "--quorum=2");
@@ -194,6 +200,29 @@ fn a_registry_is_new_only_after_the_old_one_was_put_aside() {
     let alone = Daemon::start(&place, "mesos-master", "--quorum=1");
     place.main_process(alone.0.id());
     assert_eq!(place.says(&registry.read), "");
+    place.main_process(0);
+    fs_err::write(place.path("etc/quorum"), "1\n").unwrap();
+    assert_eq!(place.says(&registry.read), "", "it is stopped");
+
+    // Only a new quorum gives the plan a reason to start it.
+    place.program("systemctl", "echo \"$1\"");
+    assert_eq!(place.says(&registry.write), "stop");
+    assert_eq!(place.says(&registry.write), "stop\nstart");
+}
+
+#[test]
+fn a_former_master_starts_without_its_log_even_if_no_other_one_has_any() {
+    let (place, host) = (Place::new(), host("m2", "", |_| ()));
+    let unit = host.units.iter().find(|unit| unit.name.as_str() == "mesos-master.service").unwrap();
+    place.program("start", "");
+    place.make("mesos/replicated_log/old");
+    place.make("calico-mesos-install/runs");
+    for (had, stays) in [("zookeeper.service", true), ("mesos-master.service", false)] {
+        fs_err::write(place.path("calico-mesos-install/runs/1.json"), format!("[\"{had}\"]")).unwrap();
+        place.says(&unit.first_start.as_ref().unwrap().script);
+        assert_eq!(place.path("mesos/replicated_log").exists(), stays);
+    }
+    assert!(place.path("calico-mesos-install/backup/registry-outdated/replicated_log/old").exists());
 }
 
 #[test]
