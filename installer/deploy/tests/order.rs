@@ -330,6 +330,28 @@ fn a_larger_majority_is_told_to_the_running_members_before_new_ones_start() {
 }
 
 #[test]
+fn a_stopped_member_comes_back_before_the_others_get_a_larger_majority() {
+    let grow = |stopped: &[&str], change: &dyn Fn(&Bench)| {
+        let (bench, packages, mut hosts) = growing(&["a", "b", "c"], &["a", "b", "c", "d", "e"], true);
+        for host in &mut hosts {
+            host.files.get_mut(&bench::path(&0)).unwrap().waits_for_restart = true;
+        }
+        for name in stopped {
+            bench.hosts.host(name).units.get_mut(&unit(0)).unwrap().active = "inactive".to_owned();
+        }
+        change(&bench);
+        let begun = bench.apply(&hosts, &packages).begun;
+        let starts =
+            begun.iter().filter_map(|step| step.strip_suffix(" zookeeper.service")?.split_once(": "));
+        starts.map(|(_, verb)| verb).filter(|verb| verb.ends_with("start")).collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(grow(&["b"], &|_| ()), "start restart restart start start");
+    assert_eq!(grow(&["b", "c"], &|_| ()), "start start restart start start");
+    assert_eq!(grow(&["b"], &|bench| bench.hosts.host("b").sick.push(unit(0))), "start");
+    assert_eq!(grow(&["b"], &|bench| bench.hosts.host("b").damaged_receipt = true), "");
+}
+
+#[test]
 fn a_single_member_serves_until_all_others_are_started() {
     for told in [true, false] {
         let (bench, packages, hosts) = growing(&["a"], &["a", "b", "c"], told);

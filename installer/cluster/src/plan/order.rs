@@ -250,8 +250,9 @@ impl Graph {
             restart.extend(refused.map(|why| self.gate(Vec::new(), Opens::Never(why))));
         }
         let otherwise = "a running member was not told of the larger majority, so no new one starts";
-        let told = (work.nodes.contains_key(&PartKind::Join))
-            .then(|| self.gate(restarts.clone(), Opens::Done(otherwise)));
+        let existing = [PartKind::Start, PartKind::Again, PartKind::Roll].map(|kind| work.of(kind)).concat();
+        let told =
+            work.nodes.contains_key(&PartKind::Join).then(|| self.gate(existing, Opens::Done(otherwise)));
         // The leader restarts last, so that there is a single election.
         let followers = restarts.iter().copied().filter(|id| !work.leaders.contains(id)).collect();
         let last = if work.leaders.is_empty() { None } else { self.over(followers) };
@@ -267,7 +268,8 @@ impl Graph {
         // others, because not every new member has a vote at first.
         let (starts, again) = (work.of(PartKind::Start), work.of(PartKind::Again));
         let hosts = serving.hosts(&unit.role).len();
-        let needed = if quorum.is_single() { hosts } else { majority(hosts).min(starts.len() + again.len()) };
+        let is_alone = quorum.is_single() && told.is_none();
+        let needed = if is_alone { hosts } else { majority(hosts).min(starts.len() + again.len()) };
         let at_least = needed.saturating_sub(again.len());
         let opens = Opens::Role { role: unit.role.clone(), at_least, hosts };
         let others = (at_least > 0 && !again.is_empty()).then(|| self.gate(starts.clone(), opens));

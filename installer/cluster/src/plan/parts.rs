@@ -113,6 +113,7 @@ impl<'a> Order<'a> {
             let (later, steps): (Vec<usize>, Vec<usize>) = steps.partition(is_set);
             part(PartKind::SetLater, later);
             let restarts = restarts.contains(&unit.name);
+            let joins = unit.first_start.as_ref().is_some_and(|first| first.anew);
             if is_away && is_together(unit) {
                 if !steps.is_empty() {
                     together.units.push(unit);
@@ -120,7 +121,7 @@ impl<'a> Order<'a> {
                 }
             } else if restarts && !(unit.quorum && quorum_is_lost(unit)) {
                 part(PartKind::Roll, steps);
-            } else if !restarts && majority_is_raised(unit) {
+            } else if joins && majority_is_raised(unit) {
                 part(PartKind::Join, steps);
             } else {
                 let is_wait = |step: &usize| matches!(plan.steps[*step].action, Action::AwaitHealthy(_));

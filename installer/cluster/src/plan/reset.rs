@@ -22,8 +22,7 @@ use model::{HostPath, PackageName, UnitName};
 /// Plans to remove everything named in a host's receipt; a host without a receipt is left unchanged.
 ///
 /// `data` are folders to be deleted as well, unless they have content from before the tool used them. Files are removed before
-/// packages: otherwise rpm would keep copies of
-/// changed files, and in flag folders these copies would act as options.
+/// packages: otherwise rpm would keep copies of changed files, and in flag folders these copies would act as options.
 pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPlan {
     let mut steps = Vec::new();
     if let Some(receipt) = &facts.receipt {

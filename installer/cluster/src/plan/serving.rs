@@ -72,14 +72,20 @@ impl<'a> Serving<'a> {
 
     /// The members of a unit that forms a quorum.
     pub(super) fn quorum(&self, unit: &'a ManagedUnit) -> Quorum<'a> {
-        let mut quorum = Quorum { role: &unit.role, members: 0, healthy: 0, gone: 0 };
+        let mut quorum = Quorum { role: &unit.role, members: 0, healthy: 0, gone: 0, raised_from: None };
+        let mut is_told = true;
         for host in self.hosts(&unit.role) {
             quorum.members += 1;
             match self.hosts[*host].plan {
                 None => quorum.gone += 1,
-                Some(plan) => quorum.healthy += usize::from(!plan.unhealthy.contains(&unit.name)),
+                Some(plan) => {
+                    quorum.healthy += usize::from(!plan.unhealthy.contains(&unit.name));
+                    // The majority is in a file that is written right before the restart.
+                    is_told &= plan.steps.iter().all(|step| step.action.held_by() != Some(&unit.name));
+                }
             }
         }
+        quorum.raised_from = quorum.smaller_majority(unit).filter(|_| !is_told);
         quorum
     }
 }
@@ -93,6 +99,8 @@ pub(super) struct Quorum<'a> {
     healthy: usize,
     /// The number of members that could not be reached or planned.
     gone: usize,
+    /// The smaller majority that running members still use.
+    raised_from: Option<usize>,
 }
 
 impl Quorum<'_> {
@@ -103,7 +111,7 @@ impl Quorum<'_> {
     /// Whether there is no quorum to preserve. Then all members restart concurrently,
     /// since a single one cannot recover.
     pub(super) fn is_lost(&self) -> bool {
-        self.healthy < self.majority()
+        self.healthy < self.raised_from.unwrap_or(self.majority())
     }
 
     /// Whether one member serves alone, and the others are to join it or to come back.
@@ -113,8 +121,13 @@ impl Quorum<'_> {
 
     /// Whether new members raise the majority, and the running ones have to be told first.
     pub(super) fn is_raised(&self, unit: &ManagedUnit) -> bool {
-        let old = unit.first_start.as_ref().map_or(0, |first| first.joins.len());
-        unit.counts_majority && old > 0 && majority(old) < self.majority() && !self.is_lost()
+        self.smaller_majority(unit).is_some()
+    }
+
+    /// The majority of the existing members, if new ones raise it and the existing ones are enough for the larger one.
+    fn smaller_majority(&self, unit: &ManagedUnit) -> Option<usize> {
+        let old = unit.first_start.as_ref().filter(|_| unit.counts_majority)?.joins.len();
+        (majority(old) < self.majority() && self.majority() <= old).then(|| majority(old))
     }
 
     /// Why no member may leave; `None` if all remaining ones take part in the run.
@@ -131,7 +144,9 @@ impl Quorum<'_> {
     pub(super) fn cannot_spare_one(&self) -> Option<String> {
         let Self { role, members, gone, .. } = self;
         let left = members - gone;
-        (*members > 1 && left <= self.majority()).then(|| {
+        // New members have no vote until the existing ones have the larger majority.
+        let lacks_votes = self.raised_from.is_some() && *gone > 0 && self.healthy < self.majority();
+        (*members > 1 && left <= self.majority() || lacks_votes).then(|| {
             format!(
                 "{gone} of the {members} {role} hosts cannot be used, and while another one restarts the rest would be \
                  no majority: bring back what is missing first"

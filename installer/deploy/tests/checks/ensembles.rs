@@ -52,6 +52,13 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
         let new = ["m2", "m3", "m4", "m5"].map(|host| (host, "zookeeper", "empty".to_owned()));
         [vec![("m1", "zookeeper", said.to_owned())], new.to_vec()].concat()
     };
+    let masters = |running: usize| {
+        let mut said = ["m1", "m2", "m3", "m4", "m5"].map(|host| (host, "mesos_master", "empty".to_owned()));
+        for (place, (.., said)) in said[..3].iter_mut().enumerate() {
+            *said = if place < running { format!("member follower {all}") } else { "member".to_owned() };
+        }
+        said
+    };
     let cases: &[(&str, Said<'_>, &[&str])] = &[
         (three, &[], &[]),
         // Creation and growth of etcd, a member that lost its data, one that does not answer.
@@ -76,18 +83,9 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
         ),
         // It pauses already: an interrupted run gave it the new list.
         (three, &beside(&format!("member number=1 {all}")), &[]),
-        // All running masters have to get the larger quorum.
-        (
-            five,
-            &[
-                ("m1", "mesos_master", format!("member follower {all}")),
-                ("m2", "mesos_master", format!("member follower {all}")),
-                ("m3", "mesos_master", "member".into()),
-                ("m4", "mesos_master", "empty".into()),
-                ("m5", "mesos_master", "empty".into()),
-            ],
-            &["Repair m3 first"],
-        ),
+        // All running masters have to get the larger quorum. The run starts a stopped one, if the others serve.
+        (five, &masters(2), &[]),
+        (five, &masters(1), &["Repair m2, m3 first"]),
         (three, &beside("member number=1"), &["Repair m1 first"]),
         (five, &beside("member leader number=1"), &["three servers first"]),
         (
