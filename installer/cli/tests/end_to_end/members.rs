@@ -38,6 +38,8 @@ fn members_come_and_go_and_all_data_stays() {
     lab.write_data("with-three");
     a_new_host_takes_the_place_of_a_dead_one(&mut lab, &all);
 
+    // A stopped master is started before the others get the larger quorum.
+    lab.on("master-3", "systemctl stop mesos-master");
     // ZooKeeper adds one server after another, in one run whose first plan shows the second.
     lab.keep_masters(&all, 5);
     let run = lab.apply().exit(0);
@@ -61,6 +63,8 @@ fn members_come_and_go_and_all_data_stays() {
     let refused = lab.run("apply", &["--yes", "--skip-check", "quorum"]).exit(4);
     refused.assert_check("left-members", "master-1", &["`roles = []`"]);
     assert_eq!(refused.started(), Vec::<String>::new());
+    // A remaining master is between two starts, as a leader is after a lost connection.
+    lab.on("master-1", "systemctl kill -s KILL mesos-master");
     // Without their roles they are stopped one after another, so that the last one has all data.
     for count in [3, 1] {
         lab.keep_masters(&all, count);
@@ -77,6 +81,13 @@ fn members_come_and_go_and_all_data_stays() {
     lab.keep_masters(&all, 3);
     lab.apply().exit(0);
     lab.assert_data(&["before", "with-three", "with-five", "alone"], &MASTERS[..3]);
+
+    // The only master with a log gets a new registry, although none of its files changes.
+    for master in ["master-1", "master-3"] {
+        lab.on(master, "systemctl stop mesos-master; rm -r /var/lib/mesos/replicated_log");
+    }
+    lab.apply().exit(0);
+    lab.on("master-2", &format!("ls {backup}/registry-with-master-1-with-master-3/replicated_log"));
     a_member_moves_with_its_data(&mut lab);
 }
 

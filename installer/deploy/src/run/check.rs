@@ -63,6 +63,10 @@ impl Run<'_> {
         }
         self.await_elections(mission)?;
         let mut findings = self.findings(Ask::Changing)?;
+        let refuses_members = |finding: &Finding| !finding.ok && finding.name == "membership";
+        if findings.iter().any(refuses_members) && self.await_members(mission)? {
+            findings = self.findings(Ask::Changing)?;
+        }
         findings.retain(|finding| !finding.ok);
         findings.extend(self.later_plans()?);
         for finding in &findings {

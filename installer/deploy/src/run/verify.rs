@@ -13,7 +13,7 @@ use crate::mission::Mission;
 use cluster::desired::ManagedUnit;
 use cluster::facts::problems;
 use cluster::finding::Finding;
-use cluster::plan::{AwaitHealthy, Payload};
+use cluster::plan::{AwaitHealthy, HostPlan, Payload};
 use cluster::verify::{self, Asked, Proof};
 
 /// The time within which services may need others that were just started to be ready.
@@ -23,8 +23,17 @@ const RECENT: Duration = Duration::from_secs(60);
 /// seconds.
 const ELECTION: Duration = Duration::from_secs(10);
 
+/// The time for a member that has ended, as a leader does after a lost connection. The longest `RestartSec` of the units is 20 s.
+const RECOVERY: Duration = Duration::from_secs(40);
+
 /// The pause between two rounds of questions.
 const PAUSE: Duration = Duration::from_secs(1);
+
+/// The wait for a healthy unit that takes at most `limit`.
+fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
+    let brief = ManagedUnit { patience: unit.patience.min(limit), ..unit.clone() };
+    AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
+}
 
 impl Run<'_> {
     /// Verifies all hosts, after they were planned for `mission`. Waits for services that were just started, and, if all
@@ -70,40 +79,63 @@ impl Run<'_> {
     ) -> Result<(), RunError> {
         let started: BTreeSet<RoleName> =
             self.hosts.iter().flat_map(|host| host.roles_started(RECENT)).cloned().collect();
-        let events = self.options.events.clone();
-        let waited = self.on_all(|host| {
-            let desired = Arc::clone(host.desired());
+        let waited = self.await_all(mission, |host, plan| {
             let allowed = |wait: &AwaitHealthy| {
-                let unit = desired.units.iter().find(|unit| unit.name == wait.unit && which(unit))?;
+                let unit = host.desired().units.iter().find(|unit| unit.name == wait.unit && which(unit))?;
                 if unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role)) {
                     return Some(wait.clone());
                 }
-                let brief = ManagedUnit { patience: unit.patience.min(ELECTION), ..unit.clone() };
-                unit.quorum.then(|| AwaitHealthy { managed: Payload::new(brief), ..wait.clone() })
+                unit.quorum.then(|| brief_wait(unit, ELECTION))
             };
-            let (Some(Ok(plan)), Ok(connected)) = (&host.plan, &mut host.connection) else { return false };
-            let waits: Vec<_> = plan
-                .waits_for_running()
-                .filter_map(|(wait, reason)| Some((allowed(wait)?, reason)))
-                .collect();
+            let waits = plan.waits_for_running();
+            waits.filter_map(|(wait, reason)| Some((allowed(wait)?, reason.to_owned()))).collect()
+        });
+        waited.map(drop)
+    }
+
+    /// Waits for members of quorums that may recover by themselves, even if the plan restarts them. Returns whether there were any.
+    pub(super) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
+        self.await_all(mission, |host, plan| {
+            let is_recovering = |unit: &&ManagedUnit| {
+                unit.quorum
+                    && plan.unhealthy.contains(&unit.name)
+                    && host.stopped().all(|name| *name != unit.name)
+            };
+            let recovering = host.desired().units.iter().filter(is_recovering);
+            recovering
+                .map(|unit| (brief_wait(unit, RECOVERY), "a change of members needs it".to_owned()))
+                .collect()
+        })
+    }
+
+    /// Makes the `waits` of each host, which come with their reasons. Returns whether there were any, and has planned all hosts again then.
+    fn await_all(
+        &mut self,
+        mission: &dyn Mission,
+        waits: impl Fn(&HostRun<'_>, &HostPlan) -> Vec<(AwaitHealthy, String)> + Sync,
+    ) -> Result<bool, RunError> {
+        let events = self.options.events.clone();
+        let waited = self.on_all(|host| {
+            let desired = Arc::clone(host.desired());
+            let waits = host.steps().map(|plan| waits(host, plan)).unwrap_or_default();
+            let (false, Ok(connected)) = (waits.is_empty(), &mut host.connection) else { return false };
             for (wait, reason) in &waits {
                 // The facts show whether the service is healthy then.
-                connected.await_healthy(&plan.host, wait, reason, &events).unwrap_or_default();
+                connected.await_healthy(&desired.host, wait, reason, &events).unwrap_or_default();
             }
-            if !waits.is_empty()
-                && let Err(error) = connected.gather(&desired, &events)
-            {
+            if let Err(error) = connected.gather(&desired, &events) {
                 host.connection = Err(error);
             }
-            !waits.is_empty()
+            true
         })?;
-        if waited.contains(&true) {
+        let has_waited = waited.contains(&true);
+        if has_waited {
             self.hosts.iter_mut().for_each(HostRun::begin_again);
             self.learn()?;
             self.gather_for_mission(mission)?;
             self.plan(mission);
         }
-        Ok(())
+        Ok(has_waited)
     }
 
     /// Asks the services about each other, on all hosts concurrently, after a `pause` on each host. A host that cannot be
