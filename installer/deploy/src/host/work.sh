@@ -20,10 +20,10 @@ rm -f -- "$work.in" "$work.status" || exit
 (umask 077 && printf '%s\n%s\n' "$what" "$id" >"$work.what" && : >"$work.out" && : >"$work.err") || exit
 
 # systemd may kill everything that was started through sshd when it stops that; a scope
-# of its own protects the command.
+# of its own protects the command. Its default description would be the script, whose lines systemd reads as settings.
 scope=
 if [ "$apart" = apart ] && systemd-run --quiet --scope -- true </dev/null >/dev/null 2>&1 8>&-; then
-    scope='systemd-run --quiet --scope --'
+    scope='systemd-run --quiet --scope --description=calico-mesos-install --'
 fi
 # The shell holds the lock, and the command does not inherit it: a service started by the
 # command would hold it forever.
