@@ -262,6 +262,9 @@ pub struct ManagedUnit {
     /// A shell script that prints why the restarted unit is not yet back in its cluster, and nothing once it is.
     #[serde(default)]
     pub rejoined: Option<Text>,
+    /// A shell script that removes what the stopped service leaves behind.
+    #[serde(default)]
+    pub cleanup: Option<Text>,
     /// The time limit from start to healthy.
     pub patience: Duration,
     /// The identity that its service stores, if it does.

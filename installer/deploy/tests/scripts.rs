@@ -467,7 +467,7 @@ fn packages(place: &Place, rpm: &str, records: &str) -> Result<(), String> {
     place.program(
         "rpm",
         &format!(
-            "case $1 in -q) cat {} ;; --eval) echo {} ;; *) echo rpm \"$@\" >>{} ;; esac",
+            "case $1 in -q) cat {} ;; -qa) ;; --eval) echo {} ;; *) echo rpm \"$@\" >>{} ;; esac",
             place.path("rpm"),
             place.path("root"),
             place.path("log")

@@ -19,6 +19,15 @@ impl Lab {
         assert!(output.status.success(), "{host}: {}{}", text(&output.stdout), text(&output.stderr));
     }
 
+    /// Makes the packages in a folder a repository of the host. The script `modify` changes its metadata before.
+    pub(crate) fn add_repository(&self, host: &str, folder: &Utf8Path, modify: &str) {
+        let script = format!("createrepo_c . && {modify}");
+        let output = Command::new("sh").args(["-c", &script]).current_dir(folder).output().unwrap();
+        assert!(output.status.success(), "{}", text(&output.stderr));
+        let define = r#"printf '[site]\nname=site\nbaseurl=file://%s\ngpgcheck=0\n' "$PWD" >/etc/yum.repos.d/site.repo"#;
+        self.in_copy(host, folder, define);
+    }
+
     /// Installs Debian's packages without their dependencies.
     pub(crate) fn install_debs(&self, host: &str, packages: &[&str]) {
         let folder = self.path("debs");

@@ -3,9 +3,7 @@
 //! Lab hosts share the machine's kernel. Its settings (FIPS mode, swap, SELinux) are therefore files that are mounted over those of
 //! the kernel, and a unit without a program stands for fapolicyd, which would guard the whole machine.
 
-use std::process::Command;
-
-use crate::harness::{Lab, text};
+use crate::harness::Lab;
 
 const MASTER: &str = r#"set -e
 mkdir -p /run/sys/kernel /run/sys/crypto && cp /proc/sys/kernel/hostname /proc/sys/kernel/osrelease /run/sys/kernel
@@ -90,13 +88,6 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
 fn add_modular_repository(lab: &Lab, host: &str) {
     let folder = lab.foreign_package("zookeeper", "");
     fs_err::write(lab.path("modules.yaml"), MODULE).unwrap();
-    let script =
-        format!("createrepo_c . && modifyrepo_c --mdtype=modules {} repodata", lab.path("modules.yaml"));
-    let output = Command::new("sh").args(["-c", &script]).current_dir(&folder).output().unwrap();
-    assert!(output.status.success(), "{}", text(&output.stderr));
-    lab.in_copy(
-        host,
-        &folder,
-        r#"printf '[site]\nname=site\nbaseurl=file://%s\ngpgcheck=0\n' "$PWD" >/etc/yum.repos.d/site.repo"#,
-    );
+    let modify = format!("modifyrepo_c --mdtype=modules {} repodata", lab.path("modules.yaml"));
+    lab.add_repository(host, &folder, &modify);
 }

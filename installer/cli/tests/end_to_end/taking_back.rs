@@ -1,16 +1,14 @@
 //! A host with an existing Mesos, a rollback, and a reset.
 
-use std::process::Command;
-
 use serde_json::Value;
 
-use crate::harness::{Lab, text};
-use crate::packages::packages;
+use crate::harness::Lab;
 
 const BY_HAND: &str = "/etc/mesos-slave/isolation";
 const FLAG: &str = "/etc/mesos-slave/gc_delay";
 /// Everything of a host that a run may change.
-const LISTING: &str = "{ rpm -qa; systemctl list-unit-files --no-legend; nft list ruleset
+const LISTING: &str = "{ rpm -qa; systemctl list-unit-files --no-legend; nft -s list ruleset
+systemctl list-units --no-legend 'mesos*' '*docker*'; ip route; ls /sys/class/net
 find /etc -xdev ! -name '*-' -printf '%p %M %u %g %l\n'; find /etc -xdev -type f ! -name '*-' -exec sha256sum {} +
 sysctl -a --pattern '^net.ipv4.(conf|ip_forward)'; } 2>&1 | sort";
 const HOSTS: [&str; 2] = ["master-1", "agent-1"];
@@ -18,9 +16,12 @@ const HOSTS: [&str; 2] = ["master-1", "agent-1"];
 #[test]
 fn what_is_there_is_adopted_changes_are_taken_back_and_all_of_it_goes_again() {
     let mut lab = Lab::up("taking-back", 1, 1);
-    lab.install("agent-1", "mesos-0");
+    lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
+    lab.install_by_hand("agent-1", &["mesos-0."]);
+    lab.on("agent-1", "iptables -A FORWARD -s 198.51.100.1 -o docker0 -j DROP");
     lab.on("agent-1", &format!("echo by-hand >{BY_HAND}; chmod 0640 {BY_HAND}; echo mine >/etc/mesos/note"));
     let listings = HOSTS.map(|host| lab.on(host, LISTING));
+    assert!(listings[1].contains("198.51.100.1"), "filter rules are listed: {}", listings[1]);
     let packages = HOSTS.map(|host| lab.on(host, "rpm -qa | sort"));
     a_host_with_mesos(&lab);
     there_and_back(&mut lab);
@@ -96,27 +97,42 @@ fn all_of_it_goes(lab: &Lab, before: &[String; 2]) {
     let again = lab.apply().exit(0);
     assert_eq!(again.totals(), [2, 0, 0, 0, 0], "{again}");
     lab.run("verify", &[]).exit(0);
+    // It has a unit, an interface, a route and filter rules, which all outlive the agent.
+    lab.apps("launch", &["address-mesos"]).exit(0);
     lab.run("reset", &["--yes", "--purge-data"]).exit(0);
     lab.on("agent-1", "! test -e /var/lib/mesos");
     lab.on("master-1", "! test -e /var/lib/zookeeper && ! test -e /var/lib/etcd/default.etcd");
 }
 
-impl Lab {
-    /// Installs a package of the release by hand.
-    fn install(&self, host: &str, prefix: &str) {
-        let mut rpms =
-            walkdir::WalkDir::new(packages()).into_iter().flatten().map(walkdir::DirEntry::into_path);
-        let is_it = |path: &std::path::PathBuf| {
-            let name = path.file_name().unwrap().to_str().unwrap();
-            name.starts_with(prefix) && name.ends_with(".rpm") && !name.ends_with(".src.rpm")
-        };
-        let rpm = rpms.find(is_it).unwrap();
-        let address = self.address(if host == "master-1" { 101 } else { 102 });
-        let mut copy = Command::new("scp");
-        copy.args(["-q", "-F", "/dev/null", "-i", self.dir().join("id_ed25519").as_str()]);
-        copy.args(["-o", &format!("UserKnownHostsFile={}", self.dir().join("known_hosts"))]);
-        let output = copy.arg(rpm).arg(format!("root@{address}:/root/by-hand.rpm")).output().unwrap();
-        assert!(output.status.success(), "{}", text(&output.stderr));
-        self.on(host, "dnf -y install /root/by-hand.rpm");
+#[test]
+fn requirements_go_with_their_packages_unless_others_need_them() {
+    let mut lab = Lab::up("requirements", 1, 0);
+    for (name, requires) in [
+        ("top", "ring-a, shared, earlier"),
+        ("ring-a", "ring-b"),
+        ("ring-b", "ring-a"),
+        ("shared", "below"),
+        ("below", "bash"),
+        ("earlier", "bash"),
+        ("mine", "shared"),
+    ] {
+        let folder =
+            lab.build_package(name, &format!("Version: 1\nRelease: 1\nRequires: {requires}"), "%files");
+        fs_err::create_dir_all(lab.path("site")).unwrap();
+        let file = format!("{name}-1-1.noarch.rpm");
+        fs_err::copy(folder.join(&file), lab.path("site").join(file)).unwrap();
     }
+    lab.add_repository("master-1", &lab.path("site"), "true");
+    lab.on("master-1", "dnf -y install earlier");
+
+    let roles = lab.path("roles");
+    fs_err::create_dir_all(&roles).unwrap();
+    fs_err::write(roles.join("top.toml"), "description = \"A package\"\npackages = [\"top\"]").unwrap();
+    lab.set_roles("master-1", &["top"]);
+    lab.set("packages", "provided", vec!["top"]);
+    lab.run("apply", &["--roles", roles.as_str(), "--yes"]).exit(0);
+    lab.on("master-1", "rpm -q ring-b && dnf -y install mine");
+    lab.run("reset", &["--roles", roles.as_str(), "--yes"]).exit(0);
+    let left = lab.on("master-1", "rpm -qa --qf '%{NAME}\\n' | sort | xargs");
+    assert_eq!(left, "below earlier lab-host-provides mine shared");
 }

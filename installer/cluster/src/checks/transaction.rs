@@ -13,7 +13,7 @@ pub(super) fn question(subject: &Subject<'_>) -> Option<Question> {
     let changes = subject.plan.iter().flat_map(|plan| plan.package_changes());
     let package = |change: &PackageChange| {
         let header = match change {
-            PackageChange::Remove { .. } => return None,
+            _ if change.is_removal() => return None,
             PackageChange::InstallProvided { .. } => None,
             _ => Some(Arc::from([])),
         };

@@ -74,6 +74,8 @@ done
 
 if [ "$extent" = all ]; then
     files pending "$state/pending"
+    first "$state/requirements"
+    [ -z "$first" ] || record requirements "$first"
     if [ -f "$state/receipt.json" ]; then
         records="${records}receipt$tab=$(base64 -w0 <"$state/receipt.json")$newline"
         # The inventory may no longer contain what an earlier run installed.

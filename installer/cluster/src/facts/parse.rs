@@ -35,6 +35,7 @@ const SINGULAR: &[&str] = &[
     "manager",
     "rpm",
     "receipt",
+    "requirements",
     "container",
     "enforcing",
     "firewall",
@@ -122,6 +123,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 facts.receipt = Receipt::from_text(&record.bytes()?);
                 facts.damaged_receipt = facts.receipt.is_none();
             }
+            "requirements" => facts.requirements = String::from_utf8_lossy(&record.bytes()?).into(),
             "package" => facts.add_package(record.package()?),
             "stat" => {
                 let file = record.stat()?;

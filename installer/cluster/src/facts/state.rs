@@ -64,6 +64,9 @@ pub struct Facts {
     /// The versions of packages that are installed more than once for one architecture,
     /// after an interrupted transaction.
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
+    /// The names of the packages that earlier runs installed as requirements of others, separated by spaces. Only `reset`
+    /// needs them, so they stay one text.
+    pub requirements: Box<str>,
     /// The existing files among those requested and those in the receipt.
     pub files: BTreeMap<HostPath, FileFacts>,
     /// The units known to systemd among those requested and those in the receipt.

@@ -325,6 +325,7 @@ impl RecordedUnit {
             settings: Vec::new(),
             first_start: None,
             rejoined: None,
+            cleanup: None,
             patience: PATIENCE,
             identity: None,
             tasks: None,

@@ -77,7 +77,7 @@ mod tests {
     }
 
     fn stop(unit: &str) -> Action {
-        Action::Stop(Stop { unit: unit.parse().unwrap() })
+        Action::Stop(Stop::new(unit.parse().unwrap()))
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Plans the removal of everything that earlier runs installed, from the receipt.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::graph::{Graph, NodeId};
@@ -15,7 +15,7 @@ use super::{
 };
 use crate::desired::{DesiredHost, ManagedUnit, SystemSetting};
 use crate::facts::Facts;
-use crate::receipt::Receipt;
+use crate::receipt::{MOST, Receipt};
 use camino::Utf8Path;
 use model::{HostPath, PackageName, UnitName};
 
@@ -28,7 +28,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
     if let Some(receipt) = &facts.receipt {
         let kept: Vec<&ManagedUnit> =
             desired.units.iter().filter(|unit| keeps_running(unit, receipt)).collect();
-        steps.extend(stops(receipt, facts, &kept));
+        steps.extend(stops(desired, receipt, facts, &kept));
         let files = files(receipt, facts);
         let packages = packages(receipt, facts);
         let concerns_systemd = |step: &Step| match &step.action {
@@ -74,13 +74,24 @@ fn keeps_running(unit: &ManagedUnit, receipt: &Receipt) -> bool {
     receipt.found_units.contains(&unit.name) && has_packages && !unit.quorum
 }
 
-/// The steps that stop running or enabled units besides the `kept` ones, in reverse start order.
-fn stops(receipt: &Receipt, facts: &Facts, kept: &[&ManagedUnit]) -> Vec<Step> {
+/// The steps that stop and clean up the units besides the `kept` ones, in reverse start order.
+fn stops(desired: &DesiredHost, receipt: &Receipt, facts: &Facts, kept: &[&ManagedUnit]) -> Vec<Step> {
     let ours = receipt.units.iter().rev().filter(|unit| kept.iter().all(|kept| kept.name != **unit));
-    let is_there = |unit: &&UnitName| facts.units.get(*unit).is_some_and(|now| is_up(now) || is_enabled(now));
-    let stop =
-        |unit: &UnitName| Step::new(Action::Stop(Stop { unit: unit.clone() }), "an earlier run started it");
-    ours.filter(is_there).map(stop).collect()
+    let is_found = |unit: &ManagedUnit| receipt.found_units.contains(&unit.name);
+    // Tasks from before the first run stay, and so does the network that they use.
+    let had_tasks = desired.units.iter().any(|unit| unit.tasks.is_some() && is_found(unit));
+    let stop = |unit: &UnitName| {
+        let now = facts.units.get(unit)?;
+        let known = desired.units.iter().find(|known| known.name == *unit && !is_found(known) && !had_tasks);
+        let cleanup = known.and_then(|known| known.cleanup.clone()).filter(|_| now.load != "not-found");
+        let reason = match cleanup {
+            Some(_) => "an earlier run started it; its leftover processes, interfaces and rules are removed",
+            None if is_up(now) || is_enabled(now) => "an earlier run started it",
+            None => return None,
+        };
+        Some(Step::new(Action::Stop(Stop { unit: unit.clone(), cleanup: Payload::new(cleanup) }), reason))
+    };
+    ours.filter_map(stop).collect()
 }
 
 /// The steps that remove the tool's files, and restore those that it replaced.
@@ -127,12 +138,15 @@ fn of_system(address: IpAddr, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
         .collect()
 }
 
-/// The step that removes packages installed by the tool. Packages that existed before in the desired version stay.
+/// The step that removes packages installed by the tool, with their requirements. Packages that existed before in the desired version stay.
 fn packages(receipt: &Receipt, facts: &Facts) -> Option<Step> {
     let brought = |name: &&PackageName| !receipt.found.get(*name).copied().unwrap_or(false);
     let installed = receipt.packages.keys().filter(brought).filter_map(|name| facts.packages.get(name));
-    let changes: Vec<PackageChange> =
-        installed.map(|package| PackageChange::Remove { from: package.nevra.clone() }).collect();
+    let ours = installed.map(|package| PackageChange::Remove { from: package.nevra.clone() });
+    let requirements: BTreeSet<PackageName> =
+        facts.requirements.split_whitespace().take(MOST).filter_map(|name| name.parse().ok()).collect();
+    let requirements = requirements.into_iter().map(|name| PackageChange::RemoveUnneeded { name });
+    let changes: Vec<PackageChange> = ours.chain(requirements).collect();
     let packages =
         Packages { changes, signed: false, held_by: Payload::default(), restarts: Payload::default() };
     let is_any = !packages.changes.is_empty();

@@ -24,7 +24,7 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
             let wait = AwaitHealthy { unit: unit.clone(), managed: Payload::new(member.clone()) };
             steps.push(Step::new(Action::AwaitHealthy(wait), "the other members have its data then"));
         }
-        let stop = Action::Stop(Stop { unit: unit.clone() });
+        let stop = Action::Stop(Stop::new(unit.clone()));
         steps.push(Step::new(stop, "no role of this host requires it any more"));
     }
     steps

@@ -71,8 +71,7 @@ impl Templates {
             let settings = role.units.iter().flat_map(|unit| &unit.settings);
             let of_settings =
                 settings.flat_map(|setting| setting.templates()).map(|template| (template, false));
-            let of_units = role.units.iter().flat_map(|unit| unit.first_start.iter().chain(&unit.rejoined));
-            let of_units = of_units.map(|script| (script, false));
+            let of_units = role.units.iter().flat_map(|unit| unit.scripts()).map(|script| (script, false));
             let of_facts = role.facts.iter().map(|fact| (&fact.script, false));
             let of_rules = role.verify.iter().filter_map(VerifyRule::script).map(|script| (script, false));
             for (named, has_item) in

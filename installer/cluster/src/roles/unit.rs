@@ -53,6 +53,10 @@ pub struct RoleUnit {
     /// Unlike health checks it runs only while the unit is waited for, so it may ask other hosts.
     #[schemars(extend("examples" = ["web/rejoined"]))]
     pub rejoined: Option<Spanned<String>>,
+    /// The template of a shell script that removes what the stopped service leaves behind, such as processes, interfaces and
+    /// filter rules. `reset` runs it after the stop, and again after an interruption.
+    #[schemars(extend("examples" = ["web/cleanup"]))]
+    pub cleanup: Option<Spanned<String>>,
     /// The time limit from start to healthy.
     #[serde(default = "patience")]
     #[schemars(extend("default" = "60s"))]
@@ -224,6 +228,11 @@ impl RoleUnit {
     /// The time limit from start to healthy.
     pub fn patience(&self) -> Duration {
         self.patience.into()
+    }
+
+    /// The templates of its scripts, without those of settings.
+    pub fn scripts(&self) -> impl Iterator<Item = &Spanned<String>> {
+        [&self.first_start, &self.rejoined, &self.cleanup].into_iter().flatten()
     }
 
     pub(super) fn check(&self, document: &mut Document) {

@@ -10,14 +10,17 @@ const MAIN_PROCESS: &str = include_str!("main_process.sh");
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
 /// `http_get ADDRESS:PORT PATH [FOLDER]`.
 const HTTP_GET: &str = include_str!("http_get.sh");
+/// `remove_chains CHAINS [RULES]`.
+const REMOVE_CHAINS: &str = include_str!("remove_chains.sh");
 
 /// The functions by the words with which scripts call them.
-const FUNCTIONS: [(&[&str], &str); 5] = [
+const FUNCTIONS: [(&[&str], &str); 6] = [
     (&["enter "], ENTER),
     (&["has_digest "], HAS_DIGEST),
     (&["http_get "], HTTP_GET),
     (&["listens "], LISTENS),
     (&["main_process ", "arguments_of "], MAIN_PROCESS),
+    (&["remove_chains "], REMOVE_CHAINS),
 ];
 
 /// Puts the functions that the script of a role calls before it.

@@ -321,6 +321,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         leader_has: None,
         first_start: None,
         rejoined: None,
+        cleanup: None,
         // Host `a` applies the setting of the whole cluster, whose value depends on the first file.
         settings: files
             .get(&0)

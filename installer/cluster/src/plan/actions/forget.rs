@@ -35,7 +35,7 @@ impl ActionKind for Forget {
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let state = ["pending", "runs", "original", "receipt.json", "holder"]
+        let state = ["pending", "runs", "original", "requirements", "receipt.json", "holder"]
             .map(|name| format!("{STATE_DIR}/{name}"));
         let commands = format!("rm -rf {} {CACHE_DIR}", state.join(" "));
         Ok(ManualStep::new("Remove the tool's own files", commands)

@@ -108,6 +108,11 @@ pub enum PackageChange {
         /// The installed version.
         from: Nevra,
     },
+    /// Removes a package that an earlier run installed as a requirement, unless a remaining package needs it.
+    RemoveUnneeded {
+        /// The package.
+        name: PackageName,
+    },
 }
 
 /// A package of the repository in a transaction.
@@ -129,6 +134,8 @@ enum Leaves<'a> {
     Provided(&'a PackageName),
     /// Nothing of this package.
     Nothing(&'a Nevra),
+    /// This package only if others need it.
+    Needed(&'a PackageName),
 }
 
 impl PackageChange {
@@ -136,6 +143,7 @@ impl PackageChange {
         match self {
             Self::InstallProvided { name } => Leaves::Provided(name),
             Self::Remove { from } => Leaves::Nothing(from),
+            Self::RemoveUnneeded { name } => Leaves::Needed(name),
             Self::Install { to, digest, header_sha1 }
             | Self::Upgrade { to, digest, header_sha1, .. }
             | Self::Downgrade { to, digest, header_sha1, .. }
@@ -148,7 +156,7 @@ impl PackageChange {
     pub fn name(&self) -> &PackageName {
         match self.leaves() {
             Leaves::Built(built) => &built.to.name,
-            Leaves::Provided(name) => name,
+            Leaves::Provided(name) | Leaves::Needed(name) => name,
             Leaves::Nothing(from) => &from.name,
         }
     }
@@ -157,7 +165,7 @@ impl PackageChange {
     pub fn built(&self) -> Option<Built<'_>> {
         match self.leaves() {
             Leaves::Built(built) => Some(built),
-            Leaves::Provided(_) | Leaves::Nothing(_) => None,
+            Leaves::Provided(_) | Leaves::Nothing(_) | Leaves::Needed(_) => None,
         }
     }
 
@@ -171,6 +179,11 @@ impl PackageChange {
         matches!(self, Self::Upgrade { .. } | Self::Downgrade { .. } | Self::Reinstall { .. })
     }
 
+    /// Whether the package is to be removed.
+    pub fn is_removal(&self) -> bool {
+        matches!(self.leaves(), Leaves::Nothing(_) | Leaves::Needed(_))
+    }
+
     /// The uploaded RPM.
     pub fn digest(&self) -> Option<&Digest> {
         self.built().map(|built| built.digest)
@@ -182,6 +195,7 @@ impl PackageChange {
             Leaves::Built(built) => built,
             Leaves::Provided(name) => return Ok(format!("install\t{name}\nexpect\t{name}\t-\n")),
             Leaves::Nothing(from) => return Ok(format!("remove\t{}\n", from.name)),
+            Leaves::Needed(name) => return Ok(format!("unneeded\t{name}\n")),
         };
         let (drops, is_there) = match self {
             Self::Repair { from, to, .. } => (superseded(from, to), from.contains(to)),
@@ -190,7 +204,8 @@ impl PackageChange {
             | Self::InstallProvided { .. }
             | Self::Upgrade { .. }
             | Self::Downgrade { .. }
-            | Self::Remove { .. } => (Vec::new(), false),
+            | Self::Remove { .. }
+            | Self::RemoveUnneeded { .. } => (Vec::new(), false),
         };
         let drops: String = drops.iter().map(|version| format!("drop\t{version}\n")).collect();
         let verb = if is_there { "reinstall" } else { "install" };
@@ -224,6 +239,7 @@ impl fmt::Display for PackageChange {
             }
             Self::Reinstall { to, .. } => write!(f, "reinstall {to}"),
             Self::Remove { from } => write!(f, "remove {from}"),
+            Self::RemoveUnneeded { name } => write!(f, "remove {name} if unneeded"),
         }
     }
 }
@@ -240,7 +256,7 @@ impl fmt::Display for Packages {
 
 impl ActionKind for Packages {
     fn sign(&self) -> Sign {
-        match self.changes.iter().all(|change| matches!(change, PackageChange::Remove { .. })) {
+        match self.changes.iter().all(PackageChange::is_removal) {
             true => Sign::Remove,
             false => Sign::Add,
         }
@@ -280,7 +296,7 @@ impl ActionKind for Packages {
                     let _ = write!(install, " \\\n    {name}");
                     names.push(name.as_str());
                 }
-                Leaves::Nothing(_) => {
+                Leaves::Nothing(_) | Leaves::Needed(_) => {
                     let _ = write!(remove, " {name}");
                 }
             }
@@ -312,7 +328,7 @@ impl ActionKind for Packages {
                     host.packages
                         .insert(name.clone(), InstalledPackage { nevra, header_sha1: String::new() });
                 }
-                Leaves::Nothing(from) => drop(host.packages.remove(&from.name)),
+                Leaves::Nothing(_) | Leaves::Needed(_) => drop(host.packages.remove(change.name())),
             }
         }
         Ok(())

@@ -4,6 +4,7 @@
 #   verify DIGEST FILE  checks an uploaded RPM, and deletes it if its digest differs (exit status 65, EX_DATAERR)
 #   install|reinstall WHAT  a file or a name for the package manager
 #   remove NAME  removes a package, but neither its dependents nor its dependencies
+#   unneeded NAME  removes a package afterwards, unless a remaining one needs it
 #   drop NAME-VERSION-RELEASE.ARCH  removes one of several installed versions of a package, replaced by another one
 #   expect NAME SHA1  the header digest that rpm must report afterwards; any build if SHA1 is `-`
 #   end  the last record, without which nothing is changed
@@ -20,7 +21,7 @@ if [ $# -gt 0 ]; then
 fi
 
 set --
-installs='' uploads='' reinstalls='' removes='' drops='' expected='' whole=''
+installs='' uploads='' reinstalls='' removes='' unneeded='' drops='' expected='' whole=''
 while IFS=$tab read -r verb a b; do
     case $verb in
     signed) set -- --setopt=localpkg_gpgcheck=1 ;;
@@ -34,6 +35,7 @@ while IFS=$tab read -r verb a b; do
         case $a in /*) uploads="$uploads $a" ;; esac
         ;;
     remove) removes="$removes $a" ;;
+    unneeded) unneeded="$unneeded $a" ;;
     drop) drops="$drops $a" ;;
     reinstall) reinstalls="$reinstalls $a" ;;
     expect) expected="$expected$a $b
@@ -71,20 +73,54 @@ while [ "$waited" -lt 60 ] && [ -n "$(holder)" ]; do
     waited=$((waited + 1))
 done
 
+# note_requirements SINCE BEFORE: records for `reset` the packages that were installed besides the expected ones. They are not
+# in the list BEFORE and replace none of it, and were installed after the time SINCE in the same transaction as an expected package.
+note_requirements() {
+    new=$(rpm -qa --nodigest --nosignature --qf '%{NAME} %{INSTALLTID}[ %{OBSOLETENAME}]\n' | before=$2 expected=$expected awk -v since="$1" '
+        function set(text, names,  list, n) { for (n = split(text, list); n; n--) names[list[n]] }
+        BEGIN { set(ENVIRON["before"], old); set(ENVIRON["expected"], ours) }
+        $1 in ours { if ($2 >= since) transactions[$2]; next }
+        { for (field = 1; field <= NF; field++) if ($field in old) next }
+        $1 != "gpg-pubkey" { came[$1] = $2 }
+        END { for (name in came) if (came[name] in transactions) printf " %s", name }')
+    [ -z "$new" ] || printf '%s' "$new" >>"$state/requirements"
+}
+
+# remove_unneeded NAME…: removes the installed ones of these packages that no other package needs, directly or indirectly. They
+# are removed together, since they may need each other.
+remove_unneeded() {
+    all=$(rpm -q --qf 'package %{NAME}\n' "$@" | sed -n 's/^package //p' | sort -u)
+    # shellcheck disable=SC2086
+    until [ -z "$all" ] || rpm -e --allmatches --test $all 2>/dev/null; do
+        free=$(for name in $all; do
+            users=$(LC_ALL=C rpm -e --allmatches --test "$name" 2>&1 | sed -n 's/.* is needed by (installed) \(.*\)-[^-]*-[^-]*$/\1/p')
+            [ -n "$users" ] && printf '%s\n' "$users" | grep -qvxF -- "$all" || echo "$name"
+        done)
+        # rpm refuses them only together, for example as two providers of what another package needs. Then all of them stay.
+        [ "$free" != "$all" ] || return 0
+        all=$free
+    done
+    # shellcheck disable=SC2086
+    [ -z "$all" ] || rpm -e --allmatches $all
+}
+
 # Names and paths of uploads contain no blanks. dnf's `install` also downgrades packages; yum fails if all are
 # older, and has the separate command `downgrade`.
 # shellcheck disable=SC2086
 (
     if [ -n "$drops" ]; then rpm -e --nodeps $drops </dev/null || exit; fi
     if [ -n "$installs" ]; then
+        since=$(date +%s) before=$(rpm -qa --nodigest --nosignature --qf '%{NAME}\n') || exit
         "$manager" -y "$@" install $installs </dev/null
         status=$?
+        note_requirements "$since" "$before" || exit
         # A name instead of a file would give the version before the newest one.
         [ "${manager##*/}" = yum ] && [ -n "$uploads" ] && "$manager" -y "$@" downgrade $uploads </dev/null >/dev/null 2>&1 && status=0
         [ "$status" = 0 ] || exit "$status"
     fi
     # The package manager would also remove packages that others have installed.
     if [ -n "$removes" ]; then rpm -e --allmatches $removes </dev/null || exit; fi
+    if [ -n "$unneeded" ]; then remove_unneeded $unneeded </dev/null || exit; fi
     if [ -n "$reinstalls" ]; then "$manager" -y "$@" reinstall $reinstalls </dev/null || exit; fi
 )
 status=$?

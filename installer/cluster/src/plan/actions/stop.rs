@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
+use crate::desired::Text;
 use crate::facts::STATE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
@@ -19,6 +20,20 @@ const SCRIPT: &str = include_str!("stop.sh");
 pub struct Stop {
     /// The unit.
     pub unit: UnitName,
+    /// The script that removes what the service leaves behind.
+    #[serde(skip)]
+    pub cleanup: Payload<Option<Text>>,
+}
+
+impl Stop {
+    /// Stops a unit without a cleanup.
+    pub fn new(unit: UnitName) -> Self {
+        Self { unit, cleanup: Payload::new(None) }
+    }
+
+    fn cleanup(&self) -> Result<&str, NoPayload> {
+        Ok(self.cleanup.get()?.as_deref().unwrap_or_default())
+    }
 }
 
 impl fmt::Display for Stop {
@@ -33,13 +48,14 @@ impl ActionKind for Stop {
     }
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let command = Command::script(SCRIPT, [STATE_DIR, self.unit.as_str()]);
+        let command = Command::script(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup()?]);
         Ok(Remote::Run(Invocation::new(self.to_string(), command)))
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let unit = &self.unit;
-        Ok(ManualStep::new(format!("Stop and disable `{unit}`"), format!("systemctl disable --now {unit}")))
+        let commands = format!("systemctl disable --now {unit}\n{}", self.cleanup()?);
+        Ok(ManualStep::new(format!("Stop and disable `{unit}`"), commands.trim_end()))
     }
 
     #[cfg(feature = "test-support")]

@@ -1,6 +1,7 @@
 # shellcheck shell=sh
-# Stops and disables a unit, even if its file no longer exists. $1: the state folder, $2: the unit.
+# Stops and disables a unit, even if its file no longer exists. $1: the state folder, $2: the unit, $3: its cleanup.
 systemctl stop -- "$2" || exit
+(eval "${3-}") </dev/null || exit
 if [ "$(systemctl show -p UnitFileState -- "$2")" != UnitFileState= ]; then systemctl disable -- "$2" || exit; fi
 systemctl reset-failed -- "$2" 2>/dev/null
 rm -f -- "$1/pending/$2"

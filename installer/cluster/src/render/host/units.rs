@@ -91,6 +91,7 @@ impl<'a> Work<'_, 'a> {
             first_start: self.first_start(role, unit),
             health: unit.health.iter().filter_map(|health| self.health(health)).collect(),
             rejoined: unit.rejoined.as_ref().and_then(|name| self.script(role, name)).map(Into::into),
+            cleanup: unit.cleanup.as_ref().and_then(|name| self.script(role, name)).map(Into::into),
             patience: unit.patience(),
             identity: unit.identity.as_ref().and_then(|identity| self.identity(identity)),
             tasks: unit.tasks.as_ref().map(|tasks| Tasks {
