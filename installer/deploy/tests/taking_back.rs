@@ -246,6 +246,23 @@ fn a_rollback_brings_back_the_files_packages_and_units_of_its_run() {
 }
 
 #[test]
+fn a_rollback_waits_until_members_have_rejoined_unless_their_ports_change() {
+    for (port, waits) in [(1, true), (2, false)] {
+        let ((bench, set), mut hosts) = (Bench::settled(), three(&[(0, 7)]));
+        hosts.iter_mut().for_each(|host| host.units[0].rejoined = Some("script".into()));
+        assert!(bench.apply(&hosts, &set).all_well());
+        // The script of `a` would ask `c` on a port that the rollback closes.
+        hosts[2].units[0].health[0].port = port;
+        let done = bench.rollback(&hosts, None);
+        let mut awaited = done.plans[0].steps.iter().filter_map(|step| match &step.action {
+            Action::AwaitHealthy(wait) => wait.managed.get().ok(),
+            _ => None,
+        });
+        assert_eq!(awaited.next().unwrap().rejoined.is_some(), waits, "{done:?}");
+    }
+}
+
+#[test]
 fn a_host_that_cannot_be_asked_is_left_out_of_a_rollback() {
     for outcome in [Outcome::Failed, Outcome::Unreachable] {
         let (bench, set) = Bench::settled();

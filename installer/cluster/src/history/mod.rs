@@ -53,6 +53,8 @@ pub struct EarlierState {
     pub desired: DesiredHost,
     /// The packages from a repository, without paths and sizes of their files on this machine.
     pub packages: Vec<BuiltPackage>,
+    /// Whether its members of quorums that have a script `rejoined` had the inventory's ports; `None` if it has no such member.
+    pub has_same_ports: Option<bool>,
 }
 
 impl StoredRecord {

@@ -204,6 +204,15 @@ impl Record {
         None
     }
 
+    /// See [`EarlierState::has_same_ports`].
+    fn has_same_ports(&self, inventory: &DesiredHost) -> Option<bool> {
+        let ports = |health: &[HealthCheck]| health.iter().map(|check| check.port).collect::<BTreeSet<_>>();
+        let is_same = |now: &ManagedUnit| {
+            self.units.iter().any(|then| then.name == now.name && ports(&then.health) == ports(&now.health))
+        };
+        inventory.units.iter().filter(|now| now.quorum && now.rejoined.is_some()).map(is_same).min()
+    }
+
     /// Converts the record to a desired state. Everything except data is taken from the inventory and the roles.
     pub(super) fn state(
         self,
@@ -238,6 +247,7 @@ impl Record {
         if let Some((role, _)) = data(cluster, &self.host).into_iter().find(is_moved) {
             return Err(RecordError::Data { role });
         }
+        let has_same_ports = self.has_same_ports(inventory);
         let units: Result<Vec<_>, _> = self
             .units
             .into_iter()
@@ -276,7 +286,7 @@ impl Record {
             requires: BTreeSet::new(),
             license: String::new(),
         };
-        Ok(EarlierState { desired, packages: self.packages.into_iter().map(built).collect() })
+        Ok(EarlierState { desired, packages: self.packages.into_iter().map(built).collect(), has_same_ports })
     }
 }
 
@@ -295,9 +305,7 @@ impl RecordedUnit {
     ) -> Result<ManagedUnit, RecordError> {
         let Self { name, role, packages, reads, health } = self;
         if let Some(now) = inventory.units.iter().find(|unit| unit.name == name) {
-            // The script `rejoined` has today's ports.
-            let mut unit =
-                ManagedUnit { packages, reads, health, rejoined: None, image: None, ..now.clone() };
+            let mut unit = ManagedUnit { packages, reads, health, image: None, ..now.clone() };
             // A setting without a recorded value is left unchanged, and so is what the whole ensemble stores.
             unit.settings.retain_mut(|setting| match settings.get(&setting.name) {
                 Some(wanted) if !setting.stored_by_unit => {

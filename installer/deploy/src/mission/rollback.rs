@@ -1,7 +1,8 @@
 //! The mission of `rollback`: hosts as an earlier run left them, from the records on the hosts.
 //!
 //! The records of a host affect that host only. What all hosts share is the choice of the latest run. For this choice
-//! a run counts only if more than one host has a record of it, or if this machine started it.
+//! a run counts only if more than one host has a record of it, or if this machine started it. The records of members of quorums
+//! also decide whether restarted units can be waited for until they have rejoined.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -114,11 +115,19 @@ impl Rollback {
         };
         let run = run.name.clone();
         let local: BTreeMap<Digest, BuiltPackage> = repository.into_iter().flat_map(local_packages).collect();
+        // The scripts `rejoined` ask members on the inventory's ports, which must be known to be theirs.
+        let states = histories.values().filter_map(|records| as_of(records, &run)?.state.as_ref().ok());
+        let has_same_ports = states.filter_map(|state| state.has_same_ports).min() == Some(true);
         let (mut targets, mut absent) = (BTreeMap::new(), Vec::new());
         for (host, records) in histories {
             match as_of(records, &run) {
                 Some(record) => {
-                    let target = record.state.clone().map(|state| target(state, &local));
+                    let target = record.state.clone().map(|mut state| {
+                        if !has_same_ports {
+                            state.desired.units.iter_mut().for_each(|unit| unit.rejoined = None);
+                        }
+                        target(state, &local)
+                    });
                     targets.insert(host.clone(), target);
                 }
                 None => absent.push(host.clone()),
