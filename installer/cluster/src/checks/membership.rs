@@ -181,7 +181,9 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     };
     let missing = ensemble.hosts.iter().filter(|(_, member, view)| !is_ready(member, view));
     let missing: Vec<&str> = missing.map(|(host, ..)| host.name.as_str()).collect();
-    let before = ensemble.known().len().max(old.len() + leaving.len());
+    let known = ensemble.known();
+    let before = known.len().max(old.len() + leaving.len());
+    let emptied = ensemble.joining().into_iter().find(|member| known.iter().any(|known| known.is(member)));
     let (why, remedy) = if !missing.is_empty() {
         let missing = missing.join(", ");
         let why = format!("{missing} does not serve or was not asked");
@@ -196,6 +198,10 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
         let remedy = "Take at most two hosts away at a time, and only after new members have joined: give the others the role \
                       back for now.";
         (why, remedy.to_owned())
+    } else if let Some(emptied) = emptied.filter(|_| has_lists(ensemble) && old.len() < majority(before)) {
+        // It would start with the shorter list beside the leaving members, and their exchange of votes blocks the next election.
+        let why = format!("{} has lost its data", emptied.name);
+        (why, format!("Give the leaving hosts their roles back for one run, which repairs {}.", emptied.name))
     } else {
         return Vec::new();
     };

@@ -225,11 +225,13 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
     let serves = |last: u8| format!("member follower{}", list(last));
     let silent = "m1 does not serve or was not asked";
     type Case<'a> = (&'a str, &'a [u8], &'a [u8], Option<String>, &'a str);
-    let cases: [Case<'_>; 8] = [
+    let cases: [Case<'_>; 10] = [
         ("zookeeper", &[1], &[2, 3], Some(serves(3)), ""),
         ("zookeeper", &[1], &[2, 3], Some(format!("member{}", list(3))), silent),
         ("zookeeper", &[1], &[2, 3], None, silent),
         ("etcd", &[1], &[2, 3], None, silent),
+        ("zookeeper", &[1, 2, 3], &[4, 5], Some(serves(5)), ""),
+        ("zookeeper", &[1, 2, 3], &[4, 5], Some("empty".to_owned()), "m1 has lost its data"),
         ("zookeeper", &[1], &[2, 3, 4, 5], Some(serves(5)), "only 1 of 5 members would remain"),
         ("mesos-master", &[1], &[2, 3, 4, 5], Some(serves(1)), "only 1 of 5 members would remain"),
         // Its members are removed one after another while all of them run.
@@ -247,8 +249,12 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
             facts.receipt = Some(receipt);
             facts.units.insert(unit.clone(), UnitFacts::running());
         }
+        let fact = format!("{}_member", role.replace('-', "_"));
         if let Some(said) = &said {
-            bench.fact("m1", &format!("{}_member", role.replace('-', "_")), said);
+            bench.fact("m1", &fact, said);
+        }
+        for number in &stay[1..] {
+            bench.fact(&format!("m{number}"), &fact, &serves(5));
         }
         let findings = bench.findings();
         assert_eq!(
