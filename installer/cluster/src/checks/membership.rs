@@ -199,7 +199,7 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
                       back for now.";
         (why, remedy.to_owned())
     } else if let Some(emptied) = emptied.filter(|_| has_lists(ensemble) && old.len() < majority(before)) {
-        // It would start with the shorter list beside the leaving members, and their exchange of votes blocks the next election.
+        // It would start with the shorter list beside the leaving members, which has left an ensemble without a leader.
         let why = format!("{} has lost its data", emptied.name);
         (why, format!("Give the leaving hosts their roles back for one run, which repairs {}.", emptied.name))
     } else {
