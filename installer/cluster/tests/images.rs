@@ -22,6 +22,11 @@ pull)
     put "${name%:v1}@$digest" "$digest"
     case $2 in *@*) ;; *) put "$2" "$digest" ;; esac
     ;;
+create)
+    echo create >>said
+    [ ! -s refusals ] || { head -n 1 refusals >&2; sed -i 1d refusals; exit 1; }
+    ;;
+rm) echo "$*" >>said ;;
 tag) echo "tag $2 $3" >>said; put "$3" "${2#*@}" ;;
 images)
     case $2 in
@@ -44,7 +49,7 @@ impl Host {
         assert!(
             Command::new("chmod").arg("+x").arg(host.0.path().join("docker")).status().unwrap().success()
         );
-        for name in ["ensure-image", "image-digest"] {
+        for name in ["ensure-image", "free-name", "image-digest"] {
             fs_err::copy(format!("{SCRIPTS}/{name}"), host.0.path().join(name)).unwrap();
             assert!(
                 Command::new("chmod").arg("+x").arg(host.0.path().join(name)).status().unwrap().success()
@@ -96,6 +101,16 @@ impl Host {
 
 fn digest(digit: char) -> String {
     format!("sha256:{}", digit.to_string().repeat(64))
+}
+
+#[test]
+fn a_name_is_free_only_once_a_container_could_have_it() {
+    let host = Host::new();
+    let conflict = "Conflict. The container name \"/node\" is already in use by container \"bc23\".\n";
+    fs_err::write(host.0.path().join("refusals"), conflict.repeat(2)).unwrap();
+    host.run("free-name", &["node", "calico/node:v1"]);
+    let said = fs_err::read_to_string(host.0.path().join("said")).unwrap();
+    assert_eq!(said, "create\nrm -f node\ncreate\nrm -f node\ncreate\nrm -v node\n");
 }
 
 #[test]
