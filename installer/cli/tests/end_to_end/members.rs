@@ -65,10 +65,29 @@ fn members_come_and_go_and_all_data_stays() {
     assert_eq!(refused.started(), Vec::<String>::new());
     // A remaining master is between two starts, as a leader is after a lost connection.
     lab.on("master-1", "systemctl kill -s KILL mesos-master");
+    // Another one has lost its disk, and gets the data before any member leaves.
+    let empty = "rm -rf /var/lib/etcd/* /var/lib/zookeeper/* /var/lib/mesos/*";
+    let units = "mesos-master etcd zookeeper";
+    lab.on(
+        "master-2",
+        &format!("systemctl stop {units}; {empty}; systemctl start --no-block etcd zookeeper"),
+    );
     // Without their roles they are stopped one after another, so that the last one has all data.
     for count in [3, 1] {
         lab.keep_masters(&all, count);
-        lab.apply().exit(0);
+        let run = lab.apply().exit(0);
+        if count == 3 {
+            let later = run.events.iter().find(|event| event["name"] == "membership").unwrap();
+            assert!(
+                later["remedy"].as_str().unwrap().contains("stop and disable zookeeper.service"),
+                "{later}"
+            );
+            assert!(
+                run.position("step-finished", "master-2", "wait for zookeeper.service")
+                    < run.position("step-finished", "master-4", "stop and disable zookeeper.service"),
+                "{run}"
+            );
+        }
         lab.assert_data(&["before", "with-three", "with-five"], &MASTERS[..count]);
         lab.run("verify", &[]).exit(0);
     }

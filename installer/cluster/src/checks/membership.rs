@@ -69,7 +69,7 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
         return problems;
     }
     let serves = ensemble.views().any(|(_, view)| view.serves);
-    if let ([first, _, ..], true) = (ensemble.moved.as_slice(), serves && has_lists(ensemble)) {
+    if let ([first, _, ..], true) = (ensemble.moved.as_slice(), serves && ensemble.has_lists()) {
         let moved = ensemble.moved.iter().map(|host| host.as_str()).collect::<Vec<_>>().join(", ");
         let seen =
             format!("{moved} have other addresses in the inventory than in the running {role} ensemble");
@@ -103,7 +103,7 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
         return Vec::new();
     }
     let about = new.first().or(old.first()).map(|member| &member.name);
-    if let (true, [alone], false) = (has_lists(ensemble), old.as_slice(), unasked.is_empty()) {
+    if let (true, [alone], false) = (ensemble.has_lists(), old.as_slice(), unasked.is_empty()) {
         let seen = format!(
             "{role} runs on {} alone and pauses until the new members serve with it, and there is no report from {}",
             alone.name,
@@ -159,11 +159,6 @@ fn elsewhere<'a>(input: &'a Input<'_>, ensemble: &'a Membership<'_>) -> impl Ite
     })
 }
 
-/// Whether every member has a list or a number of members of its own, which changes with its restart.
-fn has_lists(ensemble: &Membership<'_>) -> bool {
-    ensemble.role.ensemble.as_ref().is_some_and(|declared| declared.leaves_stopped)
-}
-
 /// Running members that the run would stop although the remaining ones cannot do without them.
 fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let (role, old) = (&ensemble.role.name, ensemble.old());
@@ -192,14 +187,14 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
              back for one run."
         );
         (why, remedy)
-    } else if old.is_empty() || has_lists(ensemble) && old.len() + 1 < majority(before) {
+    } else if old.is_empty() || ensemble.has_lists() && old.len() + 1 < majority(before) {
         // The last one leaves while it is healthy, which takes a majority of the old members.
         let why = format!("only {} of {before} members would remain", old.len());
         let remedy = "Take at most two hosts away at a time, and only after new members have joined: give the others the role \
                       back for now.";
         (why, remedy.to_owned())
-    } else if let Some(emptied) = emptied.filter(|_| has_lists(ensemble) && old.len() < majority(before)) {
-        // It would start with the shorter list beside the leaving members, which has left an ensemble without a leader.
+    } else if let Some(emptied) = emptied.filter(|_| ensemble.has_lists() && old.len() < majority(before)) {
+        // A `Repair` cannot come first, and the others are no majority of the members that they know.
         let why = format!("{} has lost its data", emptied.name);
         (why, format!("Give the leaving hosts their roles back for one run, which repairs {}.", emptied.name))
     } else {
@@ -221,7 +216,7 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
 /// The removed members that must be stopped, each with a question that tests it.
 fn leaving<'a>(ensemble: &'a Membership<'_>) -> Vec<(&'a ListedMember, Question)> {
     let port = ensemble.wanted.members.first().map(|member| member.port).unwrap_or_default();
-    let leaving = ensemble.leaving().into_iter().filter(|_| has_lists(ensemble));
+    let leaving = ensemble.leaving().into_iter().filter(|_| ensemble.has_lists());
     let question =
         |known: &'a ListedMember| (known, Question::Connect { address: known.address.clone(), port });
     leaving.map(question).collect()
@@ -257,10 +252,7 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
         // This run stops it, if its host has no role but is in the inventory.
         let stops = |known: &ListedMember| {
             let mut hosts = input.hosts.iter().filter(|subject| subject.leaves(ensemble.role.name.as_str()));
-            hosts.any(|subject| {
-                known.address == subject.host.address.to_string()
-                    || known.address == subject.host.name.as_str()
-            })
+            hosts.any(|subject| known.is_on(subject.host))
         };
         let running =
             leaving(&ensemble).into_iter().filter(|(known, question)| said(question) && !stops(known));

@@ -186,19 +186,19 @@ fn majority_of(
     let of = &of.value;
     let members = input.cluster.with_role(of.as_str()).count();
     let wanted = majority(members) as u64;
+    // Members that this run stops, or that an interrupted one has stopped.
+    let leaving = input.hosts.iter().filter(|subject| subject.leaves(of.as_str())).count();
+    let before = majority(members + leaving) as u64;
+    let is_expected = |now: &u64| (wanted..=before).contains(now);
     let mut problems = Vec::new();
     let written = file.as_ref().and_then(|path| Some((path, subject.desired.files.get(path)?)));
     let written = written.and_then(|(path, file)| Some((path, file.content.trim().parse::<u64>().ok()?)));
-    if let Some((path, written)) = written.filter(|(_, written)| *written != wanted) {
+    if let Some((path, written)) = written.filter(|(_, written)| !is_expected(written)) {
         let seen =
             format!("{path} would say {written}, and a majority of {members} hosts with {of} is {wanted}");
         problems.push(fail(seen, &format!("Correct the template of {path}.")));
     }
     let now = subject.fact(fact.as_str()).and_then(|value| value.parse::<u64>().ok());
-    // Members that this run stops, or that an interrupted one has stopped.
-    let leaving = input.hosts.iter().filter(|subject| subject.leaves(of.as_str())).count();
-    let before = majority(members + leaving) as u64;
-    let is_expected = |now: &u64| (wanted..=before).contains(now);
     let Some(now) = now.filter(|now| !is_expected(now)) else { return problems };
     let seen = format!(
         "a member that takes {now} for the majority is there, and a majority of the inventory's {members} hosts with {of} is \

@@ -22,7 +22,14 @@ impl Component for ZooKeeper {
         let ill = ensemble.ill();
         // After an interruption, the only server with data may wait for those in its list.
         let is_begun = old.len() == 1 && added == 0;
-        if !ill.is_empty() && !new.is_empty() && !is_begun {
+        // A disk was lost after the leaving servers had stopped. The others serve again with the shorter list: every write has
+        // reached one of them.
+        let is_shrunk = added == 0
+            && !leaving.is_empty()
+            && ensemble.unasked().is_empty()
+            && ill.len() == old.len()
+            && old.len() >= ensemble.wanted.quorum;
+        if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
         }
         match (old.len(), added, leaving.len()) {

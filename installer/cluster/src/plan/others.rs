@@ -1,4 +1,4 @@
-//! The restart of a member of a quorum needs the others. They were healthy when the facts were gathered, but a run takes time.
+//! The restart or stop of a member of a quorum needs the others. They were healthy when the facts were gathered, but a run takes time.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -17,6 +17,7 @@ struct Peers {
 }
 
 /// Gives each restart of a member, and the files that wait for it, the health checks of the others, which must pass before.
+/// The wait before a member leaves gets those of the remaining ones.
 /// Without a majority of healthy members there is nothing to preserve.
 ///
 /// `hosts` have the addresses at which others reach them; their services may listen at another one.
@@ -39,6 +40,17 @@ pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) 
             let (name, others) = match (&mut step.action, held_by) {
                 (Action::Restart(restart), _) => (restart.unit.clone(), &mut restart.others),
                 (Action::WriteFile(file), Some(unit)) => (unit, &mut file.others),
+                (Action::AwaitHealthy(wait), _) => {
+                    let is_left = desired.units.iter().all(|unit| unit.name != wait.unit);
+                    if let (true, Some(peers), Ok(own)) =
+                        (is_left, quorums.get(&wait.unit), wait.managed.get())
+                        && let Some(mut all) = peers.without(&desired.host, own)
+                    {
+                        all.health.extend(own.health.iter().cloned());
+                        wait.managed = Payload::new(all);
+                    }
+                    continue;
+                }
                 _ => continue,
             };
             let unit = desired.units.iter().find(|unit| unit.name == name);

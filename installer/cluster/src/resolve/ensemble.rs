@@ -68,9 +68,17 @@ pub struct ListedMember {
 impl ListedMember {
     /// Whether it is this member, listed with its address, its name or its full name.
     pub fn is(&self, member: &Member) -> bool {
+        self.has(&member.name, &member.address)
+    }
+
+    /// Whether it is listed with the address, the name or the full name of this host.
+    pub fn is_on(&self, host: &ClusterHost) -> bool {
+        self.has(&host.name, &host.address.to_string())
+    }
+
+    fn has(&self, name: &HostName, address: &str) -> bool {
         let is_domain = |rest: &str| rest.is_empty() || rest.starts_with('.');
-        self.address == member.address
-            || self.address.strip_prefix(member.name.as_str()).is_some_and(is_domain)
+        self.address == address || self.address.strip_prefix(name.as_str()).is_some_and(is_domain)
     }
 }
 

@@ -14,7 +14,7 @@ use crate::mission::{Histories, Mission};
 use cluster::desired::DesiredHost;
 use cluster::facts::{Facts, FactsQuery};
 use cluster::history::{RunRecord, Units};
-use cluster::membership;
+use cluster::membership::{self, Repair};
 use cluster::resolve::ClusterHost;
 
 /// Connects to the hosts in `hosts` and gathers their facts.
@@ -40,6 +40,7 @@ pub(super) fn gather<'a>(
             target: None,
             executed: Executed::default(),
             earlier: 0,
+            deferred: None,
         });
         hosts.collect()
     })
@@ -119,7 +120,10 @@ impl Run<'_> {
     pub(super) fn learn(&mut self) -> Result<(), RunError> {
         let facts = self.all_facts();
         let learned = membership::learned(self.options.cluster, &facts);
+        let repair = Repair::needed(self.options.cluster, &facts);
         self.waiting = membership::waiting(self.options.cluster, &facts);
+        self.waiting.extend(repair.iter().flat_map(|repair| repair.emptied.iter().cloned()));
+        self.repair = repair;
         let is_same = learned.is_none() && !self.is_learned;
         self.is_learned = learned.is_some();
         if is_same {

@@ -43,6 +43,8 @@ pub struct HostRun<'a> {
     pub(super) executed: Executed,
     /// The number of changes by earlier plans of this run.
     pub(super) earlier: usize,
+    /// Its steps, if they wait for the next plan of the run.
+    pub(super) deferred: Option<HostPlan>,
 }
 
 /// A connected host.
@@ -109,6 +111,11 @@ impl HostRun<'_> {
     /// The plan, if there is one.
     pub fn steps(&self) -> Option<&HostPlan> {
         self.plan.as_ref()?.as_ref().ok()
+    }
+
+    /// The steps that the host lacks, even if they wait for a later plan, or why they are not known; `None` before planning.
+    pub fn drift(&self) -> Option<Result<&HostPlan, &CannotPlan>> {
+        Some(self.plan.as_ref()?.as_ref().map(|plan| self.deferred.as_ref().unwrap_or(plan)))
     }
 
     /// The plan and the package set, if there are both.
@@ -219,6 +226,14 @@ impl HostRun<'_> {
         });
     }
 
+    /// Leaves the host unchanged in this plan, and keeps its steps for the operator to see.
+    pub(super) fn defer(&mut self) {
+        if let Some(Ok(plan)) = &mut self.plan {
+            self.deferred = Some(std::mem::replace(plan, HostPlan::new(plan.host.clone(), Vec::new())));
+            self.target = None;
+        }
+    }
+
     /// The task of executing the plan; `None` without a plan.
     pub(super) fn task(&mut self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<HostTask<'_>> {
         let intent = self.intent(mission, cluster, run)?;
@@ -265,7 +280,7 @@ impl HostRun<'_> {
     /// Removes the report and the plan before the next one.
     pub(super) fn begin_again(&mut self) {
         self.earlier = self.report.take().map_or(self.earlier, |report| report.changes);
-        (self.plan, self.target) = (None, None);
+        (self.plan, self.target, self.deferred) = (None, None, None);
     }
 
     /// Reports that the host has not joined its ensemble.

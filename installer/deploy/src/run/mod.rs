@@ -25,6 +25,7 @@ use crate::execute::execute;
 use crate::host::{Cancel, Connect};
 use crate::mission::{Checked, Mission};
 use cluster::desired::DesiredHost;
+use cluster::membership::Repair;
 use cluster::plan::{self, HostPlan, PlanError, PlannedHost};
 use cluster::repository::VerifiedPackages;
 use cluster::resolve::Cluster;
@@ -65,10 +66,12 @@ pub struct Run<'a> {
     pub hosts: Vec<HostRun<'a>>,
     /// Whether the hosts were rendered with the existing members of ensembles.
     is_learned: bool,
-    /// The members of ensembles that join after the next plan.
+    /// The members of ensembles that call for a further plan: they join in it, or others leave in it after their repair.
     waiting: Vec<HostName>,
     /// The number of further plans for them.
     further_plans: usize,
+    /// The repair of members that the next plan is limited to.
+    repair: Option<Repair>,
     verified: VerifiedPackages,
 }
 
@@ -82,11 +85,10 @@ impl<'a> Run<'a> {
         let hosts = gather::gather(&options, hosts)?;
         let verified = VerifiedPackages::default();
         let (waiting, further_plans) = (Vec::new(), 0);
-        let mut run = Self { options, hosts, is_learned: false, waiting, further_plans, verified };
+        let mut run =
+            Self { options, hosts, is_learned: false, waiting, further_plans, repair: None, verified };
         run.refuse_locked()?;
         run.learn()?;
-        // The members may have to restart before another one joins. One that lies could ask for that without end.
-        run.further_plans = 2 * run.waiting.len();
         Ok(run)
     }
 
@@ -111,6 +113,8 @@ impl<'a> Run<'a> {
                     self.announce();
                 } else {
                     self.agree(operator)?;
+                    // The members may have to restart before another one joins. One that lies could ask for that without end.
+                    self.further_plans = 2 * self.waiting.len();
                 }
                 self.execute(mission)?;
                 self.confirm(mission)?;
@@ -124,7 +128,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Prepares the next plan if more members of an ensemble can join now.
+    /// Prepares the next plan if more members of an ensemble can join or leave now.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         let members_wait = !self.waiting.is_empty()
             && mission.checked() == Checked::All
@@ -154,6 +158,9 @@ impl<'a> Run<'a> {
     pub fn plan(&mut self, mission: &dyn Mission) {
         let RunOptions { cluster, adopt, .. } = self.options;
         self.hosts.iter_mut().for_each(|host| host.plan(mission, cluster, adopt));
+        if mission.checked() == Checked::All {
+            self.defer_leaving();
+        }
         let planned = self.hosts.iter_mut().filter_map(|host| {
             let desired = Arc::clone(host.desired());
             Some((host.resolved.address, desired, host.plan.as_mut()?.as_mut().ok()?))
@@ -210,6 +217,10 @@ impl<'a> Run<'a> {
     fn report_rest(&mut self) {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
             let (outcome, error) = match host.steps().map_or(0, HostPlan::changes) {
+                0 if host.deferred.is_some() => {
+                    let why = "its members keep running until the remaining ones have their data";
+                    (Outcome::Skipped, Some(why.to_owned()))
+                }
                 0 => (Outcome::Unchanged, None),
                 _ => (Outcome::Skipped, Some("interrupted before anything was changed".to_owned())),
             };
@@ -220,7 +231,7 @@ impl<'a> Run<'a> {
     /// Reports the pending changes, for a run that ends after planning.
     pub fn report_pending(&mut self) {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
-            let changes = host.steps().map_or(0, HostPlan::changes);
+            let changes = host.drift().and_then(Result::ok).map_or(0, HostPlan::changes);
             let outcome = if changes > 0 { Outcome::Changed } else { Outcome::Unchanged };
             host.report(outcome, changes, None);
         }

@@ -172,7 +172,7 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
     let healthy = sick.is_empty();
     let names: Vec<&str> = units.iter().map(|(unit, _)| unit.name.as_str()).collect();
     let seen = if healthy { names.join(", ") } else { sick.join("; ") };
-    let drift = match &host.plan {
+    let drift = match host.drift() {
         None => (false, "it was not planned".to_owned()),
         Some(Ok(plan)) if plan.steps.is_empty() => {
             (true, "packages, files and units match the inventory".to_owned())

@@ -6,7 +6,8 @@ use super::{Bench, INVENTORY};
 use cluster::desired::DesiredHost;
 use cluster::facts::{Answer, Facts, FactsQuery, FileFacts, Question, UnitFacts};
 use cluster::inventory::Rollout;
-use cluster::plan::{self, Graph, HostPlan, Node, PlannedHost};
+use cluster::membership::Repair;
+use cluster::plan::{self, Action, Graph, HostPlan, Node, PlannedHost};
 use cluster::receipt::Receipt;
 use deploy::host::memory::MemoryHost;
 use model::Digest;
@@ -51,6 +52,14 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
     let beside = |said: &str| {
         let new = ["m2", "m3", "m4", "m5"].map(|host| (host, "zookeeper", "empty".to_owned()));
         [vec![("m1", "zookeeper", said.to_owned())], new.to_vec()].concat()
+    };
+    let with_emptied = |list: &str| {
+        let waits = |number: u8| format!("member number={number} {list}");
+        [
+            ("m1", "zookeeper", waits(1)),
+            ("m2", "zookeeper", "empty".to_owned()),
+            ("m3", "zookeeper", waits(3)),
+        ]
     };
     let masters = |running: usize| {
         let mut said = ["m1", "m2", "m3", "m4", "m5"].map(|host| (host, "mesos_master", "empty".to_owned()));
@@ -112,6 +121,9 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
             &[],
         ),
         (one, &[("m1", "zookeeper", format!("member number=1 {all}"))], &[]),
+        // A disk is lost after two of five have stopped. Without these, a shorter list would not help.
+        (three, &with_emptied(&format!("{all} 4@10.0.0.4 5@10.0.0.5")), &[]),
+        (three, &with_emptied(all), &["Repair m1, m3 first"]),
     ];
     for (names, said, expected) in cases {
         let last = names.trim_start_matches("m{").trim_start_matches('m').trim_end_matches('}');
@@ -264,6 +276,81 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
         );
         assert!(findings.contains(expected), "{role} {leave:?}: {findings}");
     }
+}
+
+#[test]
+fn a_member_leaves_only_while_the_remaining_ones_are_healthy() {
+    let after = masters(&[1, 2, 3], &[4, 5]);
+    let (mut plans, _) = ordered(&masters(&[1, 2, 3, 4, 5], &[]), &after);
+    let hosts = Bench::with(&after).desired.into_iter().zip(&mut plans);
+    let mut hosts: Vec<_> = hosts.map(|(host, plan)| (host.address, host.into(), plan)).collect();
+    plan::wait_for_others(&mut hosts);
+    let asked = plans[3].steps.iter().find_map(|step| match &step.action {
+        Action::AwaitHealthy(wait) if wait.unit.as_str() == "zookeeper.service" => wait.managed.get().ok(),
+        _ => None,
+    });
+    let mut asked: Vec<String> =
+        asked.unwrap().health.iter().map(|check| check.address.to_string()).collect();
+    asked.dedup();
+    assert_eq!(asked, ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"]);
+}
+
+/// Five masters, of which `stay` keep their role, and these are empty.
+fn shrinking(stay: &[u8], empty: &[u8]) -> Bench {
+    let leave: Vec<u8> = (1..=5).filter(|number| !stay.contains(number)).collect();
+    let mut bench = Bench::with(&masters(stay, &leave));
+    let list = |numbers: &[u8]| numbers.iter().map(|n| format!(" {n}@10.0.0.{n}")).collect::<String>();
+    let all = list(&[1, 2, 3, 4, 5]);
+    for (role, members) in
+        [("zookeeper", &all), ("etcd", &all), ("mesos-master", &format!(" quorum=3{}", list(stay)))]
+    {
+        let unit: model::UnitName = format!("{role}.service").parse().unwrap();
+        for number in &leave {
+            let host = format!("m{number}");
+            let facts = bench.facts(&host);
+            facts.receipt.get_or_insert(Receipt::new("t", host.parse().unwrap())).units.push(unit.clone());
+            facts.units.insert(unit.clone(), UnitFacts::running());
+        }
+        for number in stay {
+            let serves = format!("member follower number={number}{members}");
+            let said = if empty.contains(number) { "empty" } else { &serves };
+            bench.fact(&format!("m{number}"), &format!("{}_member", role.replace('-', "_")), said);
+        }
+    }
+    bench
+}
+
+#[test]
+fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
+    let planned = |bench: &Bench| {
+        let hosts = bench.cluster.hosts.iter();
+        let facts = hosts.map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
+        let deferred = Repair::needed(&bench.cluster, &facts).into_iter().flat_map(|repair| repair.deferred);
+        let learned = cluster::membership::learned(&bench.cluster, &facts).unwrap();
+        let of = |role: &str| learned.ensemble(role).unwrap();
+        format!(
+            "deferred {:?}, servers {:?}, quorum {}, {} leave etcd",
+            deferred.map(|host| host.to_string()).collect::<Vec<_>>().join(" "),
+            of("zookeeper").members.iter().map(|member| member.number).collect::<Vec<_>>(),
+            of("mesos-master").quorum,
+            of("etcd").leaving.len(),
+        )
+    };
+    let at_once = r#"deferred "", servers [1, 2, 3], quorum 2, 2 leave etcd"#;
+    assert_eq!(planned(&shrinking(&[1, 2, 3], &[])), at_once);
+    let mut bench = shrinking(&[1, 2, 3], &[1]);
+    assert_eq!(planned(&bench), r#"deferred "m4 m5", servers [1, 2, 3, 4, 5], quorum 3, 0 leave etcd"#);
+    // An interrupted run has stopped one host: etcd takes no new member until it has forgotten that one.
+    bench.facts("m4").units.clear();
+    assert_eq!(planned(&bench), r#"deferred "m5", servers [1, 2, 3, 4, 5], quorum 3, 1 leave etcd"#);
+    // No member can raise the quorum.
+    bench.fact("m2", "mesos_master_member", "member follower quorum=9");
+    assert!(planned(&bench).contains("quorum 3"));
+    // The check of members refuses the rest.
+    bench.fact("m3", "zookeeper_member", "member number=3");
+    assert!(planned(&bench).starts_with(r#"deferred "","#));
+    assert!(planned(&shrinking(&[1, 2, 6], &[6])).starts_with(r#"deferred "","#));
+    assert!(planned(&shrinking(&[1, 2, 3], &[1, 2])).starts_with(r#"deferred "","#));
 }
 
 #[test]

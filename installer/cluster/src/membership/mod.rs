@@ -1,6 +1,10 @@
 //! The existing members of ensembles, as the facts of hosts report them. They are an input of rendering, like
 //! certificates: the inventory contains the desired members only.
 
+mod repair;
+
+pub use repair::Repair;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -151,6 +155,11 @@ impl<'a> Membership<'a> {
         self
     }
 
+    /// Whether every member has a list or a number of members of its own, which changes with its restart.
+    pub fn has_lists(&self) -> bool {
+        self.role.ensemble.as_ref().is_some_and(|declared| declared.leaves_stopped)
+    }
+
     /// The reports of full members, with their names.
     pub fn views(&self) -> impl Iterator<Item = (&'a HostName, &View)> {
         let said = self.hosts.iter().filter_map(|(host, _, view)| Some((&host.name, view.as_ref()?)));
@@ -247,11 +256,18 @@ impl<'a> Membership<'a> {
         let is_wanted = |known: &&ListedMember| self.wanted.members.iter().any(|member| known.is(member));
         let lists: Vec<_> = self.lists().into_iter().filter(|list| !list.is_empty()).collect();
         // No member can invent one. Members with lists of their own may not all have the new one yet.
-        let is_shared = self.role.ensemble.as_ref().is_some_and(|ensemble| !ensemble.leaves_stopped);
-        let least = if is_shared { lists.len() / 2 + 1 } else { lists.len().div_ceil(2).min(2) };
+        let least = if self.has_lists() { lists.len().div_ceil(2).min(2) } else { majority(lists.len()) };
         let is_usual =
             |known: &&ListedMember| lists.iter().filter(|list| list.contains(known)).count() >= least;
         self.known().into_iter().filter(|known| !is_wanted(known)).filter(is_usual).collect()
+    }
+
+    /// Whether the receipt of a host has a unit of the role.
+    fn is_claimed(&self, facts: &Facts) -> bool {
+        facts
+            .receipt
+            .as_ref()
+            .is_some_and(|receipt| self.role.units.iter().any(|unit| receipt.units.contains(&unit.name)))
     }
 
     /// Whether a host without the role can be one of the existing members, as its receipt says. The serving members know better.
@@ -260,13 +276,9 @@ impl<'a> Membership<'a> {
         if let Some(quorum) = serving.iter().filter_map(|view| view.quorum).max() {
             return serving.len() + 1 < 2 * usize::from(quorum);
         }
-        let is = |known: &ListedMember, host: &ClusterHost| {
-            let (name, address) = (host.name.clone(), host.address.to_string());
-            known.is(&Member { number: 0, name, address, port: 0 })
-        };
         // An adopted member can be listed under a name that the inventory does not have.
         let is_it =
-            |known: &ListedMember| is(known, host) || !cluster.hosts.iter().any(|host| is(known, host));
+            |known: &ListedMember| known.is_on(host) || !cluster.hosts.iter().any(|host| known.is_on(host));
         serving.is_empty() || serving.iter().any(|view| view.knows.iter().any(is_it))
     }
 
@@ -327,10 +339,8 @@ pub fn false_claims(
 ) -> BTreeSet<(HostName, RoleName)> {
     let of_ensemble = |membership: Membership<'_>| {
         let role = membership.role;
-        let claims = |host: &&ClusterHost| {
-            let receipt = facts.get(&host.name).and_then(|facts| facts.receipt.as_ref());
-            receipt.is_some_and(|receipt| role.units.iter().any(|unit| receipt.units.contains(&unit.name)))
-        };
+        let claims =
+            |host: &&ClusterHost| facts.get(&host.name).is_some_and(|facts| membership.is_claimed(facts));
         let others = cluster.hosts.iter().filter(|host| !host.has(role.name.as_str())).filter(claims);
         let false_ones = others.filter(|host| !membership.can_have(host, cluster));
         false_ones.map(|host| (host.name.clone(), role.name.clone())).collect::<Vec<_>>()
@@ -342,6 +352,7 @@ pub fn false_claims(
 pub fn after(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> BTreeMap<HostName, Facts> {
     let mut after: BTreeMap<HostName, Facts> =
         facts.iter().map(|(name, facts)| ((*name).clone(), (*facts).clone())).collect();
+    let is_repair = Repair::needed(cluster, facts).is_some();
     for membership in Membership::all(cluster, facts) {
         let Some(fact) = membership.role.ensemble.as_ref().and_then(|ensemble| ensemble.member.as_ref())
         else {
@@ -350,8 +361,10 @@ pub fn after(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> BTreeMap
         let later = membership.later();
         let members = membership.wanted.members.iter().zip(membership.numbers());
         let members: Vec<(&Member, u32)> = members.filter(|(member, _)| !later.contains(member)).collect();
-        let list: String =
-            members.iter().map(|(member, number)| format!(" {number}@{}", member.address)).collect();
+        let kept = if is_repair { membership.kept(cluster, facts) } else { Vec::new() };
+        let kept = kept.iter().map(|known| format!(" {}@{}", known.id, known.address));
+        let list = members.iter().map(|(member, number)| format!(" {number}@{}", member.address));
+        let list: String = list.chain(kept).collect();
         for (member, number) in members {
             if let Some(facts) = after.get_mut(&member.name) {
                 facts.values.insert(fact.value.clone(), format!("member follower number={number}{list}"));
@@ -364,18 +377,21 @@ pub fn after(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> BTreeMap
 /// The cluster with the existing members of its ensembles; none if that makes no difference.
 pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option<Cluster> {
     let mut learned: Option<Cluster> = None;
+    let is_repair = Repair::needed(cluster, facts).is_some();
     for membership in Membership::all(cluster, facts) {
         let (role, numbers, new) = (&membership.role.name, membership.numbers(), membership.joining());
         let is_same =
             membership.wanted.members.iter().zip(&numbers).all(|(member, number)| member.number == *number);
-        let leaving: Vec<ListedMember> = membership.leaving().into_iter().cloned().collect();
-        if is_same && new.is_empty() && leaving.is_empty() && membership.moved.is_empty() {
+        let kept = if is_repair { membership.kept(cluster, facts) } else { Vec::new() };
+        let leaving = membership.leaving().into_iter().filter(|known| !kept.contains(known));
+        let leaving: Vec<ListedMember> = leaving.cloned().collect();
+        if is_same && new.is_empty() && leaving.is_empty() && membership.moved.is_empty() && !is_repair {
             continue;
         }
         let later: Vec<HostName> = membership.later().into_iter().map(|member| member.name.clone()).collect();
-        let cluster = learned.get_or_insert_with(|| cluster.clone());
+        let Cluster { ensembles, hosts, .. } = learned.get_or_insert_with(|| cluster.clone());
         let names = |members: Vec<&Member>| members.into_iter().map(|member| member.name.clone()).collect();
-        let Some(ensemble) = cluster.ensembles.get_mut(role) else { continue };
+        let Some(ensemble) = ensembles.get_mut(role) else { continue };
         (ensemble.old, ensemble.new) = (names(membership.old()), names(new));
         ensemble.moved = membership.moved.iter().copied().cloned().collect();
         let comes = ensemble.new.iter().map(|name| format!("with-{name}"));
@@ -388,12 +404,15 @@ pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option
         for (member, number) in ensemble.members.iter_mut().zip(numbers) {
             member.number = number;
             if let Some(place) = cluster.places.get(&member.name) {
-                cluster.hosts[*place].numbers.insert(role.clone(), number);
+                hosts[*place].numbers.insert(role.clone(), number);
             }
         }
         ensemble.members.retain(|member| !later.contains(&member.name));
         ensemble.new.retain(|name| !later.contains(name));
         ensemble.quorum = majority(ensemble.members.len());
+        if is_repair {
+            membership.keep(ensemble, cluster, facts);
+        }
     }
     learned
 }
