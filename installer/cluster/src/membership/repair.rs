@@ -77,8 +77,8 @@ impl Membership<'_> {
         }
     }
 
-    /// The members that stay for a repair. The others are removed from a shared list all the same: etcd adds no member while
-    /// one is down.
+    /// The leaving members that stay listed during a repair. A shared list keeps only the running ones, because its service may
+    /// add no member while another is down.
     pub(super) fn kept(&self, cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Vec<&ListedMember> {
         let hosts = self.leaving_hosts(cluster, facts);
         let stays = |known: &&ListedMember| self.has_lists() || hosts.iter().any(|host| known.is_on(host));

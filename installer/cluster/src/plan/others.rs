@@ -1,4 +1,5 @@
-//! The restart or stop of a member of a quorum needs the others. They were healthy when the facts were gathered, but a run takes time.
+//! The restart or stop of a member of a quorum needs the others. They were healthy when the facts were gathered, but a run
+//! takes time.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -17,8 +18,8 @@ struct Peers {
 }
 
 /// Gives each restart of a member, and the files that wait for it, the health checks of the others, which must pass before.
-/// The wait before a member leaves gets those of the remaining ones.
-/// Without a majority of healthy members there is nothing to preserve.
+/// The wait before a member leaves gets those of the remaining ones. Without a majority of healthy members there is nothing to
+/// preserve.
 ///
 /// `hosts` have the addresses at which others reach them; their services may listen at another one.
 pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) {
