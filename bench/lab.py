@@ -1,10 +1,12 @@
-"""Booted hosts with an inventory, and connections of tasks: the common parts of `bench/faults` and `bench/restarts`."""
+"""Booted hosts with an inventory, their subnets, and connections of tasks: the common parts of the programs in this folder."""
 
 import datetime
+import ipaddress
 import json
 import os
 import pathlib
 import platform
+import random
 import socket
 import subprocess
 import threading
@@ -13,10 +15,23 @@ import tomllib
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 # The time limit of a command. Only one that hangs reaches it.
 LIMIT = 600
+# Apart from the default of `lab up` and from the subnets of the tests.
+SUBNETS = ipaddress.ip_network("172.24.0.0/17")
 
 
 class Violation(Exception):
     """The tool broke a promise."""
+
+
+def free_subnets(count):
+    """Subnets to which this machine has no route. A killed program leaves its lab, so a fixed one may be taken."""
+    routes = json.loads(subprocess.run(["ip", "-j", "-4", "route"], capture_output=True, check=True).stdout)
+    taken = [ipaddress.ip_network(route["dst"]) for route in routes if route["dst"] != "default"]
+    free = [str(subnet) for subnet in SUBNETS.subnets(new_prefix=24) if not any(map(subnet.overlaps, taken))]
+    if len(free) < count:
+        raise SystemExit(f"this machine has routes to {SUBNETS}: give a free network with --subnet")
+    # Programs that start at the same time see the same routes.
+    return random.sample(free, count)
 
 
 class Lab:
