@@ -11,6 +11,8 @@
 mod common;
 #[path = "checks/ensembles.rs"]
 mod ensembles;
+#[path = "checks/leaving.rs"]
+mod leaving;
 #[path = "checks/network.rs"]
 mod network;
 #[path = "checks/software.rs"]

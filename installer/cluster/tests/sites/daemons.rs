@@ -1,0 +1,396 @@
+//! Settings of daemons: their way into files, and the refusal of those with which a daemon would not start.
+
+use super::{SMALL, common, file, mistakes};
+use cluster::data::Data;
+
+/// Each row is refused with these words, at its own line.
+#[test]
+fn what_daemons_refuse_is_found_offline() {
+    for (vars, words) in [
+        ("ip_pool = \"172.17.0.0/16\"", "and `docker_bridge_network`, 172.17.0.0/16, overlap"),
+        ("ip_pool = \"169.254.0.0/16\"", "link-local addresses"),
+        ("mesos_agent_resources = { cpus = 4, \"cpus(*)\" = 2 }", "agents would add them up"),
+        ("mesos_quorum = 2", "it is the majority of the masters"),
+        ("etcd_endpoints = [\"http://10.0.0.9:2379\"]", "outside the cluster in `[external.etcd]`"),
+        ("mesos_agent_resources = { cpu = 4 }", "frameworks ask for `cpus`"),
+        ("mesos_agent_flags = { registration_backoff_factor = \"61secs\" }", "write 1mins or less"),
+        ("mesos_gc_delay = \"2days\"", "write it as `mesos_agent_flags = { gc_delay = … }`"),
+        ("docker_config = { dns = \"10.0.0.53\" }", "write for example `dns = [\"10.0.0.53\"]`"),
+        ("ip_pool = \"224.0.0.0/8\"", "multicast and reserved"),
+        ("ip_pool = \"172.20.0.0/27\"", "too small"),
+        ("mesos_zk_path = \"/\"", "`mesos_zk_path`"),
+        ("mesos_zk_path = \"/marathon\"", "would both use the path `/marathon`"),
+        ("etcd_heartbeat_interval = 500", "must be 2500 or more"),
+        ("docker_insecure_registries = [\"http://a.example.org:5000\"]", "HOST:PORT"),
+        ("docker_options = [\"-H tcp://0.0.0.0:2375\"]", "set the variable `docker_hosts`"),
+        ("docker_options = [\"-Htcp://0.0.0.0:2375\"]", "set the variable `docker_hosts`"),
+        (
+            "docker_options = [\"-D\"]\ndocker_config = { debug = true }",
+            "`debug` is in `docker_options` and in `docker_config`",
+        ),
+        (
+            "docker_options = [\"-Dl info\"]\ndocker_config = { log-level = \"info\" }",
+            "`log-level` is in `docker_options` and in `docker_config`",
+        ),
+        ("docker_options = [\"-linfo\", \"--log-level=debug\"]", "twice, and takes one value"),
+        ("docker_options = [\"-l=loud\"]", "`--log-level` of `docker` cannot be `loud`"),
+        (
+            "docker_options = [\"--log-opt a=b\"]\ndocker_config = { log-opts = { a = \"c\" } }",
+            "`log-opt` is in `docker_options` and in `docker_config`",
+        ),
+        ("docker_config = { storage-driver = \"aufs\" }", "set the variable `docker_storage_driver`"),
+        ("etcd_environment = { ETCD_ENABLE_V2 = false }", "cannot be set here"),
+        ("zookeeper_settings = { \"server.1\" = \"a:1:2\" }", "made of the ZooKeeper hosts"),
+        ("marathon_options = { http_credential = \"a:b\" }", "did you mean `http_credentials`?"),
+        ("marathon_java_options = [\"-Xms1g -Xmx2g\"]", "each option as a text of its own"),
+        ("mesos_agent_isolation = [\"cgroup/cpu\"]", "cgroups/cpu"),
+        ("mesos_agent_flags = { docker_puller = \"x\" }", "it is there in release `0.26`"),
+        ("mesos_agent_flags = { \"--gc_delay\" = \"1days\" }", "without `-` in front"),
+        (
+            "mesos_master_flags = { weights = \"a=2,b=1\", roles = \"a\" }",
+            "the role `b`, and `roles` has not",
+        ),
+        ("mesos_master_flags = { authenticate_http = true }", "`[access] secrets = \"secrets.toml\"`"),
+        ("marathon_options = { default_accepted_resource_roles = \"*, a\" }", "no resources of the role `a`"),
+        (
+            "marathon_options = { mesos_role = \"a\" }\nmesos_master_flags = { roles = \"b\" }",
+            "whose role `a` is not one of theirs",
+        ),
+        ("marathon_options = { plugin_dir = \"/x\" }", "only together"),
+        ("marathon_options = { local_port_min = 20000 }", "no ports for applications"),
+        (
+            "mesos_agent_resources = { \"cpus(a)\" = 1 }\nmesos_master_flags = { roles = \"b\" }",
+            "reserved for `a`, which is not one of the masters' roles",
+        ),
+        ("marathon_options = { https_port = 5050 }", "on which `mesos-master` listens"),
+        ("marathon_options = { zk_session_timeout = 10 }", "write 100 milliseconds or more"),
+        (
+            "marathon_options = { zk_session_timeout = \"10secs\" }",
+            "write for example `zk_session_timeout = 60000`",
+        ),
+        ("marathon_java_options = [\"-Xms1025m\", \"-Xmx1G\"]", "write a greater `-Xmx`"),
+        ("zookeeper_settings = { minSessionTimeout = 60000 }", "at least 60000 ms, and at most 40000 ms"),
+        ("zookeeper_settings = { secureClientPort = 8080 }", "on which `marathon` listens"),
+        (
+            "zookeeper_settings = { secureClientPort = 2281 }",
+            "org.apache.zookeeper.server.NettyServerCnxnFactory",
+        ),
+        ("marathon_options = { http_endpoints = \"http://a\" }", "write `event_subscriber"),
+        ("mesos_agent_flags = { launcher = \"posix\" }", "tasks would have no network of their own"),
+        ("etcd_environment = { ETCD_QOUTA_BACKEND_BYTES = 5 }", "did you mean `ETCD_QUOTA_BACKEND_BYTES`?"),
+        ("etcd_environment = { ETCD_LISTEN_METRICS_URLS = \"http://0.0.0.0:2181\" }", "`zookeeper` listens"),
+        ("mesos_dns_resolvers = [\"203.0.113.2\"]", "203.0.113.2 is `m2`"),
+        ("mesos_agent_isolation = [\"cgroups/cpu\", \"cgroups/perf_event\"]", "perf_events = \"cycles\""),
+        ("mesos_agent_isolation = [\"cgroups/cpuset\"]", "knows no `cgroups/cpuset`"),
+        ("mesos_agent_flags = { docker_registry = \"a.example.org:5000\" }", "write a URL"),
+        ("docker_config = { log-drivr = \"journald\" }", "did you mean `log-driver`?"),
+        ("docker_config = { max-download-attempts = 0 }", "write 1 or more"),
+        ("docker_config = { default-runtime = \"nvidia\" }", "knows no runtime `nvidia`"),
+        ("docker_config = { log-opts = { max-file = 3 } }", "log-opts = { max-file = \"3\" }"),
+        ("docker_config = { registry-mirrors = \"a.example.org\" }", "a URL without a path"),
+        ("docker_config = { metrics-addr = \"0.0.0.0:5051\" }", "on which `mesos-agent` listens"),
+        ("docker_config = { icc = false, iptables = false }", "`icc = false` needs iptables"),
+        ("docker_config = { ip6tables = true }", "write `experimental = true`, too"),
+        ("docker_options = [\"--icc=no\"]", "write `--icc=false`"),
+        ("docker_options = [\"--log-drivr journald\"]", "did you mean `log-driver`?"),
+        ("docker_hosts = [\"tcp://0.0.0.0:5051\"]", "on which `mesos-agent` listens"),
+        ("mesos_agent_resources = { ports = \"[1-9000]\" }", "179 of `calico-node`, 5051 of `mesos-agent`"),
+        (
+            "docker_hosts = [\"tcp://0.0.0.0:2375\"]\nmesos_agent_resources = { \"ports(*)\" = \"[1000-1999, 2000-4000]\" }",
+            "port 2375 of Docker's API would be offered to tasks",
+        ),
+        ("docker_hosts = [\"unix:///run/x.sock\", \"tcp://127.0.0.1:31500\"]", "port 31500 of Docker's API"),
+        ("docker_hosts = [\"tcp://0.0.0.0\"]", "an address with its port"),
+        ("zookeeper_settings = { \"metricsProvider.httpPort\" = 8080 }", "on which `marathon` listens"),
+        ("marathon_zk_protected = true", "Marathon 1.1 of release 0.28 cannot protect"),
+        (
+            "marathon_options = { http_credentials = \"a:b\" }",
+            "all users of the host could read the password",
+        ),
+        ("mesos_agent_flags = { enforce_container_disk_quota = true }", "without the isolator `posix/disk`"),
+        ("docker_options = [\"--icc=false\", \"--iptables=false\"]", "`icc = false` needs iptables"),
+        ("docker_options = [\"-b br0\"]\ndocker_bridge_network = \"172.30.0.0/16\"", "exclude each other"),
+        (
+            "docker_options = [\"--log-driver=journald\", \"--log-driver syslog\"]",
+            "twice, and takes one value",
+        ),
+        (
+            "docker_options = [\"--default-runtime=nvidia\", \"--add-runtime runsc=/x\"]\ndocker_config = { debug = true }",
+            "knows no runtime `nvidia`",
+        ),
+        ("marathon_java_options = [\"-Xmx512\"]", "sizes with a unit"),
+        (
+            "mesos_agent_disks = { \"/mnt/a\" = { type = \"mount\", size = 5 } }",
+            "would offer no other `disk`",
+        ),
+        ("mesos_agent_disks = { \"/mnt/a\" = { size = 5 } }", "has no `type`"),
+        ("mesos_agent_disks = { a = 5 }", "`a` is not the folder of a disk"),
+        (
+            "zookeeper_settings = { \"4lw.commands.whitelist\" = \"stat\" }",
+            "set the variable `zookeeper_commands`",
+        ),
+        // Names of other tools, and keys of other tables.
+        ("mesos_slave_work_dir = \"/x\"", "here it is `mesos_agent_work_dir`"),
+        ("mesos_version = \"0.28\"", "here it is `release` in `[cluster]`"),
+        ("docker_log_driver = \"journald\"", "write it as `docker_config = { log-driver = … }`"),
+        ("forks = 5", "it is a key of `[rollout]`"),
+        ("mesos_agent_work_dir = \"/var/lib\"", "in /var/lib, which belongs to the system"),
+        ("mesos_agent_work_dir = \"/var\"", "in /var, which belongs to the system"),
+        ("mesos_agent_resources = { ports = \"1-2,4-5\" }", "write for example `ports = \"[1-2,4-5]\"`"),
+        ("mesos_agent_resources = { mem = \"16 g\" }", "write for example `mem = 16384`, in MiB"),
+        (
+            "mesos_agent_resources = \"cpus(a):4; mem:8192;ports:[1-2]\"",
+            "write `mesos_agent_resources = { \"cpus(a)\" = 4, mem = 8192, ports = \"[1-2]\" }`",
+        ),
+        ("mesos_agent_flags = { strict = \"no\" }", "write `strict = false`"),
+        ("ip_pool_ipip = \"yes\"", "write `ip_pool_ipip = true`, without quotes"),
+        ("mesos_master_flags = { slave_ping_timeout = \"15 s\" }", "write `slave_ping_timeout = \"15secs\"`"),
+        ("mesos_agent_flags = { fetcher_cache_size = \"2G\" }", "write `fetcher_cache_size = \"2GB\"`"),
+        ("zookeeper_settings = { snapcount = 5 }", "did you mean `snapCount`?"),
+        (
+            "zookeeper_settings = { MaxClientCnxns = 5 }",
+            "set the variable `zookeeper_max_client_connections`",
+        ),
+        (
+            "mesos_agent_flags = { docker_config = \"/root/.docker/config.json\" }",
+            "knows no `--docker_config`",
+        ),
+        (
+            "etcd_environment = { ETCD_QUOTA_BACKEND_BYTES = \"8GB\" }",
+            "write `ETCD_QUOTA_BACKEND_BYTES = 8589934592`",
+        ),
+        (
+            "marathon_port = 5050",
+            "inventory.toml:5:17: `marathon` and `mesos-master` would both listen on port 5050",
+        ),
+        // Addresses that containers can have.
+        (
+            "mesos_dns_resolvers = [\"192.168.1.1\"]",
+            "`mesos_dns_resolvers` has the address 192.168.1.1, which is in `ip_pool`",
+        ),
+        (
+            "docker_environment = { HTTPS_PROXY = \"http://me@192.168.1.9:3128\" }",
+            "`docker_environment` has the address 192.168.1.9",
+        ),
+        (
+            "docker_config = { default-address-pools = [{ base = \"192.168.0.0/16\", size = 24 }] }",
+            "Docker's address pool 192.168.0.0/16 and `ip_pool`, 192.168.0.0/16, overlap",
+        ),
+        // Numbers without a unit.
+        (
+            "marathon_task_launch_timeout = \"300000\"",
+            "write for example `marathon_task_launch_timeout = \"300s\"`",
+        ),
+        ("mesos_master_flags = { slave_ping_timeout = 15 }", "write `slave_ping_timeout = \"15secs\"`"),
+        ("mesos_agent_flags = { fetcher_cache_size = 500 }", "write `fetcher_cache_size = \"500MB\"`"),
+        (
+            "mesos_agent_flags = { fetcher_cache_size = 2000000000 }",
+            "write `fetcher_cache_size = \"2000000000B\"`",
+        ),
+        ("[vars.zookeeper_settings]\nip_pool = \"192.168.0.0/16\"", "write it beside `zookeeper_settings`"),
+    ] {
+        let said = mistakes(&SMALL.replace("[vars]", &format!("[vars]\n{vars}")));
+        assert!(said.contains(words) && said.starts_with("inventory.toml:"), "{vars}: {said}");
+    }
+    // Files of the roles and flags of the inventory would say the same.
+    let secrets = "[access]\nsecrets = \"secrets.toml\"\n[vars]\nmesos_master_flags = { credentials = \"/x\" }\n\
+                   mesos_agent_flags = { credential = \"/x\" }\nmarathon_options = { mesos_authentication_principal = \"x\" }";
+    assert_eq!(
+        mistakes(&SMALL.replace("[vars]", secrets)).matches("from `[access] secrets` already").count(),
+        3
+    );
+    // Settings that go together.
+    let right = r#"[vars]
+mesos_master_flags = { weights = "a=2,*=1", roles = "a,b" }
+marathon_options = { mesos_role = "a", default_accepted_resource_roles = "*, a", plugin_dir = "/x", plugin_conf = "/y" }
+marathon_java_options = ["-Xms1024m", "-Xmx1G"]
+zookeeper_settings = { minSessionTimeout = 60000, maxSessionTimeout = 60000 }
+etcd_environment = { GODEBUG = "netdns=go", ETCD_LISTEN_METRICS_URLS = "http://0.0.0.0:2381" }
+mesos_agent_isolation = ["cgroups/cpu", "cgroups/perf_event", "com_example_Isolator"]
+mesos_agent_flags = { perf_events = "cycles", docker_registry = "https://a.example.org:5000", executor_environment_variables = { PATH = "/bin" } }
+docker_config = { default-runtime = "nvidia", runtimes = { nvidia = { path = "/x" } }, log-opts = { max-file = "3" }, icc = false }
+docker_options = ["--oom-score-adjust -500", "-D", "-lerror", "--dns 1.1.1.1", "--dns=1.0.0.1"]
+mesos_agent_disks = { "/mnt/a" = { type = "mount", size = 5 } }
+zookeeper_commands = ["stat"]
+docker_hosts = ["tcp://127.0.0.1:2375"]
+mesos_agent_resources = { disk = 5, "gpus(*)" = "{gpu-0, gpu-1}", ports = "[2000-2374, 2376-4000]" }
+"#;
+    assert_eq!(mistakes(&SMALL.replace("[vars]", right)), "");
+    // The default of an invalid network is no mistake of its own.
+    let invalid = SMALL
+        .replace("203.0.113.", "172.17.0.")
+        .replace("[vars]", "[vars]\ndocker_bridge_network = \"172.30.0.1/16\"");
+    let said = mistakes(&invalid);
+    assert!(said.contains("an address in a network") && said.matches("help:").count() == 1, "{said}");
+    // Versions from the hosts' own repositories can know other settings, but none that contradict each other.
+    let own = SMALL.replace("[vars]", "[packages]\nprovided = [\"mesos\", \"docker-ce\", \"marathon\"]\n[vars]\nmarathon_zk_protected = true\nmesos_agent_isolation = [\"cgroups/pids\"]\ndocker_config = { new = 1 }");
+    assert_eq!(mistakes(&own), "");
+    // Each release has flags of its own.
+    let older = SMALL
+        .replace("0.28", "0.26")
+        .replace("[vars]", "[vars]\nmesos_agent_flags = { docker_puller = \"x\" }");
+    assert_eq!(mistakes(&older), "");
+}
+
+/// Each was tried with Docker 20.10.24, which starts itself or its containers with none of the first, and with all others.
+#[test]
+fn docker_gets_only_options_with_which_it_starts() {
+    for (vars, words) in [
+        (
+            "docker_options = [\"--log-driver=journald\", \"--log-opt max-size=50m\"]",
+            "`journald` does not accept `max-size=50m`",
+        ),
+        (
+            "docker_config = { log-driver = \"local\", log-opts = { tag = \"x\" } }",
+            "`local` does not accept `tag=x`",
+        ),
+        (
+            "docker_config = { log-driver = \"syslog\", log-opts = { syslog-address = \"loghost:514\" } }",
+            "`syslog` does not accept `syslog-address=loghost:514`",
+        ),
+        (
+            "docker_config = { log-driver = \"gelf\", log-opts = { tag = \"x\" } }",
+            "`gelf` needs `gelf-address`",
+        ),
+        (
+            "docker_config = { log-opts = { max-buffer-size = \"4m\" } }",
+            "`max-buffer-size` needs `mode=non-blocking`",
+        ),
+        (
+            "docker_options = [\"--storage-opt dm.basesize=20G\"]",
+            "`overlay2` does not accept `dm.basesize=20G`",
+        ),
+        (
+            "docker_storage_driver = \"devicemapper\"\ndocker_config = { storage-opts = [\"overlay2.size=20G\"] }",
+            "`devicemapper` does not accept `overlay2.size=20G`",
+        ),
+        ("docker_options = [\"--dns 10.0.0.53,10.0.0.54\"]", "write one address in each text"),
+        (
+            "docker_config = { dns-search = [\"a.example.org\", \"a b\"] }",
+            "`dns-search` of `docker` cannot be `a b`",
+        ),
+        ("docker_options = [\"--label=foo\"]", "write a name and a value"),
+        ("docker_config = { labels = [\"a=b\", \"a=c\"] }", "the label `a` with two values"),
+        ("docker_options = [\"--default-ulimit nofile=65536:1024\"]", "the soft limit is greater"),
+        ("docker_config = { default-ulimits = { nofile = 65536 } }", "Soft = 1024, Hard = 65536"),
+        (
+            "docker_config = { default-address-pools = [{ base = \"172.30.0.0/16\" }] }",
+            "with the prefix length of its parts",
+        ),
+        ("docker_options = [\"--mtu=x\"]", "`--mtu` is a whole number"),
+        ("docker_options = [\"--max-download-attempts 0\"]", "write 1 or more"),
+        ("docker_config = { metrics-addr = \"9323\" }", "an address with its port"),
+        ("docker_config = { ipv6 = true }", "`ipv6` needs a network"),
+        ("docker_config = { tlsverify = true }", "`tls` needs `tlscert` and `tlskey`"),
+        ("docker_config = { default-gateway = \"10.1.1.1\" }", "is not in `docker_bridge_network`"),
+        (
+            "docker_options = [\"--exec-opt native.cgroupdriver=systemd\", \"--cgroup-parent=x\"]",
+            "slices such as docker.slice",
+        ),
+    ] {
+        let said = mistakes(&SMALL.replace("[vars]", &format!("[vars]\n{vars}")));
+        assert!(said.contains(words) && said.matches("help:").count() == 1, "{vars}: {said}");
+    }
+    for vars in [
+        r#"docker_options = ["--log-driver=journald", "--log-opt tag=x", "--log-opt labels=a,b", "--default-ulimit memlock=-1:-1"]"#,
+        r#"docker_config = { log-opts = { max-size = "100m", max-file = "5", compress = "true" }, labels = ["a=b"], dns = ["172.17.0.1"] }"#,
+        r#"docker_config = { log-driver = "syslog", log-opts = { syslog-address = "tcp+tls://loghost:514", syslog-format = "rfc5424" } }"#,
+        "docker_config = { log-driver = \"awslogs\" }",
+        "docker_options = [\"--log-opt syslog-address=udp://loghost:514\"]",
+        r#"docker_config = { log-driver = "loki", log-opts = { loki-url = "http://a" }, exec-opts = ["native.cgroupdriver=systemd"] }"#,
+        r#"docker_config = { default-ulimits = { nofile = { Name = "nofile", Soft = 1024, Hard = 65536 } }, features = { buildkit = true } }"#,
+        "docker_storage_driver = \"devicemapper\"\ndocker_options = [\"--storage-opt dm.basesize=20G\"]",
+        r#"docker_config = { ipv6 = true, fixed-cidr-v6 = "fd00::/64", fixed-cidr = "172.17.4.0/24", default-gateway = "172.17.0.254" }"#,
+    ] {
+        assert_eq!(mistakes(&SMALL.replace("[vars]", &format!("[vars]\n{vars}"))), "", "{vars}");
+    }
+}
+
+#[test]
+fn the_bridge_of_docker_is_not_in_the_pool_of_its_other_networks() {
+    let docker = |vars: &str| {
+        let text = SMALL.replace("[vars]", &format!("[vars]\n{vars}"));
+        file(&text, "a1", "/etc/systemd/system/docker.service.d/calico-mesos.conf").unwrap()
+    };
+    let bridge = " --bip=172.17.0.1/16";
+    assert!(!docker("").contains("--bip"));
+    assert!(
+        docker("docker_config = { default-address-pools = [{ base = \"172.30.0.0/16\", size = 24 }] }")
+            .contains(bridge)
+    );
+    assert!(
+        docker("docker_options = [\"--default-address-pool base=172.30.0.0/16,size=24\"]").contains(bridge)
+    );
+}
+
+/// A master and an agent behind a router that translates addresses, with these variables.
+fn translated(vars: &str) -> String {
+    format!(
+        r#"cluster = {{ name = "site", release = "lab", containerizers = ["mesos", "docker"] }}
+        hosts = [
+            {{ name = "m", address = "203.0.113.1", listen = "10.0.0.1", roles = ["master"] }},
+            {{ name = "a", address = "203.0.113.2", listen = "10.0.0.2", roles = ["agent"], attributes = {{ public = true }} }},
+        ]
+        [vars]
+        {vars}"#
+    )
+}
+
+#[test]
+fn settings_of_daemons_reach_their_files() {
+    let text = translated(
+        r#"mesos_agent_environment = { GLOG_v = 1 }
+        mesos_agent_modules = { org_example_Logger = { file = "/lib/logger.so", parameters = { files = 5 } } }
+        marathon_options = { ssl_keystore_path = "/etc/marathon/keys.jks" }
+        docker_daemon = "/usr/bin/docker daemon"
+        docker_data_dir = "/data/docker""#,
+    );
+    assert_eq!(file(&text, "m", "/etc/marathon/conf/https_address").unwrap(), "10.0.0.1");
+    let of_agent = |path| file(&text, "a", path).unwrap();
+    assert_eq!(of_agent("/etc/mesos-slave/attributes/public"), "true");
+    assert!(
+        of_agent("/etc/systemd/system/docker.service.d/calico-mesos.conf").contains(" --graph=/data/docker")
+    );
+    let modules: serde_json::Value = serde_json::from_str(&of_agent("/calico/modules.json")).unwrap();
+    assert_eq!(modules["libraries"][1]["modules"][0]["parameters"][0]["value"], "5");
+    let alone = file(&text.replace("\"mesos\", ", ""), "a", "/etc/mesos/agent-modules.json").unwrap();
+    assert_eq!(
+        serde_json::from_str::<serde_json::Value>(&alone).unwrap()["libraries"][0],
+        modules["libraries"][1]
+    );
+    let default = of_agent("/etc/default/mesos-slave");
+    let of_executors = default.lines().find(|line| line.starts_with("MESOS_EXECUTOR_ENVIRONMENT")).unwrap();
+    assert!(of_executors.contains(r#""GLOG_v":"1""#) && !of_executors.contains("ADVERTISE"), "{default}");
+}
+
+#[test]
+fn settings_that_would_stop_a_daemon_are_refused() {
+    for (vars, said) in [
+        ("zookeeper_java_options = [\"-Xms1g\"]", "than it may use, `-Xmx512m`"),
+        ("mesos_agent_environment = { MESOS_PORT = 1 }", "set the variable `mesos_agent_port`"),
+        (
+            "marathon_environment = { MARATHON_HOME = \"/opt\" }",
+            "remove it: it would be read as the option `home`",
+        ),
+        ("mesos_agent_flags = { container_logger = \"org_example_Logger\" }", "load no module"),
+        (
+            "marathon_java_options = [\"-Dcom.sun.management.jmxremote.port=8080\"]",
+            "on which `marathon` listens",
+        ),
+        ("marathon_java_options = [\"-XX:+UseG1GC\", \"-XX:+UseSerialGC\"]", "several garbage collectors"),
+        ("mesos_agent_flags = { docker_socket = \"unix:///run/docker.sock\" }", "without unix://"),
+        ("calico_node_options = [\"-d\"]", "the unit ends"),
+        (
+            "mesos_agent_resources = { ports = \"[31000-32000]\", \"ports(a)\" = \"[31000-31001]\" }",
+            "overlap",
+        ),
+        ("[ssh]\njump = \"ssh -W %h:%p ops@bastion\"", "this is a command"),
+        ("[external.zookeeper]\nservers = [\"localhost:2181\"]", "on itself"),
+        ("[external.etcd]\nendpoints = [\"https://etcd:2379\"]\nca = \"ca.pem\"", "add `cert` and `key`"),
+        ("mesos_agent_modules = { logger = \"/lib/logger.so\" }", "must have a `file`"),
+        ("[external.etcd]\nendpoints = [\"http://etcd.example.org:2380\"]", "usually 2379"),
+    ] {
+        let (_, mistakes) = common::resolve(&translated(vars), &Data::built_in());
+        assert!(mistakes.to_string().contains(said), "{vars}: {mistakes}");
+    }
+}

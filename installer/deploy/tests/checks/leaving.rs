@@ -1,0 +1,206 @@
+//! Members that leave their ensembles: the order of the steps, and the repair of an emptied member before.
+
+use std::collections::BTreeMap;
+
+use super::Bench;
+use super::ensembles::{masters, with_roles};
+use cluster::desired::DesiredHost;
+use cluster::facts::{Facts, FactsQuery, UnitFacts};
+use cluster::inventory::Rollout;
+use cluster::membership::Repair;
+use cluster::plan::{self, Action, Graph, HostPlan, Node, PlannedHost};
+use cluster::receipt::Receipt;
+use deploy::host::memory::MemoryHost;
+
+/// The plans of settled hosts after a change of the inventory, in their order.
+fn ordered(before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
+    let (old, new) = (Bench::with(before), Bench::with(after));
+    let facts = |bench: &Bench| -> BTreeMap<String, Facts> {
+        let of_host = |desired: &DesiredHost| {
+            let was = old.desired.iter().find(|old| old.host == desired.host);
+            let mut host = match was {
+                Some(was) => MemoryHost::settled(was, "t", [10, 0, 0, 1].into()),
+                None => MemoryHost::new(desired.host.as_str()),
+            };
+            for role in ["zookeeper", "etcd", "mesos-master"] {
+                let members = &old.cluster.ensemble(role).unwrap().members;
+                let own = members.iter().find(|member| member.name == desired.host);
+                let list: String =
+                    members.iter().map(|member| format!(" {}@{}", member.number, member.address)).collect();
+                let said = own.map(|own| format!("member follower number={}{list}", own.number));
+                let fact = format!("{}_member", role.replace('-', "_")).parse().unwrap();
+                host.values.insert(fact, said.unwrap_or_else(|| "empty".to_owned()));
+            }
+            (desired.host.to_string(), host.facts(&FactsQuery::about(desired)))
+        };
+        bench.desired.iter().map(of_host).collect()
+    };
+    let known = facts(&new);
+    let by_name = new.cluster.hosts.iter().map(|host| (&host.name, &known[host.name.as_str()])).collect();
+    let mut new = Bench::of(cluster::membership::learned(&new.cluster, &by_name).unwrap());
+    new.facts = facts(&new);
+    let plans: Vec<HostPlan> = new.plans().into_iter().map(Result::unwrap).collect();
+    let planned = |(desired, plan)| PlannedHost { desired, plan: Some(plan) };
+    let members: Vec<PlannedHost<'_>> = new.desired.iter().zip(&plans).map(planned).collect();
+    let graph = plan::graph(&members, Rollout::default());
+    (plans, graph)
+}
+
+/// Hosts that wait for each other would do so for ever.
+#[test]
+fn every_change_of_members_comes_to_an_end() {
+    let all = "\"zookeeper\", \"etcd\", \"mesos-master\"";
+    let apart = [(1, "\"zookeeper\""), (2, "\"etcd\""), (3, "\"mesos-master\"")];
+    for (before, after) in [
+        (masters(&[1], &[]), masters(&[1, 2, 3], &[])),
+        (masters(&[1, 2, 3], &[]), masters(&[1, 2, 3, 4, 5], &[])),
+        (masters(&[1, 2, 3, 4, 5], &[]), masters(&[1, 2, 3], &[4, 5])),
+        (masters(&[1, 2, 3], &[]), masters(&[1], &[2, 3])),
+        (masters(&[1, 2, 3], &[]), masters(&[1, 2, 4], &[3])),
+        // Each host leaves the ensembles that the others keep.
+        (with_roles(&[(1, all), (2, all), (3, all)]), with_roles(&apart)),
+        (with_roles(&apart), with_roles(&[(1, all), (2, all), (3, all)])),
+    ] {
+        let (plans, graph) = ordered(&before, &after);
+        let mut over = vec![false; graph.nodes.len()];
+        loop {
+            let can_start = |id: &usize| {
+                let Node { after, gates, .. } = &graph.nodes[*id];
+                let mut before = after.iter().chain(gates.iter().flat_map(|gate| &graph.gates[*gate].nodes));
+                !over[*id] && before.all(|id| over[*id])
+            };
+            let next: Vec<usize> = (0..over.len()).filter(can_start).collect();
+            if next.is_empty() {
+                break;
+            }
+            next.into_iter().for_each(|id| over[id] = true);
+        }
+        let stuck = graph.nodes.iter().zip(&over).filter(|(_, over)| !**over);
+        let stuck: Vec<String> = stuck
+            .map(|(node, _)| format!("m{}: {}", node.host + 1, plans[node.host].steps[node.steps[0]].action))
+            .collect();
+        assert_eq!(stuck, [""; 0], "{after}");
+    }
+}
+
+#[test]
+fn running_members_leave_only_if_the_others_can_do_without_them() {
+    let list = |last: u8| (1..=last).map(|number| format!(" {number}@10.0.0.{number}")).collect::<String>();
+    let serves = |last: u8| format!("member follower{}", list(last));
+    let silent = "m1 does not serve or was not asked";
+    type Case<'a> = (&'a str, &'a [u8], &'a [u8], Option<String>, &'a str);
+    let cases: [Case<'_>; 10] = [
+        ("zookeeper", &[1], &[2, 3], Some(serves(3)), ""),
+        ("zookeeper", &[1], &[2, 3], Some(format!("member{}", list(3))), silent),
+        ("zookeeper", &[1], &[2, 3], None, silent),
+        ("etcd", &[1], &[2, 3], None, silent),
+        ("zookeeper", &[1, 2, 3], &[4, 5], Some(serves(5)), ""),
+        ("zookeeper", &[1, 2, 3], &[4, 5], Some("empty".to_owned()), "m1 has lost its data"),
+        ("zookeeper", &[1], &[2, 3, 4, 5], Some(serves(5)), "only 1 of 5 members would remain"),
+        ("mesos-master", &[1], &[2, 3, 4, 5], Some(serves(1)), "only 1 of 5 members would remain"),
+        // Its members are removed one after another while all of them run.
+        ("etcd", &[1], &[2, 3, 4, 5], Some(serves(5)), ""),
+        ("etcd", &[1], &[2], Some("empty".to_owned()), "only 0 of 1 members would remain"),
+    ];
+    for (role, stay, leave, said, expected) in cases {
+        let mut bench = Bench::with(&masters(stay, leave));
+        let unit: model::UnitName = format!("{role}.service").parse().unwrap();
+        for number in leave {
+            let host = format!("m{number}");
+            let mut receipt = Receipt::new("t", host.parse().unwrap());
+            receipt.units.push(unit.clone());
+            let facts = bench.facts(&host);
+            facts.receipt = Some(receipt);
+            facts.units.insert(unit.clone(), UnitFacts::running());
+        }
+        let fact = format!("{}_member", role.replace('-', "_"));
+        if let Some(said) = &said {
+            bench.fact("m1", &fact, said);
+        }
+        for number in &stay[1..] {
+            bench.fact(&format!("m{number}"), &fact, &serves(5));
+        }
+        let findings = bench.findings();
+        assert_eq!(
+            findings.contains("would be stopped on"),
+            !expected.is_empty(),
+            "{role} {leave:?}: {findings}"
+        );
+        assert!(findings.contains(expected), "{role} {leave:?}: {findings}");
+    }
+}
+
+#[test]
+fn a_member_leaves_only_while_the_remaining_ones_are_healthy() {
+    let after = masters(&[1, 2, 3], &[4, 5]);
+    let (mut plans, _) = ordered(&masters(&[1, 2, 3, 4, 5], &[]), &after);
+    let hosts = Bench::with(&after).desired.into_iter().zip(&mut plans);
+    let mut hosts: Vec<_> = hosts.map(|(host, plan)| (host.address, host.into(), plan)).collect();
+    plan::wait_for_others(&mut hosts);
+    let asked = plans[3].steps.iter().find_map(|step| match &step.action {
+        Action::AwaitHealthy(wait) if wait.unit.as_str() == "zookeeper.service" => wait.managed.get().ok(),
+        _ => None,
+    });
+    let mut asked: Vec<String> =
+        asked.unwrap().health.iter().map(|check| check.address.to_string()).collect();
+    asked.dedup();
+    assert_eq!(asked, ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"]);
+}
+
+/// Five masters, of which `stay` keep their role, and these are empty.
+fn shrinking(stay: &[u8], empty: &[u8]) -> Bench {
+    let leave: Vec<u8> = (1..=5).filter(|number| !stay.contains(number)).collect();
+    let mut bench = Bench::with(&masters(stay, &leave));
+    let list = |numbers: &[u8]| numbers.iter().map(|n| format!(" {n}@10.0.0.{n}")).collect::<String>();
+    let all = list(&[1, 2, 3, 4, 5]);
+    for (role, members) in
+        [("zookeeper", &all), ("etcd", &all), ("mesos-master", &format!(" quorum=3{}", list(stay)))]
+    {
+        let unit: model::UnitName = format!("{role}.service").parse().unwrap();
+        for number in &leave {
+            let host = format!("m{number}");
+            let facts = bench.facts(&host);
+            facts.receipt.get_or_insert(Receipt::new("t", host.parse().unwrap())).units.push(unit.clone());
+            facts.units.insert(unit.clone(), UnitFacts::running());
+        }
+        for number in stay {
+            let serves = format!("member follower number={number}{members}");
+            let said = if empty.contains(number) { "empty" } else { &serves };
+            bench.fact(&format!("m{number}"), &format!("{}_member", role.replace('-', "_")), said);
+        }
+    }
+    bench
+}
+
+#[test]
+fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
+    let planned = |bench: &Bench| {
+        let hosts = bench.cluster.hosts.iter();
+        let facts = hosts.map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
+        let deferred = Repair::needed(&bench.cluster, &facts).into_iter().flat_map(|repair| repair.deferred);
+        let learned = cluster::membership::learned(&bench.cluster, &facts).unwrap();
+        let of = |role: &str| learned.ensemble(role).unwrap();
+        format!(
+            "deferred {:?}, servers {:?}, quorum {}, {} leave etcd",
+            deferred.map(|host| host.to_string()).collect::<Vec<_>>().join(" "),
+            of("zookeeper").members.iter().map(|member| member.number).collect::<Vec<_>>(),
+            of("mesos-master").quorum,
+            of("etcd").leaving.len(),
+        )
+    };
+    let at_once = r#"deferred "", servers [1, 2, 3], quorum 2, 2 leave etcd"#;
+    assert_eq!(planned(&shrinking(&[1, 2, 3], &[])), at_once);
+    let mut bench = shrinking(&[1, 2, 3], &[1]);
+    assert_eq!(planned(&bench), r#"deferred "m4 m5", servers [1, 2, 3, 4, 5], quorum 3, 0 leave etcd"#);
+    // An interrupted run has stopped one host: etcd takes no new member until it has forgotten that one.
+    bench.facts("m4").units.clear();
+    assert_eq!(planned(&bench), r#"deferred "m5", servers [1, 2, 3, 4, 5], quorum 3, 1 leave etcd"#);
+    // No member can raise the quorum.
+    bench.fact("m2", "mesos_master_member", "member follower quorum=9");
+    assert!(planned(&bench).contains("quorum 3"));
+    // The check of members refuses the rest.
+    bench.fact("m3", "zookeeper_member", "member number=3");
+    assert!(planned(&bench).starts_with(r#"deferred "","#));
+    assert!(planned(&shrinking(&[1, 2, 6], &[6])).starts_with(r#"deferred "","#));
+    assert!(planned(&shrinking(&[1, 2, 3], &[1, 2])).starts_with(r#"deferred "","#));
+}
