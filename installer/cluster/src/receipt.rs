@@ -44,7 +44,7 @@ pub struct Receipt {
     /// affects.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub readers: BTreeMap<HostPath, Vec<UnitName>>,
-    /// Whether each package existed in its desired version before the tool's first run. `reset` keeps these packages.
+    /// Whether each package existed, in any version, before the tool's first run. `reset` keeps these packages.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub found: BTreeMap<PackageName, bool>,
     /// The files that existed with their desired content before the tool's first run.

@@ -157,6 +157,17 @@ fn a_reset_leaves_what_was_there_as_wanted_before_the_tool_came() {
 }
 
 #[test]
+fn a_reset_leaves_earlier_packages_that_a_run_has_upgraded() {
+    let (bench, _) = Bench::settled();
+    let (desired, newer) = (three(&[]), packages(&[(2, 0), (2, 0), (2, 0)]));
+    // A host that was installed by hand.
+    bench.hosts.host("a").receipt = None;
+    assert!(bench.apply(&desired, &newer).all_well());
+    assert!(bench.reset(&desired, false).all_well());
+    assert_eq!(["a", "b"].map(|host| bench.hosts.host(host).packages.len()), [PACKAGES.len(), 0]);
+}
+
+#[test]
 fn a_reset_restores_replaced_files_and_leaves_earlier_services_running() {
     for cut in 0..3 {
         // A host that was installed by hand.

@@ -206,10 +206,8 @@ pub fn receipt(
         if let Some(nevra) = nevra.or(installed) {
             receipt.packages.insert(package.name.clone(), nevra.clone());
         }
-        let now = facts.packages.get(&package.name);
-        let as_wanted = now.is_some_and(|now| built.is_none_or(|built| built.header_sha1 == now.header_sha1));
         let before = facts.receipt.as_ref().and_then(|before| before.found.get(&package.name));
-        receipt.found.insert(package.name.clone(), as_wanted && before.copied().unwrap_or(true));
+        receipt.found.insert(package.name.clone(), before.copied().unwrap_or(installed.is_some()));
     }
     receipt
 }

@@ -138,7 +138,8 @@ fn of_system(address: IpAddr, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
         .collect()
 }
 
-/// The step that removes packages installed by the tool, with their requirements. Packages that existed before in the desired version stay.
+/// The step that removes packages installed by the tool, with their requirements. Packages that existed before stay,
+/// even after an upgrade: the tool does not have their earlier version, and a host without them would differ more.
 fn packages(receipt: &Receipt, facts: &Facts) -> Option<Step> {
     let brought = |name: &&PackageName| !receipt.found.get(*name).copied().unwrap_or(false);
     let installed = receipt.packages.keys().filter(brought).filter_map(|name| facts.packages.get(name));
