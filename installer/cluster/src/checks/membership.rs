@@ -77,28 +77,13 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
                       several of them, the members could not find one another.";
         return vec![problem(first, seen, remedy.to_owned())];
     }
-    let unasked = ensemble.unasked();
-    let is_installed =
-        |subject: &Subject<'_>| subject.facts.receipt.as_ref().is_some_and(|receipt| !receipt.unconfirmed);
-    // With `--limit`, the members may run on hosts that are not asked.
-    let is_left_out = |name: &&str| {
-        let asked = input.hosts.iter().map(|subject| &subject.host.name);
-        !asked.chain(input.missing.iter().map(|desired| &desired.host)).any(|host| host.as_str() == *name)
-    };
-    let may_have_data = unasked.iter().any(is_left_out) || input.hosts.iter().any(is_installed);
-    if old.is_empty() && !unasked.is_empty() && may_have_data {
+    if old.is_empty() {
+        let Some((hosts, remedy)) = earlier_data(input, ensemble) else { return Vec::new() };
+        let seen = format!("it would start a new {role} ensemble, while {hosts} and may have the data");
         let begins = ensemble.hosts.iter().filter(|(_, _, view)| view.is_some());
-        let seen = format!(
-            "it would start a new {role} ensemble, while {} was not asked and may have the data",
-            unasked.join(", ")
-        );
-        let remedy = format!(
-            "Repair {}, and run without `--limit`. If it has never run {role}, add `--skip-check membership`.",
-            unasked.join(", ")
-        );
         return begins.map(|(host, _, _)| problem(&host.name, seen.clone(), remedy.clone())).collect();
     }
-    let (new, leaving) = (ensemble.joining(), ensemble.leaving());
+    let (new, leaving, unasked) = (ensemble.joining(), ensemble.leaving(), ensemble.unasked());
     if new.is_empty() && leaving.is_empty() {
         return Vec::new();
     }
@@ -126,6 +111,28 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let seen =
         format!("{role} runs with the members {}, and the inventory has {}", names(known), names(wanted));
     about.map(|host| problem(host, seen, remedy)).into_iter().collect()
+}
+
+/// The hosts that may have the data of an ensemble whose desired members have none, as a clause, with the remedy.
+fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Option<(String, String)> {
+    let (role, unasked) = (&ensemble.role.name, ensemble.unasked());
+    let is_installed =
+        |subject: &Subject<'_>| subject.facts.receipt.as_ref().is_some_and(|receipt| !receipt.unconfirmed);
+    // With `--limit`, the members may run on hosts that are not asked.
+    let is_left_out = |name: &&str| {
+        let asked = input.hosts.iter().map(|subject| &subject.host.name);
+        !asked.chain(input.missing.iter().map(|desired| &desired.host)).any(|host| host.as_str() == *name)
+    };
+    if unasked.iter().any(is_left_out) || !unasked.is_empty() && input.hosts.iter().any(is_installed) {
+        let unasked = unasked.join(", ");
+        let remedy = format!(
+            "Repair {unasked}, and run without `--limit`. If it has never run {role}, add `--skip-check membership`."
+        );
+        return Some((format!("{unasked} was not asked"), remedy));
+    }
+    let former: Vec<&str> = ensemble.former().map(|host| host.name.as_str()).collect();
+    let remedy = "Restore the data from there or from a backup (docs/members.md). To begin without it, add `--skip-check membership`.";
+    (!former.is_empty()).then(|| (format!("{} had the role", former.join(", ")), remedy.to_owned()))
 }
 
 /// Running members without data in the inventory's folder: they would start again without what they have. One of ours that is not

@@ -188,7 +188,8 @@ fn majority_of(
     let wanted = majority(members) as u64;
     // Members that this run stops, or that an interrupted one has stopped.
     let leaving = input.hosts.iter().filter(|subject| subject.leaves(of.as_str())).count();
-    let before = majority(members + leaving) as u64;
+    // An even number lacks a member, which may come back with its vote.
+    let before = wanted.max((members + leaving).div_ceil(2) as u64);
     let is_expected = |now: &u64| (wanted..=before).contains(now);
     let mut problems = Vec::new();
     let written = file.as_ref().and_then(|path| Some((path, subject.desired.files.get(path)?)));

@@ -22,15 +22,23 @@ impl Component for ZooKeeper {
         let ill = ensemble.ill();
         // After an interruption, the only server with data may wait for those in its list.
         let is_begun = old.len() == 1 && added == 0;
-        // A disk was lost after the leaving servers had stopped. The others serve again with the shorter list: every write has
-        // reached one of them.
+        // A disk was lost after the leaving servers had stopped. The others serve again with the shorter list, which an
+        // interrupted run may have written already.
         let is_shrunk = added == 0
-            && !leaving.is_empty()
+            && (!leaving.is_empty() || ensemble.views().any(|(_, view)| view.is_outdated))
             && ensemble.unasked().is_empty()
             && ill.len() == old.len()
             && old.len() >= ensemble.wanted.quorum;
         if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
+        }
+        // Every write has reached one of the others only if a run has stopped the leaving servers while all were healthy.
+        let lost: Vec<&str> = ensemble.not_retired().iter().map(|known| known.address.as_str()).collect();
+        if is_shrunk && !new.is_empty() && !lost.is_empty() {
+            return Some(format!(
+                "Start ZooKeeper on {}: the latest writes may be only there. To go on without them, add `--skip-check membership`.",
+                lost.join(", ")
+            ));
         }
         match (old.len(), added, leaving.len()) {
             // Removed servers were stopped one after another (check `left-members`), so the others have all data.

@@ -82,6 +82,21 @@ impl UnitFacts {
     pub fn is_starting(&self) -> bool {
         self.active == "activating"
     }
+
+    /// Whether any process of the unit may be running.
+    pub fn is_up(&self) -> bool {
+        !["inactive", "failed", ""].contains(&self.active.as_str())
+    }
+
+    /// Whether the unit starts at boot, or cannot be enabled at all.
+    pub fn is_enabled(&self) -> bool {
+        ["enabled", "static", "generated", "alias"].contains(&self.enabled.as_str())
+    }
+
+    /// Whether the unit may run now or after the next boot.
+    pub fn may_run(&self) -> bool {
+        self.is_up() || self.is_enabled()
+    }
 }
 
 /// Judges the answer to a health check.

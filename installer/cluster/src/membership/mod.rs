@@ -8,7 +8,7 @@ pub use repair::Repair;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::facts::Facts;
+use crate::facts::{Facts, UnitFacts};
 use crate::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
 use crate::roles::Role;
 use model::{Digest, HostName, RoleName};
@@ -93,6 +93,30 @@ pub struct Membership<'a> {
     pub hosts: Vec<(&'a ClusterHost, &'a Member, Option<View>)>,
     /// The members that are listed with another IP address than the inventory's.
     pub moved: Vec<&'a HostName>,
+    /// The hosts without the role whose receipts have it.
+    former: Vec<Former<'a>>,
+}
+
+/// A host that has lost a role, with the state of its member.
+#[derive(Debug)]
+struct Former<'a> {
+    host: &'a ClusterHost,
+    is_running: bool,
+    /// Whether no run has stopped and disabled it yet.
+    may_run: bool,
+}
+
+impl<'a> Former<'a> {
+    /// `None` unless the host lacks the role, and its receipt has a unit of it.
+    fn new(host: &'a ClusterHost, facts: &Facts, role: &Role) -> Option<Self> {
+        let receipt = facts.receipt.as_ref().filter(|_| !host.has(role.name.as_str()))?;
+        let units = || role.units.iter().filter_map(|unit| facts.units.get(unit.name.as_str()));
+        role.units.iter().any(|unit| receipt.units.contains(&unit.name)).then(|| Self {
+            host,
+            is_running: units().any(UnitFacts::is_running),
+            may_run: units().any(UnitFacts::may_run),
+        })
+    }
 }
 
 impl<'a> Membership<'a> {
@@ -110,7 +134,9 @@ impl<'a> Membership<'a> {
             };
             let hosts = cluster.with_role(role.name.as_str()).zip(&wanted.members);
             let hosts = hosts.map(|(host, member)| with_view(host, member)).collect();
-            Some(Membership { role, wanted, hosts, moved: Vec::new() }.with_own_addresses())
+            let former = |host: &'a ClusterHost| Former::new(host, facts.get(&host.name)?, role);
+            let former = cluster.hosts.iter().filter_map(former).collect();
+            Some(Membership { role, wanted, hosts, moved: Vec::new(), former }.with_own_addresses())
         })
     }
 
@@ -262,12 +288,17 @@ impl<'a> Membership<'a> {
         self.known().into_iter().filter(|known| !is_wanted(known)).filter(is_usual).collect()
     }
 
-    /// Whether the receipt of a host has a unit of the role.
-    fn is_claimed(&self, facts: &Facts) -> bool {
-        facts
-            .receipt
-            .as_ref()
-            .is_some_and(|receipt| self.role.units.iter().any(|unit| receipt.units.contains(&unit.name)))
+    /// The leaving members that no run is known to have stopped. They may have writes that the others lack.
+    pub fn not_retired(&self) -> Vec<&ListedMember> {
+        let is_retired = |known: &ListedMember| {
+            self.former.iter().any(|former| !former.may_run && known.is_on(former.host))
+        };
+        self.leaving().into_iter().filter(|known| !is_retired(known)).collect()
+    }
+
+    /// The hosts that have lost the role, according to their receipts.
+    pub fn former(&self) -> impl Iterator<Item = &'a ClusterHost> {
+        self.former.iter().map(|former| former.host)
     }
 
     /// Whether a host without the role can be one of the existing members, as its receipt says. The serving members know better.
@@ -338,12 +369,8 @@ pub fn false_claims(
     facts: &BTreeMap<&HostName, &Facts>,
 ) -> BTreeSet<(HostName, RoleName)> {
     let of_ensemble = |membership: Membership<'_>| {
-        let role = membership.role;
-        let claims =
-            |host: &&ClusterHost| facts.get(&host.name).is_some_and(|facts| membership.is_claimed(facts));
-        let others = cluster.hosts.iter().filter(|host| !host.has(role.name.as_str())).filter(claims);
-        let false_ones = others.filter(|host| !membership.can_have(host, cluster));
-        false_ones.map(|host| (host.name.clone(), role.name.clone())).collect::<Vec<_>>()
+        let false_ones = membership.former().filter(|host| !membership.can_have(host, cluster));
+        false_ones.map(|host| (host.name.clone(), membership.role.name.clone())).collect::<Vec<_>>()
     };
     Membership::all(cluster, facts).flat_map(of_ensemble).collect()
 }
@@ -361,7 +388,7 @@ pub fn after(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> BTreeMap
         let later = membership.later();
         let members = membership.wanted.members.iter().zip(membership.numbers());
         let members: Vec<(&Member, u32)> = members.filter(|(member, _)| !later.contains(member)).collect();
-        let kept = if is_repair { membership.kept(cluster, facts) } else { Vec::new() };
+        let kept = if is_repair { membership.kept(cluster) } else { Vec::new() };
         let kept = kept.iter().map(|known| format!(" {}@{}", known.id, known.address));
         let list = members.iter().map(|(member, number)| format!(" {number}@{}", member.address));
         let list: String = list.chain(kept).collect();
@@ -382,7 +409,7 @@ pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option
         let (role, numbers, new) = (&membership.role.name, membership.numbers(), membership.joining());
         let is_same =
             membership.wanted.members.iter().zip(&numbers).all(|(member, number)| member.number == *number);
-        let kept = if is_repair { membership.kept(cluster, facts) } else { Vec::new() };
+        let kept = if is_repair { membership.kept(cluster) } else { Vec::new() };
         let leaving = membership.leaving().into_iter().filter(|known| !kept.contains(known));
         let leaving: Vec<ListedMember> = leaving.cloned().collect();
         if is_same && new.is_empty() && leaving.is_empty() && membership.moved.is_empty() && !is_repair {
@@ -411,7 +438,7 @@ pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option
         ensemble.new.retain(|name| !later.contains(name));
         ensemble.quorum = majority(ensemble.members.len());
         if is_repair {
-            membership.keep(ensemble, cluster, facts);
+            membership.keep(ensemble, cluster);
         }
     }
     learned

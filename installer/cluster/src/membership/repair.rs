@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Membership;
-use crate::facts::{Facts, UnitFacts};
+use super::{Former, Membership};
+use crate::facts::Facts;
 use crate::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
 use model::HostName;
 
@@ -24,7 +24,7 @@ impl Repair {
     pub fn needed(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option<Self> {
         let (mut emptied, mut deferred) = (BTreeSet::new(), BTreeSet::new());
         for ensemble in Membership::all(cluster, facts) {
-            let leaving = ensemble.leaving_hosts(cluster, facts);
+            let leaving = ensemble.leaving_hosts(cluster);
             if leaving.is_empty() {
                 continue;
             }
@@ -53,20 +53,12 @@ impl Repair {
 }
 
 impl Membership<'_> {
-    /// The hosts that have lost the role and still run a member.
-    fn leaving_hosts<'c>(
-        &self,
-        cluster: &'c Cluster,
-        facts: &BTreeMap<&HostName, &Facts>,
-    ) -> Vec<&'c ClusterHost> {
-        let runs = |facts: &&Facts| {
-            let mut units = self.role.units.iter().filter_map(|unit| facts.units.get(unit.name.as_str()));
-            self.is_claimed(facts) && units.any(UnitFacts::is_running)
-        };
-        let others = cluster.hosts.iter().filter(|host| !host.has(self.role.name.as_str()));
-        others
-            .filter(|host| facts.get(&host.name).is_some_and(runs) && self.can_have(host, cluster))
-            .collect()
+    /// The hosts that have lost the role and still have a member. One with a list of its own votes again after a start; a
+    /// shared list may take no new member while another is down.
+    fn leaving_hosts(&self, cluster: &Cluster) -> Vec<&ClusterHost> {
+        let counts = |former: &&Former<'_>| if self.has_lists() { former.may_run } else { former.is_running };
+        let hosts = self.former.iter().filter(counts).map(|former| former.host);
+        hosts.filter(|host| self.can_have(host, cluster)).collect()
     }
 
     /// The size of the majority that the running members use. None can claim more than the hosts allow, with `leaving` ones.
@@ -77,21 +69,15 @@ impl Membership<'_> {
         }
     }
 
-    /// The leaving members that stay listed during a repair. A shared list keeps only the running ones, because its service may
-    /// add no member while another is down.
-    pub(super) fn kept(&self, cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Vec<&ListedMember> {
-        let hosts = self.leaving_hosts(cluster, facts);
+    /// The leaving members that stay listed during a repair. A shared list keeps only the running ones.
+    pub(super) fn kept(&self, cluster: &Cluster) -> Vec<&ListedMember> {
+        let hosts = self.leaving_hosts(cluster);
         let stays = |known: &&ListedMember| self.has_lists() || hosts.iter().any(|host| known.is_on(host));
         self.leaving().into_iter().filter(stays).collect()
     }
 
     /// Gives the `ensemble` the list and the majority that its members run with.
-    pub(super) fn keep(
-        &self,
-        ensemble: &mut Ensemble,
-        cluster: &Cluster,
-        facts: &BTreeMap<&HostName, &Facts>,
-    ) {
+    pub(super) fn keep(&self, ensemble: &mut Ensemble, cluster: &Cluster) {
         let (true, Some(&Member { port, .. })) = (self.has_lists(), ensemble.members.first()) else { return };
         let member = |known: &ListedMember| {
             let host = cluster.hosts.iter().find(|host| known.is_on(host));
@@ -103,7 +89,7 @@ impl Membership<'_> {
         ensemble
             .members
             .sort_by_key(|member| cluster.places.get(&member.name).copied().unwrap_or(usize::MAX));
-        let running = self.running_majority(self.leaving_hosts(cluster, facts).len());
+        let running = self.running_majority(self.leaving_hosts(cluster).len());
         ensemble.quorum = majority(ensemble.members.len()).max(running);
     }
 }

@@ -8,13 +8,13 @@ use super::keys;
 use super::order::units_of;
 use super::parts::levels;
 use super::serving::PlannedHost;
-use super::units::{is_enabled, is_unit_file, is_up};
+use super::units::is_unit_file;
 use super::{
     Action, Forget, HostPlan, PackageChange, Packages, Payload, PurgeData, ReloadSystemd, RemoveBlock,
     RemoveFile, Restart, RestoreFile, Step, Stop, UnsetSystem,
 };
 use crate::desired::{DesiredHost, ManagedUnit, SystemSetting};
-use crate::facts::Facts;
+use crate::facts::{Facts, UnitFacts};
 use crate::receipt::{MOST, Receipt};
 use camino::Utf8Path;
 use model::{HostPath, PackageName, UnitName};
@@ -45,7 +45,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
         if reload {
             steps.push(Step::new(Action::ReloadSystemd(ReloadSystemd {}), "units were removed"));
         }
-        let running = kept.iter().filter(|unit| facts.units.get(&unit.name).is_some_and(is_up));
+        let running = kept.iter().filter(|unit| facts.units.get(&unit.name).is_some_and(UnitFacts::is_up));
         let readers = running.filter(|unit| unit.reads.iter().any(|path| receipt.wrote(path)));
         steps.extend(readers.map(|unit| {
             let restart = Restart { unit: unit.name.clone(), others: Payload::default() };
@@ -86,7 +86,7 @@ fn stops(desired: &DesiredHost, receipt: &Receipt, facts: &Facts, kept: &[&Manag
         let cleanup = known.and_then(|known| known.cleanup.clone()).filter(|_| now.load != "not-found");
         let reason = match cleanup {
             Some(_) => "an earlier run started it; its leftover processes, interfaces and rules are removed",
-            None if is_up(now) || is_enabled(now) => "an earlier run started it",
+            None if now.may_run() => "an earlier run started it",
             None => return None,
         };
         Some(Step::new(Action::Stop(Stop { unit: unit.clone(), cleanup: Payload::new(cleanup) }), reason))

@@ -18,7 +18,7 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     let left_behind = facts.receipt.iter().flat_map(|receipt| receipt.units.iter().rev());
     let mut steps = Vec::new();
     for unit in left_behind.filter(|unit| !desired.units.iter().any(|wanted| wanted.name == **unit)) {
-        let Some(now) = facts.units.get(unit).filter(|now| is_up(now) || is_enabled(now)) else { continue };
+        let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else { continue };
         let member = desired.left.iter().find(|left| left.name == *unit && left.leaves_stopped);
         if let Some(member) = member.filter(|_| now.is_running()) {
             let wait = AwaitHealthy { unit: unit.clone(), managed: Payload::new(member.clone()) };
@@ -88,7 +88,7 @@ fn of_unit(
             step(set, reason);
         }
     }
-    if !now.is_some_and(is_enabled) {
+    if !now.is_some_and(UnitFacts::is_enabled) {
         let reason = match now {
             Some(now) if now.load != "not-found" => format!("it is {}", known(&now.enabled)),
             _ => "it is new".to_owned(),
@@ -244,16 +244,6 @@ fn defines(path: &HostPath, unit: &UnitName) -> bool {
             .as_str()
             .split('/')
             .any(|part| part == unit.as_str() || part.strip_suffix(".d") == Some(unit.as_str()))
-}
-
-/// Whether any process of the unit may be running.
-pub(super) fn is_up(now: &UnitFacts) -> bool {
-    !["inactive", "failed", ""].contains(&now.active.as_str())
-}
-
-/// Whether the unit starts at boot, or cannot be enabled at all.
-pub(super) fn is_enabled(now: &UnitFacts) -> bool {
-    ["enabled", "static", "generated", "alias"].contains(&now.enabled.as_str())
 }
 
 fn known(word: &str) -> &str {

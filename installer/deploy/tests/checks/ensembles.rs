@@ -115,9 +115,15 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
             &[],
         ),
         (one, &[("m1", "zookeeper", format!("member number=1 {all}"))], &[]),
-        // A disk is lost after two of five have stopped. Without these, a shorter list would not help.
-        (three, &with_emptied(&format!("{all} 4@10.0.0.4 5@10.0.0.5")), &[]),
+        // A disk is lost, and the others do not serve: lost hosts may have the only copy of a write.
+        (
+            three,
+            &with_emptied(&format!("{all} 4@10.0.0.4 5@10.0.0.5")),
+            &["Start ZooKeeper on 10.0.0.4, 10.0.0.5"],
+        ),
         (three, &with_emptied(all), &["Repair m1, m3 first"]),
+        // An interrupted run has written their shorter list, and has not restarted them.
+        (three, &with_emptied(&format!("outdated {all}")), &[]),
     ];
     for (names, said, expected) in cases {
         let last = names.trim_start_matches("m{").trim_start_matches('m').trim_end_matches('}');
@@ -490,8 +496,9 @@ fn fewer_masters_and_more_than_one_are_allowed_if_nothing_is_lost() {
     // Of five masters two leave: they are in the inventory without a role, and their receipts name what they were.
     let mut bench = masters(3, "{ name = \"m{4..5}\", address = \"10.0.0.{4..5}\", roles = [] },");
     bench.fact("m1", "mesos_master_quorum", "3");
-    assert!(bench.findings().starts_with("fail quorum m1"), "{}", bench.findings());
     for host in ["m4", "m5"] {
+        // Each one that is not accounted for may come back with its replica.
+        assert!(bench.findings().starts_with("fail quorum m1"), "{host}: {}", bench.findings());
         let mut receipt = Receipt::new("t", host.parse().unwrap());
         receipt.units.push("mesos-master.service".parse().unwrap());
         bench.facts(host).receipt = Some(receipt);

@@ -195,6 +195,9 @@ fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
     // An interrupted run has stopped one host: etcd takes no new member until it has forgotten that one.
     bench.facts("m4").units.clear();
     assert_eq!(planned(&bench), r#"deferred "m5", servers [1, 2, 3, 4, 5], quorum 3, 1 leave etcd"#);
+    // A master between two starts still has a vote.
+    bench.facts("m5").units.get_mut("mesos-master.service").unwrap().active = "activating".to_owned();
+    assert!(planned(&bench).contains("quorum 3"));
     // No member can raise the quorum.
     bench.fact("m2", "mesos_master_member", "member follower quorum=9");
     assert!(planned(&bench).contains("quorum 3"));
@@ -203,4 +206,38 @@ fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
     assert!(planned(&bench).starts_with(r#"deferred "","#));
     assert!(planned(&shrinking(&[1, 2, 6], &[6])).starts_with(r#"deferred "","#));
     assert!(planned(&shrinking(&[1, 2, 3], &[1, 2])).starts_with(r#"deferred "","#));
+}
+
+/// Stops the members on a host, and lets them start at its next boot or not.
+fn stop(bench: &mut Bench, host: &str, enabled: &str) {
+    for unit in bench.facts(host).units.values_mut() {
+        (unit.active, unit.enabled) = ("inactive".to_owned(), enabled.to_owned());
+    }
+}
+
+#[test]
+fn two_of_five_servers_go_on_only_if_a_run_has_stopped_the_leaving_ones() {
+    let mut bench = shrinking(&[1, 2, 3], &[2]);
+    let list: String = (1..=5).map(|number| format!(" {number}@10.0.0.{number}")).collect();
+    for number in [1, 3] {
+        bench.fact(&format!("m{number}"), "zookeeper_member", &format!("member number={number}{list}"));
+    }
+    stop(&mut bench, "m4", "disabled");
+    stop(&mut bench, "m5", "enabled");
+    assert!(bench.findings().contains("Start ZooKeeper on 10.0.0.5:"), "{}", bench.findings());
+    stop(&mut bench, "m5", "disabled");
+    assert!(!bench.findings().contains("fail membership"), "{}", bench.findings());
+}
+
+#[test]
+fn no_ensemble_begins_anew_beside_its_former_members() {
+    let mut bench = shrinking(&[1], &[1]);
+    for host in ["m2", "m3", "m4", "m5"] {
+        stop(&mut bench, host, "disabled");
+    }
+    let findings = bench.findings();
+    for role in ["zookeeper", "etcd", "mesos-master"] {
+        let seen = format!("a new {role} ensemble, while m2, m3, m4, m5 had the role");
+        assert!(findings.contains(&seen), "{findings}");
+    }
 }
