@@ -115,6 +115,7 @@ fn requirements_go_with_their_packages_unless_others_need_them() {
         ("below", "bash"),
         ("earlier", "bash"),
         ("mine", "shared"),
+        ("library", "bash"),
     ] {
         let folder =
             lab.build_package(name, &format!("Version: 1\nRelease: 1\nRequires: {requires}"), "%files");
@@ -127,12 +128,19 @@ fn requirements_go_with_their_packages_unless_others_need_them() {
 
     let roles = lab.path("roles");
     fs_err::create_dir_all(&roles).unwrap();
-    fs_err::write(roles.join("top.toml"), "description = \"A package\"\npackages = [\"top\"]").unwrap();
+    fs_err::write(
+        roles.join("top.toml"),
+        "description = \"A package\"\npackages = [\"top\", \"earlier\", \"library\"]",
+    )
+    .unwrap();
     lab.set_roles("master-1", &["top"]);
-    lab.set("packages", "provided", vec!["top"]);
+    lab.set("packages", "provided", vec!["top", "earlier", "library"]);
     lab.run("apply", &["--roles", roles.as_str(), "--yes"]).exit(0);
     lab.on("master-1", "rpm -q ring-b && dnf -y install mine");
+    // The new version of a package from before the first run needs one that a run has installed.
+    let folder = lab.build_package("earlier", "Version: 2\nRelease: 1\nRequires: library", "%files");
+    lab.in_copy("master-1", &folder, "rpm -U earlier-2-1.noarch.rpm");
     lab.run("reset", &["--roles", roles.as_str(), "--yes"]).exit(0);
     let left = lab.on("master-1", "rpm -qa --qf '%{NAME}\\n' | sort | xargs");
-    assert_eq!(left, "below earlier lab-host-provides mine shared");
+    assert_eq!(left, "below earlier lab-host-provides library mine shared");
 }

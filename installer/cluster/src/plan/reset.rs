@@ -142,8 +142,15 @@ fn of_system(address: IpAddr, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
 /// even after an upgrade: the tool does not have their earlier version, and a host without them would differ more.
 fn packages(receipt: &Receipt, facts: &Facts) -> Option<Step> {
     let brought = |name: &&PackageName| !receipt.found.get(*name).copied().unwrap_or(false);
-    let installed = receipt.packages.keys().filter(brought).filter_map(|name| facts.packages.get(name));
-    let ours = installed.map(|package| PackageChange::Remove { from: package.nevra.clone() });
+    // The new version of a package that stays can need others of the repository.
+    let any_stays = receipt.found.values().any(|found| *found);
+    let ours = receipt.packages.keys().filter(brought).filter_map(|name| {
+        let from = facts.packages.get(name)?.nevra.clone();
+        Some(match any_stays {
+            true => PackageChange::RemoveUnneeded { name: name.clone() },
+            false => PackageChange::Remove { from },
+        })
+    });
     let requirements: BTreeSet<PackageName> =
         facts.requirements.split_whitespace().take(MOST).filter_map(|name| name.parse().ok()).collect();
     let requirements = requirements.into_iter().map(|name| PackageChange::RemoveUnneeded { name });

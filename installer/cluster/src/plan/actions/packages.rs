@@ -108,7 +108,7 @@ pub enum PackageChange {
         /// The installed version.
         from: Nevra,
     },
-    /// Removes a package that an earlier run installed as a requirement, unless a remaining package needs it.
+    /// Removes a package that an earlier run installed, unless a remaining package needs it.
     RemoveUnneeded {
         /// The package.
         name: PackageName,
