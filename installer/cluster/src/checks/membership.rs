@@ -78,10 +78,7 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
         return vec![problem(first, seen, remedy.to_owned())];
     }
     if old.is_empty() {
-        let Some((hosts, remedy)) = earlier_data(input, ensemble) else { return Vec::new() };
-        let seen = format!("it would start a new {role} ensemble, while {hosts} and may have the data");
-        let begins = ensemble.hosts.iter().filter(|(_, _, view)| view.is_some());
-        return begins.map(|(host, _, _)| problem(&host.name, seen.clone(), remedy.clone())).collect();
+        return earlier_data(input, ensemble);
     }
     let (new, leaving, unasked) = (ensemble.joining(), ensemble.leaving(), ensemble.unasked());
     if new.is_empty() && leaving.is_empty() {
@@ -113,8 +110,8 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     about.map(|host| problem(host, seen, remedy)).into_iter().collect()
 }
 
-/// The hosts that may have the data of an ensemble whose desired members have none, as a clause, with the remedy.
-fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Option<(String, String)> {
+/// An ensemble that would begin anew, although a host that was not asked or has lost the role may have its data.
+fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let (role, unasked) = (&ensemble.role.name, ensemble.unasked());
     let is_installed =
         |subject: &Subject<'_>| subject.facts.receipt.as_ref().is_some_and(|receipt| !receipt.unconfirmed);
@@ -123,16 +120,27 @@ fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Option<(String,
         let asked = input.hosts.iter().map(|subject| &subject.host.name);
         !asked.chain(input.missing.iter().map(|desired| &desired.host)).any(|host| host.as_str() == *name)
     };
+    let begins = |subject: &&Subject<'_>| {
+        ensemble.hosts.iter().any(|(host, _, view)| host.name == subject.host.name && view.is_some())
+    };
     if unasked.iter().any(is_left_out) || !unasked.is_empty() && input.hosts.iter().any(is_installed) {
         let unasked = unasked.join(", ");
+        let seen = format!(
+            "it would start a new {role} ensemble, while {unasked} was not asked and may have the data"
+        );
         let remedy = format!(
             "Repair {unasked}, and run without `--limit`. If it has never run {role}, add `--skip-check membership`."
         );
-        return Some((format!("{unasked} was not asked"), remedy));
+        let begin = input.hosts.iter().filter(begins);
+        return begin.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy.clone())).collect();
     }
-    let former: Vec<&str> = ensemble.former().map(|host| host.name.as_str()).collect();
-    let remedy = "Restore the data from there or from a backup (docs/members.md). To begin without it, add `--skip-check membership`.";
-    (!former.is_empty()).then(|| (format!("{} had the role", former.join(", ")), remedy.to_owned()))
+    let seen =
+        format!("it had the role {role} and may have the data, and the members would start a new ensemble");
+    let remedy = "Restore the data on a member, from there or from a backup (docs/members.md). To begin without it, `reset` this \
+                  host with `--limit`, or add `--skip-check membership`.";
+    let is_begun = input.hosts.iter().any(|subject| begins(&subject));
+    let former = input.hosts.iter().filter(|subject| is_begun && subject.leaves(role.as_str()));
+    former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy)).collect()
 }
 
 /// Running members without data in the inventory's folder: they would start again without what they have. One of ours that is not

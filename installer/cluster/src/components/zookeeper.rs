@@ -5,7 +5,8 @@
 //! `db.autocreate=false` gives only one of the new servers a vote, so there is no majority without the old one.
 
 use super::Component;
-use crate::membership::Membership;
+use crate::membership::{Membership, View};
+use crate::resolve::majority;
 
 pub(super) struct ZooKeeper;
 
@@ -32,9 +33,18 @@ impl Component for ZooKeeper {
         if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
         }
-        // Every write has reached one of the others only if a run has stopped the leaving servers while all were healthy.
+        // A majority without the others can have writes that these lack, unless a run has stopped the leaving servers while all
+        // were healthy.
+        let is_outvoted = |view: &View| {
+            let absent = view.knows.iter().filter(|known| !old.iter().any(|member| known.is(member)));
+            absent.count() >= majority(view.knows.len())
+        };
         let lost: Vec<&str> = ensemble.not_retired().iter().map(|known| known.address.as_str()).collect();
-        if is_shrunk && !new.is_empty() && !lost.is_empty() {
+        if is_shrunk
+            && !new.is_empty()
+            && !lost.is_empty()
+            && ensemble.views().any(|(_, view)| is_outvoted(view))
+        {
             return Some(format!(
                 "Start ZooKeeper on {}: the latest writes may be only there. To go on without them, add `--skip-check membership`.",
                 lost.join(", ")

@@ -296,11 +296,6 @@ impl<'a> Membership<'a> {
         self.leaving().into_iter().filter(|known| !is_retired(known)).collect()
     }
 
-    /// The hosts that have lost the role, according to their receipts.
-    pub fn former(&self) -> impl Iterator<Item = &'a ClusterHost> {
-        self.former.iter().map(|former| former.host)
-    }
-
     /// Whether a host without the role can be one of the existing members, as its receipt says. The serving members know better.
     fn can_have(&self, host: &ClusterHost, cluster: &Cluster) -> bool {
         let serving: Vec<&View> = self.views().map(|(_, view)| view).filter(|view| view.serves).collect();
@@ -369,7 +364,11 @@ pub fn false_claims(
     facts: &BTreeMap<&HostName, &Facts>,
 ) -> BTreeSet<(HostName, RoleName)> {
     let of_ensemble = |membership: Membership<'_>| {
-        let false_ones = membership.former().filter(|host| !membership.can_have(host, cluster));
+        let false_ones = membership
+            .former
+            .iter()
+            .map(|former| former.host)
+            .filter(|host| !membership.can_have(host, cluster));
         false_ones.map(|host| (host.name.clone(), membership.role.name.clone())).collect::<Vec<_>>()
     };
     Membership::all(cluster, facts).flat_map(of_ensemble).collect()

@@ -121,6 +121,8 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
             &with_emptied(&format!("{all} 4@10.0.0.4 5@10.0.0.5")),
             &["Start ZooKeeper on 10.0.0.4, 10.0.0.5"],
         ),
+        // Every majority of four has one of the two.
+        (three, &with_emptied(&format!("{all} 4@10.0.0.4")), &[]),
         (three, &with_emptied(all), &["Repair m1, m3 first"]),
         // An interrupted run has written their shorter list, and has not restarted them.
         (three, &with_emptied(&format!("outdated {all}")), &[]),

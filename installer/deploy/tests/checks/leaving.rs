@@ -237,7 +237,7 @@ fn no_ensemble_begins_anew_beside_its_former_members() {
     }
     let findings = bench.findings();
     for role in ["zookeeper", "etcd", "mesos-master"] {
-        let seen = format!("a new {role} ensemble, while m2, m3, m4, m5 had the role");
-        assert!(findings.contains(&seen), "{findings}");
+        let seen = format!("it had the role {role} and may have the data");
+        assert_eq!(findings.matches(&seen).count(), 4, "{findings}");
     }
 }
