@@ -236,6 +236,8 @@ fn a_member_of_etcd_is_not_taken_for_removed_without_an_answer() {
     let settings = host.units.iter().flat_map(|unit| &unit.settings);
     let members = { settings }.find(|setting| setting.name.as_str() == "etcd-members").unwrap();
     place.program("sleep", "");
+    // The uptime, which advances by a minute whenever it is read.
+    place.program("cut", r#"echo >>"$0.reads"; echo $(($(wc -l <"$0.reads") * 60))"#);
     place.program("etcdctl", "echo 'deadline exceeded' >&2; exit 1");
     assert_eq!(place.run(&members.write), (false, "deadline exceeded".to_owned()));
     place.program("etcdctl", "echo 'cd, started, m1'");
