@@ -30,7 +30,10 @@ impl Component for ZooKeeper {
             && ensemble.unasked().is_empty()
             && ill.len() == old.len()
             && old.len() >= ensemble.wanted.quorum;
-        if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk {
+        // The previous new server is not in all lists yet, and this plan adds no other. A server with the longer list may serve
+        // only after these restarts: it joins once a majority of its own list follows the leader.
+        let is_unfinished = ensemble.later().len() == new.len() && ensemble.unasked().is_empty();
+        if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk && !is_unfinished {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
         }
         // A majority without the others can have writes that these lack, unless a run has stopped the leaving servers while all

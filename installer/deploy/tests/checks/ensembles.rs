@@ -55,6 +55,17 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
             ("m3", "zookeeper", waits(3)),
         ]
     };
+    // The fourth server and the third have restarted at the same time.
+    let growing = |of_leader: &str| {
+        let said = |state: &str, number: u8| format!("member {state} number={number} {all} 4@10.0.0.4");
+        [
+            ("m1", "zookeeper", said("follower", 1)),
+            ("m2", "zookeeper", format!("member leader number=2 {all} {of_leader}")),
+            ("m3", "zookeeper", said("", 3)),
+            ("m4", "zookeeper", said("", 4)),
+            ("m5", "zookeeper", "empty".to_owned()),
+        ]
+    };
     let masters = |running: usize| {
         let mut said = ["m1", "m2", "m3", "m4", "m5"].map(|host| (host, "mesos_master", "empty".to_owned()));
         for (place, (.., said)) in said[..3].iter_mut().enumerate() {
@@ -114,6 +125,8 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
             }),
             &[],
         ),
+        (five, &growing(""), &[]),
+        (five, &growing("4@10.0.0.4"), &["Repair m3, m4 first"]),
         (one, &[("m1", "zookeeper", format!("member number=1 {all}"))], &[]),
         // A disk is lost, and the others do not serve: lost hosts may have the only copy of a write.
         (
