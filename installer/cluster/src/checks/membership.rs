@@ -113,15 +113,16 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
 /// An ensemble that would begin anew, although a host that was not asked or has lost the role may have its data.
 fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let (role, unasked) = (&ensemble.role.name, ensemble.unasked());
+    // The run starts none of the members.
+    if unasked.len() == ensemble.hosts.len() {
+        return Vec::new();
+    }
     let is_installed =
         |subject: &Subject<'_>| subject.facts.receipt.as_ref().is_some_and(|receipt| !receipt.unconfirmed);
     // With `--limit`, the members may run on hosts that are not asked.
     let is_left_out = |name: &&str| {
         let asked = input.hosts.iter().map(|subject| &subject.host.name);
         !asked.chain(input.missing.iter().map(|desired| &desired.host)).any(|host| host.as_str() == *name)
-    };
-    let begins = |subject: &&Subject<'_>| {
-        ensemble.hosts.iter().any(|(host, _, view)| host.name == subject.host.name && view.is_some())
     };
     if unasked.iter().any(is_left_out) || !unasked.is_empty() && input.hosts.iter().any(is_installed) {
         let unasked = unasked.join(", ");
@@ -131,15 +132,20 @@ fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
         let remedy = format!(
             "Repair {unasked}, and run without `--limit`. If it has never run {role}, add `--skip-check membership`."
         );
-        let begin = input.hosts.iter().filter(begins);
-        return begin.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy.clone())).collect();
+        let problem = |host: &ClusterHost| Problem {
+            host: Some(host.name.clone()),
+            level: Level::Failed,
+            seen: seen.clone(),
+            remedy: remedy.clone(),
+        };
+        let asked = ensemble.hosts.iter().filter(|(.., view)| view.is_some());
+        return asked.map(|(host, ..)| problem(host)).collect();
     }
     let seen =
         format!("it had the role {role} and may have the data, and the members would start a new ensemble");
     let remedy = "Restore the data on a member, from there or from a backup (docs/members.md). To begin without it, `reset` this \
                   host with `--limit`, or add `--skip-check membership`.";
-    let is_begun = input.hosts.iter().any(|subject| begins(&subject));
-    let former = input.hosts.iter().filter(|subject| is_begun && subject.leaves(role.as_str()));
+    let former = input.hosts.iter().filter(|subject| subject.leaves(role.as_str()));
     former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy)).collect()
 }
 

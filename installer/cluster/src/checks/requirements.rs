@@ -188,7 +188,7 @@ fn majority_of(
     let wanted = majority(members) as u64;
     // Members that this run stops, or that an interrupted one has stopped.
     let leaving = input.hosts.iter().filter(|subject| subject.leaves(of.as_str())).count();
-    // An even number lacks a member, which may come back with its vote.
+    // Ensembles have an odd size. With an even count one member is unaccounted for, and may come back with its vote.
     let before = wanted.max((members + leaving).div_ceil(2) as u64);
     let is_expected = |now: &u64| (wanted..=before).contains(now);
     let mut problems = Vec::new();

@@ -36,13 +36,13 @@ impl Component for ZooKeeper {
         if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk && !is_unfinished {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
         }
-        // A majority without the others can have writes that these lack, unless a run has stopped the leaving servers while all
-        // were healthy.
+        // If the leaving and the empty servers are a majority of a list, they may have acknowledged writes alone. A run rules that
+        // out: it stops and disables a server only while the remaining ones are healthy.
         let is_outvoted = |view: &View| {
             let absent = view.knows.iter().filter(|known| !old.iter().any(|member| known.is(member)));
             absent.count() >= majority(view.knows.len())
         };
-        let lost: Vec<&str> = ensemble.not_retired().iter().map(|known| known.address.as_str()).collect();
+        let lost: Vec<&str> = ensemble.not_disabled().iter().map(|known| known.address.as_str()).collect();
         if is_shrunk
             && !new.is_empty()
             && !lost.is_empty()

@@ -102,7 +102,7 @@ pub struct Membership<'a> {
 struct Former<'a> {
     host: &'a ClusterHost,
     is_running: bool,
-    /// Whether no run has stopped and disabled it yet.
+    /// Whether it is up, or starts at the next boot.
     may_run: bool,
 }
 
@@ -288,12 +288,12 @@ impl<'a> Membership<'a> {
         self.known().into_iter().filter(|known| !is_wanted(known)).filter(is_usual).collect()
     }
 
-    /// The leaving members that no run is known to have stopped. They may have writes that the others lack.
-    pub fn not_retired(&self) -> Vec<&ListedMember> {
-        let is_retired = |known: &ListedMember| {
+    /// The leaving members whose hosts do not report them as stopped and disabled. They may have writes that the others lack.
+    pub fn not_disabled(&self) -> Vec<&ListedMember> {
+        let is_disabled = |known: &ListedMember| {
             self.former.iter().any(|former| !former.may_run && known.is_on(former.host))
         };
-        self.leaving().into_iter().filter(|known| !is_retired(known)).collect()
+        self.leaving().into_iter().filter(|known| !is_disabled(known)).collect()
     }
 
     /// Whether a host without the role can be one of the existing members, as its receipt says. The serving members know better.
