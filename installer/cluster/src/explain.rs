@@ -143,7 +143,7 @@ impl Page<'_> {
                     ));
                 }
                 // A bare host restarts and stops nothing, so nothing has to happen before.
-                Opens::Over | Opens::Done(_) | Opens::Never(_) => {}
+                Opens::Over | Opens::AllButOne | Opens::Done(_) | Opens::Never(_) => {}
             }
         }
     }

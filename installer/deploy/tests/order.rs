@@ -38,6 +38,14 @@ fn what_others_rely_on_is_restarted_first_on_all_hosts_and_the_leader_last() {
     }
 }
 
+#[test]
+fn members_that_all_claim_to_lead_are_all_restarted() {
+    let (bench, packages) = Bench::settled();
+    bench.hosts.all().for_each(|mut host| "leads".clone_into(&mut host.adds));
+    let done = bench.apply(&three(&[(0, 7)]), &packages);
+    assert!(done.all_well() && restarted(&done.begun, "zookeeper").len() == 3, "{done:?}");
+}
+
 /// A member joins once the others have restarted with the new list, and these may not restart while it is away.
 #[test]
 fn a_plan_that_cannot_be_completed_is_the_last_of_its_run() {

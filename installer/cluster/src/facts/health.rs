@@ -2,7 +2,6 @@
 
 use super::{Answer, Facts, UnitFacts};
 use crate::desired::{HealthCheck, ManagedUnit, Probe};
-use model::UnitName;
 
 /// The result of a health check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,10 +22,9 @@ pub fn problems<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<(&'a Managed
     with_answers(units, &facts.answers).map(judged).collect()
 }
 
-/// The units that are leaders of their ensembles, according to their health checks.
-pub fn leading(units: &[ManagedUnit], facts: &Facts) -> Vec<UnitName> {
-    let leads = |(unit, answers): &(&ManagedUnit, &[Answer])| says(answers, unit.leader.as_ref());
-    with_answers(units, &facts.answers).filter(leads).map(|(unit, _)| unit.name.clone()).collect()
+/// Whether a unit is the leader of its ensemble. The facts must contain the answers to its health checks only.
+pub fn leads(unit: &ManagedUnit, facts: &Facts) -> bool {
+    says(&facts.answers, unit.leader.as_ref())
 }
 
 /// Each unit with the answers to its health checks.

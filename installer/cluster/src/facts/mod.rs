@@ -33,7 +33,7 @@ mod system;
 mod trial;
 
 pub use environment::{Environment, Listener, ModuleState, Network, Process};
-pub use health::{leading, problems};
+pub use health::{leads, problems};
 pub use images::ImageDigests;
 pub use json::json;
 pub use parse::parse;

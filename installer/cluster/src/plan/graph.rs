@@ -1,5 +1,6 @@
 //! The graph of a run: nodes of consecutive steps, the gates that they wait for, and the windows that limit restarts.
 
+use crate::desired::ManagedUnit;
 use model::RoleName;
 
 /// The index of a node in [`Graph::nodes`].
@@ -32,6 +33,18 @@ pub struct Node {
     pub gates: Vec<GateId>,
     /// The window that limits it, as an index in [`Graph::windows`].
     pub window: Option<usize>,
+    /// The order for a restart that may be the leader's.
+    pub if_leader: Option<Box<IfLeader>>,
+}
+
+/// The leader of an ensemble restarts last, so that there is a single election. A member is asked at its turn, because earlier
+/// steps of the run can change the leader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IfLeader {
+    /// The member, with the health checks whose answers show a leader.
+    pub unit: ManagedUnit,
+    /// The additional gate for the first member that claims to lead.
+    pub gate: GateId,
 }
 
 /// A condition on nodes, usually of several hosts.
@@ -48,6 +61,8 @@ pub struct Gate {
 pub enum Opens {
     /// All of its nodes have ended, with any result.
     Over,
+    /// All of its nodes except one have ended, with any result.
+    AllButOne,
     /// All of its nodes have succeeded. After a failure, the nodes behind it are skipped for this reason.
     Done(&'static str),
     /// A role is healthy on enough hosts.
@@ -80,7 +95,7 @@ pub struct Window {
 
 impl Graph {
     pub(super) fn push(&mut self, host: usize, steps: Vec<usize>, after: Option<NodeId>) -> NodeId {
-        self.nodes.push(Node { host, steps, after, gates: Vec::new(), window: None });
+        self.nodes.push(Node { host, steps, after, gates: Vec::new(), window: None, if_leader: None });
         self.nodes.len() - 1
     }
 

@@ -39,7 +39,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     let (Some(first), Some(mut last), false) = (first, last, kept.is_empty() || within.is_zero()) else {
         return plan;
     };
-    let HostPlan { host, mut steps, unhealthy, leads } = plan;
+    let HostPlan { host, mut steps, unhealthy } = plan;
     let names: Vec<String> = kept.iter().map(Kept::to_string).collect();
     // Only units that nothing waits for: the others keep their place in the order across hosts.
     let units = desired.units.iter().filter(|unit| {
@@ -68,7 +68,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     let arm = Action::Arm(Arm { seconds: within.as_secs().max(1), kept: Payload::new(kept) });
     steps.insert(last + 1, Step::new(Action::Confirm(Confirm {}), "otherwise the host undoes them"));
     steps.insert(first, Step::new(arm, format!("they could cut it off: {}", few(&names))));
-    HostPlan { unhealthy, leads, ..HostPlan::new(host, steps) }
+    HostPlan { unhealthy, ..HostPlan::new(host, steps) }
 }
 
 /// What a change replaces that connections depend on.

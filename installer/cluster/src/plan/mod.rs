@@ -35,7 +35,7 @@ pub use actions::{
 pub use diff::unified_diff;
 pub use drift::drift;
 pub use error::PlanError;
-pub use graph::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
+pub use graph::{Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
 pub use guard::with_guard;
 pub use next::next;
 pub use order::graph;
@@ -47,7 +47,7 @@ pub use step::{HostPlan, Step};
 pub use tasks::with_drain;
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, UnitFacts, leading};
+use crate::facts::{Facts, UnitFacts};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
 use model::{Digest, HostPath, PackageName, UnitName};
@@ -81,8 +81,7 @@ pub fn plan(
     steps.extend(reloads);
     steps.extend(system::steps(desired, facts));
     steps.extend(restarts);
-    let (unhealthy, leads) = (units::unhealthy(desired, facts), leading(&desired.units, facts));
-    Ok(HostPlan { unhealthy, leads, ..HostPlan::new(desired.host.clone(), steps) })
+    Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }
 
 /// Has files wait for the restart of the unit that reads them, where that is required: lists of members, and what a service needs

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::graph::{GateId, Graph, NodeId, Opens, Window};
+use super::graph::{GateId, Graph, IfLeader, NodeId, Opens, Window};
 use super::parts::{Order, PartKind, relies_on};
 use super::serving::{PlannedHost, Serving};
 use super::tasks::restarts;
@@ -29,7 +29,7 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     let mirrors = hosts.iter().find_map(|host| host.desired.mirrors.as_ref()).map(|mirrors| &mirrors.role);
     let mut prepared: BTreeMap<usize, NodeId> = BTreeMap::new();
     let mut graph = Graph::default();
-    let mut work: BTreeMap<&UnitName, UnitWork> = BTreeMap::new();
+    let mut work: BTreeMap<&UnitName, UnitWork<'_>> = BTreeMap::new();
     // For each role: the nodes after which it is healthy, by host.
     let mut ready: BTreeMap<&RoleName, BTreeMap<usize, NodeId>> = BTreeMap::new();
     // For each role: the last nodes that start or restart it.
@@ -104,8 +104,8 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
                 }
                 if part.kind == PartKind::Roll && plan.unhealthy.contains(&unit.name) {
                     work.sick.push(id);
-                } else if part.kind == PartKind::Roll && plan.leads.contains(&unit.name) {
-                    work.leaders.push(id);
+                } else if part.kind == PartKind::Roll && unit.leader.is_some() {
+                    work.candidates.push((id, unit));
                 }
             }
         }
@@ -178,15 +178,15 @@ struct RoleGates {
 
 /// The nodes of one unit on all hosts.
 #[derive(Default)]
-struct UnitWork {
+struct UnitWork<'a> {
     nodes: BTreeMap<PartKind, Vec<NodeId>>,
     /// The restarts on hosts whose unit is running and not healthy.
     sick: Vec<NodeId>,
-    /// The restarts on other hosts whose unit is the leader of its ensemble.
-    leaders: Vec<NodeId>,
+    /// The restarts on other hosts whose unit can be the leader of its ensemble.
+    candidates: Vec<(NodeId, &'a ManagedUnit)>,
 }
 
-impl UnitWork {
+impl UnitWork<'_> {
     fn of(&self, kind: PartKind) -> Vec<NodeId> {
         self.nodes.get(&kind).cloned().unwrap_or_default()
     }
@@ -213,7 +213,7 @@ impl Graph {
     /// Sets the gates of a unit's nodes.
     fn order(
         &mut self,
-        work: &UnitWork,
+        work: &UnitWork<'_>,
         unit: &ManagedUnit,
         serving: &Serving<'_>,
         healthy: Vec<GateId>,
@@ -253,9 +253,12 @@ impl Graph {
         let existing = [PartKind::Start, PartKind::Again, PartKind::Roll].map(|kind| work.of(kind)).concat();
         let told =
             work.nodes.contains_key(&PartKind::Join).then(|| self.gate(existing, Opens::Done(otherwise)));
-        // The leader restarts last, so that there is a single election.
-        let followers = restarts.iter().copied().filter(|id| !work.leaders.contains(id)).collect();
-        let last = if work.leaders.is_empty() { None } else { self.over(followers) };
+        if restarts.len() > 1 && !work.candidates.is_empty() {
+            let gate = self.gate(restarts.clone(), Opens::AllButOne);
+            for &(id, unit) in &work.candidates {
+                self.nodes[id].if_leader = Some(Box::new(IfLeader { unit: unit.clone(), gate }));
+            }
+        }
         // Healthy members are a majority only together, until the others are healthy again.
         let healed = (unit.quorum && !work.sick.is_empty()).then(|| {
             let otherwise = "another member is not healthy and did not recover, so this one is left running";
@@ -297,12 +300,11 @@ impl Graph {
                 known.extend(new);
             }
         }
-        work.leaders.iter().for_each(|id| self.nodes[*id].gates.extend(last));
     }
 
     /// Has the leaving members of a unit run until the remaining ones have done everything that does not wait for these to
     /// stop: otherwise a failure would leave neither the old ensemble nor the new one. `refused` says why none may leave.
-    fn keep_until_ready(&mut self, work: &UnitWork, refused: Option<String>) {
+    fn keep_until_ready(&mut self, work: &UnitWork<'_>, refused: Option<String>) {
         let leaving = work.of(PartKind::Leave);
         let remaining = work.nodes.iter().filter(|(kind, _)| **kind != PartKind::Leave);
         let ready = remaining.flat_map(|(_, nodes)| nodes).filter_map(|id| {

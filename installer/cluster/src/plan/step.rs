@@ -19,9 +19,6 @@ pub struct HostPlan {
     /// Units that are currently unhealthy, which determines how many members a quorum can spare.
     #[serde(skip)]
     pub unhealthy: Vec<UnitName>,
-    /// Units that are leaders of their ensembles, which restart last.
-    #[serde(skip)]
-    pub leads: Vec<UnitName>,
 }
 
 impl HostPlan {
@@ -40,7 +37,7 @@ impl HostPlan {
                     Payload::new(held_by.map_or_else(|| Arc::clone(&restarts), |unit| Arc::from([unit])));
             }
         }
-        Self { host, steps, unhealthy: Vec::new(), leads: Vec::new() }
+        Self { host, steps, unhealthy: Vec::new() }
     }
 
     /// The running units that the plan restarts or reloads.

@@ -15,7 +15,7 @@ const UNLESS_RUNNING: &str = "systemctl is-active -q -- \"$unit\" || start";
 /// Adds the steps that move tasks to other hosts, as `[rollout] drain` says, or the reasons for which they are lost.
 #[must_use]
 pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> HostPlan {
-    let HostPlan { host: name, mut steps, unhealthy, leads } = plan;
+    let HostPlan { host: name, mut steps, unhealthy } = plan;
     let is_stopped = |unit: &&ManagedUnit| steps.iter().any(|step| stops(step, &unit.name));
     let stopped: Vec<&ManagedUnit> = desired.left.iter().filter(is_stopped).collect();
     for unit in desired.units.iter().chain(stopped) {
@@ -26,7 +26,7 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
             of_stopped_unit(unit, tasks, facts, &mut steps);
         }
     }
-    HostPlan { unhealthy, leads, ..HostPlan::new(name, steps) }
+    HostPlan { unhealthy, ..HostPlan::new(name, steps) }
 }
 
 /// A reason for which a restart ends tasks.

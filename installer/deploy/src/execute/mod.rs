@@ -13,7 +13,8 @@ use schedule::{Ended, Schedule};
 
 use crate::event::{Event, Events};
 use crate::host::{Cancel, Host, HostError, StepFailed};
-use cluster::plan::{Action, Graph, HostPlan, Node, NodeId};
+use cluster::facts::{self, FactsQuery};
+use cluster::plan::{Action, Graph, HostPlan, IfLeader, Node, NodeId};
 use cluster::receipt::Receipt;
 use model::Digest;
 
@@ -74,7 +75,8 @@ pub fn execute(
     events: &Events,
 ) -> Result<(), rayon::ThreadPoolBuildError> {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(forks.clamp(1, tasks.len().max(1))).build()?;
-    let (over, turns) = channel::<(NodeId, Ended)>();
+    // A node without a result has found that it leads.
+    let (over, turns) = channel::<(NodeId, Option<Ended>)>();
     // Only hosts with a plan have nodes.
     let task_of = |node: NodeId| tasks[graph.nodes[node].host].as_ref();
     // Scheduling happens on this thread, so that the whole pool is available for hosts.
@@ -94,11 +96,17 @@ pub fn execute(
             }
             for node in turn.begin.drain(..) {
                 let (over, events) = (over.clone(), events.clone());
+                let may_lead = schedule.may_lead(node);
                 scope.spawn_fifo(move |_| {
-                    let ended = task_of(node).map_or(Ended::Failed, |task| {
+                    let ended = task_of(node).map_or(Some(Ended::Failed), |task| {
+                        let node = &graph.nodes[node];
+                        let work = || {
+                            let is_postponed = may_lead && !cancel.is_cancelled() && leads(node, task);
+                            (!is_postponed).then(|| run(node, task, cancel, &events))
+                        };
                         // The run waits for every node, so a panic must be reported as the failure of its host.
-                        let work = AssertUnwindSafe(|| run(&graph.nodes[node], task, cancel, &events));
-                        let result = catch_unwind(work).unwrap_or_else(|_| NodeResult::internal());
+                        let result = catch_unwind(AssertUnwindSafe(work))
+                            .unwrap_or_else(|_| Some(NodeResult::internal()))?;
                         let ended = match &result.failed {
                             None => Ended::Done,
                             Some((_, HostError::Unhealthy { is_displaced: true, .. })) => Ended::Displaced,
@@ -107,7 +115,7 @@ pub fn execute(
                         let mut state = task.state();
                         state.executed.changes += result.changes;
                         state.executed.failed = result.failed.or(state.executed.failed.take());
-                        ended
+                        Some(ended)
                     });
                     // The receiver outlives all nodes.
                     let _ = over.send((node, ended));
@@ -117,7 +125,10 @@ pub fn execute(
                 break;
             }
             let Ok((node, ended)) = turns.recv() else { break };
-            turn = schedule.over(node, ended);
+            turn = match ended {
+                Some(ended) => schedule.over(node, ended),
+                None => schedule.postpone(node),
+            };
         }
     });
     Ok(())
@@ -132,6 +143,14 @@ impl NodeResult {
     fn internal() -> Self {
         Self { changes: 0, failed: Some(("an internal step".to_owned(), HostError::Internal)) }
     }
+}
+
+/// Whether the member that a node restarts is the leader now. A lost connection is reported by the node's first step.
+fn leads(node: &Node, task: &HostTask<'_>) -> bool {
+    node.if_leader.as_deref().is_some_and(|IfLeader { unit, .. }| {
+        let query = FactsQuery { probes: unit.health.clone(), ..FactsQuery::default() };
+        task.state().host.facts(&query).is_ok_and(|facts| facts::leads(unit, &facts))
+    })
 }
 
 /// Executes the steps of a node in order, until one fails.

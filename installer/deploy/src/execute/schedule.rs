@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use cluster::plan::{Gate, GateId, Graph, NodeId, Opens, Window};
+use cluster::plan::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The result of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +36,8 @@ struct NodeState {
     counts_for: Vec<GateId>,
     /// The window whose hosts it may bring back into service.
     returns_to: Option<usize>,
+    /// The gate that it waits for as a leader.
+    postponed_by: Option<GateId>,
 }
 
 /// The progress of a gate's nodes.
@@ -126,6 +128,28 @@ impl<'g> Schedule<'g> {
         }
         let next = self.end(node, ended);
         self.consider(next, &mut turn);
+        turn
+    }
+
+    /// Whether a node must first ask if it leads: no other member has claimed that yet.
+    pub(super) fn may_lead(&self, node: NodeId) -> bool {
+        let if_leader = self.graph.nodes[node].if_leader.as_ref();
+        if_leader
+            .is_some_and(|it| self.gates[it.gate].behind.is_empty() && self.gate(it.gate) == Verdict::Wait)
+    }
+
+    /// Has a running node that leads, and has done nothing, begin again after the other members.
+    pub(super) fn postpone(&mut self, node: NodeId) -> Turn {
+        let Node { window, if_leader, .. } = &self.graph.nodes[node];
+        window.iter().for_each(|window| self.windows[*window].running -= 1);
+        // Two that claim to lead would wait for each other.
+        if let Some(leader) = if_leader.as_ref().filter(|_| self.may_lead(node)) {
+            self.gates[leader.gate].behind.push(node);
+            self.nodes[node].postponed_by = Some(leader.gate);
+        }
+        self.nodes[node].state = State::Waiting;
+        let mut turn = Turn::default();
+        self.consider(VecDeque::from([node]), &mut turn);
         turn
     }
 
@@ -240,8 +264,8 @@ impl<'g> Schedule<'g> {
             }
             Some(_) => return Verdict::Wait,
         }
-        let closed =
-            node.gates.iter().map(|gate| self.gate(*gate)).find(|verdict| *verdict != Verdict::Begin);
+        let gates = node.gates.iter().chain(&self.nodes[id].postponed_by);
+        let closed = gates.map(|gate| self.gate(*gate)).find(|verdict| *verdict != Verdict::Begin);
         closed.unwrap_or(Verdict::Begin)
     }
 
@@ -252,11 +276,12 @@ impl<'g> Schedule<'g> {
             Opens::Never(why) => Verdict::Never(why.clone()),
             Opens::Done(otherwise) if failed > 0 => Verdict::Never((*otherwise).to_owned()),
             Opens::Over | Opens::Done(_) if open > 0 => Verdict::Wait,
+            Opens::AllButOne if open > 1 => Verdict::Wait,
             Opens::Role { role, at_least, hosts } if done + open < *at_least => Verdict::Never(format!(
                 "it needs {role}, which is not healthy on a majority of its {hosts} hosts"
             )),
             Opens::Role { at_least, .. } if done < *at_least => Verdict::Wait,
-            Opens::Over | Opens::Done(_) | Opens::Role { .. } => Verdict::Begin,
+            Opens::Over | Opens::AllButOne | Opens::Done(_) | Opens::Role { .. } => Verdict::Begin,
         }
     }
 }
@@ -273,10 +298,9 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use cluster::plan::Node;
 
     fn node(after: Option<NodeId>, gates: Vec<GateId>, window: Option<usize>) -> Node {
-        Node { host: 0, steps: vec![0], after, gates, window }
+        Node { host: 0, steps: vec![0], after, gates, window, if_leader: None }
     }
 
     fn role(nodes: Vec<NodeId>, at_least: usize) -> Gate {
