@@ -238,6 +238,9 @@ pub struct ManagedUnit {
     /// Whether a member must be stopped before the others forget it; otherwise they forget it first.
     #[serde(default)]
     pub leaves_stopped: bool,
+    /// Whether this member of a host without the role runs until the others have forgotten it.
+    #[serde(skip)]
+    pub spare: Option<Spare>,
     /// Whether each member is started with the size of the majority. Otherwise it follows from the list of members.
     #[serde(default)]
     pub counts_majority: bool,
@@ -279,6 +282,24 @@ pub struct ManagedUnit {
     /// The image that it runs, if it is a container.
     #[serde(default)]
     pub image: Option<UnitImage>,
+}
+
+/// A leaving member that keeps its vote while the remaining ones restart with their shorter list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Spare {
+    /// The number of other leaving members, which must stop before these restarts.
+    pub stopped_before: usize,
+    /// What it does before these restarts; nothing in an ensemble without a majority.
+    pub preparation: Option<Preparation>,
+}
+
+/// What a [`Spare`] does before the remaining members restart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Preparation {
+    /// It follows the leader, which remains.
+    Follow,
+    /// It stops until a remaining member is elected, since a member follows only a leader in its own list.
+    StepDown,
 }
 
 /// The tasks that a service runs for others. They outlive its restart, unless its identity or one of these files changes.

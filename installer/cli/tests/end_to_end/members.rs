@@ -82,11 +82,16 @@ fn members_come_and_go_and_all_data_stays() {
                 later["remedy"].as_str().unwrap().contains("stop and disable zookeeper.service"),
                 "{later}"
             );
+            let stop = |host| run.position("step-finished", host, "stop and disable zookeeper.service");
             assert!(
-                run.position("step-finished", "master-2", "wait for zookeeper.service")
-                    < run.position("step-finished", "master-4", "stop and disable zookeeper.service"),
+                run.position("step-finished", "master-2", "wait for zookeeper.service") < stop("master-4"),
                 "{run}"
             );
+            // The last leaving server has a vote while the others restart.
+            for master in &MASTERS[..3] {
+                let restart = run.position("step-finished", master, "restart zookeeper.service");
+                assert!(stop("master-4") < restart && restart < stop("master-5"), "{run}");
+            }
         }
         lab.assert_data(&["before", "with-three", "with-five"], &MASTERS[..count]);
         lab.run("verify", &[]).exit(0);

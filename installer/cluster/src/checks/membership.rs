@@ -191,8 +191,11 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let is_planned = |name: &HostName| {
         input.hosts.iter().any(|subject| subject.host.name == *name && subject.plan.is_ok())
     };
+    // It stops only after all remaining members are healthy, and some may wait for their new list.
+    let is_spare =
+        ensemble.spare().is_some_and(|(host, spare)| spare.stopped_before == 0 && leaving == [host.as_str()]);
     let is_ready = |member: &Member, view: &Option<View>| {
-        let is_well = view.as_ref().is_some_and(|view| view.serves || !old.contains(&member));
+        let is_well = view.as_ref().is_some_and(|view| view.serves || is_spare || !old.contains(&member));
         is_well && is_planned(&member.name)
     };
     let missing = ensemble.hosts.iter().filter(|(_, member, view)| !is_ready(member, view));
@@ -200,6 +203,8 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let known = ensemble.known();
     let before = known.len().max(old.len() + leaving.len());
     let emptied = ensemble.joining().into_iter().find(|member| known.iter().any(|known| known.is(member)));
+    // Several remaining members restart one after another, and must be able to follow a leader with the old list.
+    let too_few = (2..majority(before)).contains(&ensemble.hosts.len());
     let (why, remedy) = if !missing.is_empty() {
         let missing = missing.join(", ");
         let why = format!("{missing} does not serve or was not asked");
@@ -208,7 +213,9 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
              back for one run."
         );
         (why, remedy)
-    } else if old.is_empty() || ensemble.has_lists() && old.len() + 1 < majority(before) {
+    } else if is_spare {
+        return Vec::new();
+    } else if old.is_empty() || ensemble.has_lists() && (old.len() + 1 < majority(before) || too_few) {
         // The last one leaves while it is healthy, which takes a majority of the old members.
         let why = format!("only {} of {before} members would remain", old.len());
         let remedy = "Take at most two hosts away at a time, and only after new members have joined: give the others the role \

@@ -6,7 +6,7 @@
 
 use super::Component;
 use crate::membership::{Membership, View};
-use crate::resolve::majority;
+use crate::resolve::{ListedMember, majority};
 
 pub(super) struct ZooKeeper;
 
@@ -16,38 +16,31 @@ impl Component for ZooKeeper {
     }
 
     fn refuses(&self, ensemble: &Membership<'_>) -> Option<String> {
-        let (old, new, leaving, known) =
-            (ensemble.old(), ensemble.joining(), ensemble.leaving(), ensemble.known());
-        // A server that lost its data is still in the lists of the others, so it is not an additional one.
-        let added = new.iter().filter(|member| !known.iter().any(|known| known.is(member))).count();
-        let ill = ensemble.ill();
-        // After an interruption, the only server with data may wait for those in its list.
-        let is_begun = old.len() == 1 && added == 0;
-        // A disk was lost after the leaving servers had stopped. The others serve again with the shorter list, which an
-        // interrupted run may have written already.
-        let is_shrunk = added == 0
-            && (!leaving.is_empty() || ensemble.views().any(|(_, view)| view.is_outdated))
-            && ensemble.unasked().is_empty()
-            && ill.len() == old.len()
-            && old.len() >= ensemble.wanted.quorum;
-        // The previous new server is not in all lists yet, and this plan adds no other. A server with the longer list may serve
-        // only after these restarts: it joins once a majority of its own list follows the leader.
-        let is_unfinished = ensemble.later().len() == new.len() && ensemble.unasked().is_empty();
-        if !ill.is_empty() && !new.is_empty() && !is_begun && !is_shrunk && !is_unfinished {
+        let (old, new, leaving) = (ensemble.old(), ensemble.joining(), ensemble.leaving());
+        let (added, ill) = (ensemble.added().len(), ensemble.ill());
+        // A server that is in the lists already has no vote until it has the data, so the run only has to give the others their
+        // majority. The only server with data may be waiting for it, after an interrupted growth.
+        let can_recover =
+            ensemble.unasked().is_empty() && (old.len() == 1 || old.len() >= ensemble.wanted.quorum);
+        let grows = added > ensemble.later().len();
+        if !ill.is_empty() && !new.is_empty() && (grows || !can_recover) {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
         }
-        // If the leaving and the empty servers are a majority of a list, they may have acknowledged writes alone. A run rules that
-        // out: it stops and disables a server only while the remaining ones are healthy.
-        let is_outvoted = |view: &View| {
-            let absent = view.knows.iter().filter(|known| !old.iter().any(|member| known.is(member)));
-            absent.count() >= majority(view.knows.len())
+        // A write is on a majority of a list. A server that a run has disabled has none that the others lack, since it was stopped
+        // while they were healthy.
+        let lost = ensemble.not_disabled();
+        let has_majority_elsewhere = |view: &View| {
+            let is_gone =
+                |known: &&ListedMember| lost.contains(known) || new.iter().any(|member| known.is(member));
+            view.knows.iter().filter(is_gone).count() >= majority(view.knows.len())
         };
-        let lost: Vec<&str> = ensemble.not_disabled().iter().map(|known| known.address.as_str()).collect();
-        if is_shrunk
+        let serves = ill.len() < old.len();
+        if !serves
             && !new.is_empty()
             && !lost.is_empty()
-            && ensemble.views().any(|(_, view)| is_outvoted(view))
+            && ensemble.views().any(|(_, view)| has_majority_elsewhere(view))
         {
+            let lost: Vec<&str> = lost.iter().map(|known| known.address.as_str()).collect();
             return Some(format!(
                 "Start ZooKeeper on {}: the latest writes may be only there. To go on without them, add `--skip-check membership`.",
                 lost.join(", ")

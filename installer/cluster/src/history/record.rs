@@ -326,6 +326,7 @@ impl RecordedUnit {
             needs: Vec::new(),
             quorum: false,
             leaves_stopped: false,
+            spare: None,
             counts_majority: false,
             rolling: Rolling::One,
             leader: None,

@@ -2,6 +2,7 @@
 //! certificates: the inventory contains the desired members only.
 
 mod repair;
+mod spare;
 
 pub use repair::Repair;
 
@@ -95,6 +96,8 @@ pub struct Membership<'a> {
     pub moved: Vec<&'a HostName>,
     /// The hosts without the role whose receipts have it.
     former: Vec<Former<'a>>,
+    /// The hosts on which a unit of the role runs that a run has started.
+    started: Vec<&'a HostName>,
 }
 
 /// A host that has lost a role, with the state of its member.
@@ -104,6 +107,8 @@ struct Former<'a> {
     is_running: bool,
     /// Whether it is up, or starts at the next boot.
     may_run: bool,
+    /// Whether systemd is starting it, or an interrupted run has stopped it for a moment.
+    is_between_starts: bool,
 }
 
 impl<'a> Former<'a> {
@@ -111,12 +116,23 @@ impl<'a> Former<'a> {
     fn new(host: &'a ClusterHost, facts: &Facts, role: &Role) -> Option<Self> {
         let receipt = facts.receipt.as_ref().filter(|_| !host.has(role.name.as_str()))?;
         let units = || role.units.iter().filter_map(|unit| facts.units.get(unit.name.as_str()));
+        let is_pending = role.units.iter().any(|unit| facts.pending.contains(&unit.name.value));
         role.units.iter().any(|unit| receipt.units.contains(&unit.name)).then(|| Self {
             host,
             is_running: units().any(UnitFacts::is_running),
             may_run: units().any(UnitFacts::may_run),
+            is_between_starts: units().any(|unit| unit.is_starting() || is_pending && unit.is_enabled()),
         })
     }
+}
+
+/// Whether a unit of the role is up, and is in the host's receipt.
+fn is_started(facts: &Facts, role: &Role) -> bool {
+    let mut ours = facts.receipt.iter().flat_map(|receipt| &receipt.units);
+    ours.any(|name| {
+        role.units.iter().any(|unit| unit.name.value == *name)
+            && facts.units.get(name).is_some_and(UnitFacts::is_up)
+    })
 }
 
 impl<'a> Membership<'a> {
@@ -136,14 +152,15 @@ impl<'a> Membership<'a> {
             let hosts = hosts.map(|(host, member)| with_view(host, member)).collect();
             let former = |host: &'a ClusterHost| Former::new(host, facts.get(&host.name)?, role);
             let former = cluster.hosts.iter().filter_map(former).collect();
-            Some(Membership { role, wanted, hosts, moved: Vec::new(), former }.with_own_addresses())
+            let is_started = |name: &&HostName| facts.get(name).is_some_and(|facts| is_started(facts, role));
+            let started = wanted.members.iter().map(|member| &member.name).filter(is_started).collect();
+            Some(Membership { role, wanted, hosts, moved: Vec::new(), former, started }.with_own_addresses())
         })
     }
 
     /// Gives each host the inventory's address in all lists. A member may be listed under a full name, under an address that it no
     /// longer has, or as `localhost` after its data was restored.
     fn with_own_addresses(mut self) -> Self {
-        let is_wanted = |known: &ListedMember| self.wanted.members.iter().any(|member| known.is(member));
         let voices = self.voices();
         let own = self.hosts.iter().filter_map(|(_, member, view)| {
             // Without its old address a member cannot serve, and may not even tell its id.
@@ -155,7 +172,7 @@ impl<'a> Membership<'a> {
             };
             let own = view.as_ref().filter(|view| view.is_member)?.own().or_else(by_name)?;
             let is_listed = voices.iter().any(|voice| voice.knows.contains(own));
-            (is_listed && !is_wanted(own)).then(|| (own.clone(), *member))
+            (is_listed && !self.is_wanted(own)).then(|| (own.clone(), *member))
         });
         let own: Vec<(ListedMember, &Member)> = own.collect();
         let is_elsewhere = |known: &ListedMember| {
@@ -184,6 +201,14 @@ impl<'a> Membership<'a> {
     /// Whether every member has a list or a number of members of its own, which changes with its restart.
     pub fn has_lists(&self) -> bool {
         self.role.ensemble.as_ref().is_some_and(|declared| declared.leaves_stopped)
+    }
+
+    fn changes_by_one(&self) -> bool {
+        self.role.ensemble.as_ref().is_some_and(|declared| declared.changes_by_one)
+    }
+
+    fn is_wanted(&self, known: &ListedMember) -> bool {
+        self.wanted.members.iter().any(|member| known.is(member))
     }
 
     /// The reports of full members, with their names.
@@ -245,6 +270,12 @@ impl<'a> Membership<'a> {
         if old.is_empty() { Vec::new() } else { new.collect() }
     }
 
+    /// The joining members that are in no list. The others have started to join, or have lost their data.
+    pub fn added(&self) -> Vec<&'a Member> {
+        let known = self.known();
+        self.joining().into_iter().filter(|member| !known.iter().any(|known| known.is(member))).collect()
+    }
+
     /// The names of the existing members that do not serve.
     pub fn ill(&self) -> Vec<&'a str> {
         let old = self.old();
@@ -263,29 +294,28 @@ impl<'a> Membership<'a> {
 
     /// The joining members that must wait, if only one at a time can join.
     pub fn later(&self) -> Vec<&'a Member> {
-        let one_by_one = self.role.ensemble.as_ref().is_some_and(|ensemble| ensemble.grows_by_one);
-        let (old, known) = (self.old(), self.known());
-        if !one_by_one || old.len() < 2 {
+        let (old, added) = (self.old(), self.added());
+        if !self.changes_by_one() || old.len() < 2 {
             return Vec::new();
         }
-        // A member that is in the lists already has started to join, or has lost its data.
-        let added = self.joining().into_iter().filter(|member| !known.iter().any(|known| known.is(member)));
-        let is_joining = self.joining().len() > added.clone().count();
+        let is_joining = self.joining().len() > added.len();
+        // A run starts a member only beside settled ones, so their pending restarts are those for this member.
+        let is_begun = added.first().is_some_and(|member| self.started.contains(&&member.name));
         let knows = |view: &View, member: &Member| view.knows.iter().any(|known| known.is(member));
-        let is_settled = |view: &View| !view.is_outdated && old.iter().all(|member| knows(view, member));
+        let is_settled =
+            |view: &View| (is_begun || !view.is_outdated) && old.iter().all(|member| knows(view, member));
         let is_settled = self.voices().into_iter().all(is_settled);
-        added.skip(usize::from(is_settled && !is_joining)).collect()
+        added.into_iter().skip(usize::from(is_settled && !is_joining)).collect()
     }
 
     /// The existing members that are not in the inventory.
     pub fn leaving(&self) -> Vec<&ListedMember> {
-        let is_wanted = |known: &&ListedMember| self.wanted.members.iter().any(|member| known.is(member));
         let lists: Vec<_> = self.lists().into_iter().filter(|list| !list.is_empty()).collect();
         // No member can invent one. Members with lists of their own may not all have the new one yet.
         let least = if self.has_lists() { lists.len().div_ceil(2).min(2) } else { majority(lists.len()) };
         let is_usual =
             |known: &&ListedMember| lists.iter().filter(|list| list.contains(known)).count() >= least;
-        self.known().into_iter().filter(|known| !is_wanted(known)).filter(is_usual).collect()
+        self.known().into_iter().filter(|known| !self.is_wanted(known)).filter(is_usual).collect()
     }
 
     /// The leaving members whose hosts do not report them as stopped and disabled. They may have writes that the others lack.
@@ -364,11 +394,12 @@ pub fn false_claims(
     facts: &BTreeMap<&HostName, &Facts>,
 ) -> BTreeSet<(HostName, RoleName)> {
     let of_ensemble = |membership: Membership<'_>| {
+        let spare = membership.spare().map(|(name, _)| name);
         let false_ones = membership
             .former
             .iter()
             .map(|former| former.host)
-            .filter(|host| !membership.can_have(host, cluster));
+            .filter(|host| !membership.can_have(host, cluster) && spare.as_ref() != Some(&host.name));
         false_ones.map(|host| (host.name.clone(), membership.role.name.clone())).collect::<Vec<_>>()
     };
     Membership::all(cluster, facts).flat_map(of_ensemble).collect()
@@ -411,7 +442,10 @@ pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option
         let kept = if is_repair { membership.kept(cluster) } else { Vec::new() };
         let leaving = membership.leaving().into_iter().filter(|known| !kept.contains(known));
         let leaving: Vec<ListedMember> = leaving.cloned().collect();
-        if is_same && new.is_empty() && leaving.is_empty() && membership.moved.is_empty() && !is_repair {
+        let spare = membership.spare().filter(|_| !is_repair);
+        let is_unchanged =
+            new.is_empty() && leaving.is_empty() && membership.moved.is_empty() && spare.is_none();
+        if is_same && is_unchanged && !is_repair {
             continue;
         }
         let later: Vec<HostName> = membership.later().into_iter().map(|member| member.name.clone()).collect();
@@ -426,7 +460,7 @@ pub fn learned(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option
         let change = comes.chain(goes).chain(moves).collect::<Vec<_>>().join("-");
         // It is part of the names of folders, which have at most 255 bytes.
         ensemble.change = if change.len() > 200 { Digest::of(&change).to_string() } else { change };
-        ensemble.leaving = leaving;
+        (ensemble.leaving, ensemble.spare) = (leaving, spare);
         for (member, number) in ensemble.members.iter_mut().zip(numbers) {
             member.number = number;
             if let Some(place) = cluster.places.get(&member.name) {

@@ -36,16 +36,15 @@ impl Repair {
             if !ensemble.has_lists() {
                 continue;
             }
-            let (joining, known) = (ensemble.joining(), ensemble.known());
             let majority = ensemble.running_majority(leaving.len());
             // With an additional member there could be two majorities.
-            let has_room = ensemble.wanted.members.len() + leaving.len() < 2 * majority
-                && joining.iter().all(|member| known.iter().any(|known| known.is(member)));
+            let has_room =
+                ensemble.wanted.members.len() + leaving.len() < 2 * majority && ensemble.added().is_empty();
             if !has_room {
                 return None;
             }
             if ensemble.old().len() < majority {
-                emptied.extend(joining.into_iter().map(|member| member.name.clone()));
+                emptied.extend(ensemble.joining().into_iter().map(|member| member.name.clone()));
             }
         }
         (!emptied.is_empty() && emptied.is_disjoint(&deferred)).then_some(Self { emptied, deferred })

@@ -95,8 +95,7 @@ mod tests {
             drift(&agreed, &same.iter().collect::<Vec<_>>()).is_empty(),
             "the upload was completed before"
         );
-        let restart =
-            Action::Restart(Restart { unit: "a.service".parse().unwrap(), others: Payload::default() });
+        let restart = Action::Restart(Restart::new("a.service".parse().unwrap()));
         let start = Action::Start(Start { unit: "a.service".parse().unwrap(), first: Payload::default() });
         assert!(
             drift(&[plan("a", vec![restart])], &[&plan("a", vec![start])]).is_empty(),

@@ -3,14 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::parts::PartKind;
 use super::{Action, HostPlan};
 use crate::desired::{DesiredHost, ManagedUnit};
 use model::RoleName;
 
-/// The steps that stop one member.
+/// The steps that stop one member, or prepare it for its time as a spare.
 pub(super) struct Leaving<'a> {
     /// The unit, as it was.
     pub(super) unit: &'a ManagedUnit,
+    pub(super) kind: PartKind,
     /// The steps' indices in the host's plan, in order.
     pub(super) steps: Vec<usize>,
 }
@@ -22,19 +24,24 @@ pub(super) fn parts<'a>(
     plan: &HostPlan,
     levels: &BTreeMap<&RoleName, usize>,
 ) -> Vec<Leaving<'a>> {
-    let is_about = |unit: &ManagedUnit, action: &Action| match action {
-        Action::AwaitHealthy(wait) => wait.unit == unit.name,
-        Action::Stop(stop) => stop.unit == unit.name,
-        _ => false,
+    let kind_of = |unit: &ManagedUnit, action: &Action| {
+        let is_stop = matches!(action, Action::Stop(stop) if stop.unit == unit.name);
+        (is_stop || action.starts_unit() == Some(&unit.name)).then_some(match unit.spare {
+            None => PartKind::Leave,
+            Some(_) if is_stop => PartKind::LeaveLast,
+            Some(_) => PartKind::Spare,
+        })
     };
-    let part = |unit: &'a ManagedUnit| {
-        let steps = plan.steps.iter().enumerate().filter(|(_, step)| is_about(unit, &step.action));
-        Leaving { unit, steps: steps.map(|(index, _)| index).collect() }
+    let of_unit = |unit: &'a ManagedUnit| {
+        [PartKind::Leave, PartKind::Spare, PartKind::LeaveLast].map(|kind| {
+            let is_in = |index: &usize| kind_of(unit, &plan.steps[*index].action) == Some(kind);
+            Leaving { unit, kind, steps: (0..plan.steps.len()).filter(is_in).collect() }
+        })
     };
     // A rollback may bring one back.
     let left = host.left.iter().filter(|unit| unit.quorum);
     let left = left.filter(|unit| host.units.iter().all(|own| own.name != unit.name));
-    let mut parts: Vec<Leaving<'_>> = left.map(part).filter(|part| !part.steps.is_empty()).collect();
+    let mut parts: Vec<Leaving<'_>> = left.flat_map(of_unit).filter(|part| !part.steps.is_empty()).collect();
     parts.sort_by_key(|part| (!part.unit.leaves_stopped, Reverse(levels.get(&part.unit.role).copied())));
     parts
 }

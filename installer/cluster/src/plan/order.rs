@@ -12,7 +12,7 @@ use super::parts::{Order, PartKind, relies_on};
 use super::serving::{PlannedHost, Serving};
 use super::tasks::restarts;
 use super::{Action, Drain, Step, leave};
-use crate::desired::{DesiredHost, ManagedUnit, Rolling};
+use crate::desired::{DesiredHost, ManagedUnit, Rolling, Spare};
 use crate::inventory::Rollout;
 use crate::resolve::majority;
 use model::{RoleName, UnitName};
@@ -30,6 +30,9 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     let mut prepared: BTreeMap<usize, NodeId> = BTreeMap::new();
     let mut graph = Graph::default();
     let mut work: BTreeMap<&UnitName, UnitWork<'_>> = BTreeMap::new();
+    for unit in hosts.iter().flat_map(|host| &host.desired.left).filter(|unit| unit.spare.is_some()) {
+        work.entry(&unit.name).or_default().spare = unit.spare;
+    }
     // For each role: the nodes after which it is healthy, by host.
     let mut ready: BTreeMap<&RoleName, BTreeMap<usize, NodeId>> = BTreeMap::new();
     // For each role: the last nodes that start or restart it.
@@ -59,7 +62,7 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
         for part in &leaving {
             let id = graph.push(host, part.steps.clone(), after);
             after = Some(id);
-            work.entry(&part.unit.name).or_default().nodes.entry(PartKind::Leave).or_default().push(id);
+            work.entry(&part.unit.name).or_default().nodes.entry(part.kind).or_default().push(id);
         }
         // The restart of a unit that connections to the host depend on is one of the first steps.
         let is_later = |unit: &&UnitName| plan.steps[first..].iter().any(|step| restarts(step, unit));
@@ -70,7 +73,11 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
             after = Some(graph.push(host, others, after));
         }
         prepared.extend(after.map(|id| (host, id)));
-        let is_lost = |unit: &ManagedUnit| serving.quorum(unit).is_lost();
+        // An unhealthy member may recover only after the spare has stepped down.
+        let has_spare = |unit: &ManagedUnit| work.get(&unit.name).is_some_and(|work| work.spare.is_some());
+        let is_lost = |unit: &ManagedUnit| {
+            serving.quorum(unit).is_lost() || has_spare(unit) && plan.unhealthy.contains(&unit.name)
+        };
         let is_raised = |unit: &ManagedUnit| serving.quorum(unit).is_raised(unit);
         let mut parts = order.parts(member.desired, plan, first, is_lost, is_raised);
         // Other hosts wait for a mirror, so it waits for none of them.
@@ -148,14 +155,16 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
             };
             windowed.iter().for_each(|id| graph.nodes[*id].window = Some(window));
         }
-        if work.nodes.contains_key(&PartKind::Leave) {
+        if work.spare.is_some() || work.nodes.contains_key(&PartKind::Leave) {
             shrinking.push((unit, work));
         }
     }
     // Members that must be forgotten before they stop need others first.
     shrinking.sort_by_key(|(unit, _)| unit.leaves_stopped);
     for (unit, work) in shrinking {
-        graph.keep_until_ready(&work, serving.quorum(unit).cannot_do_without());
+        for kind in [PartKind::Leave, PartKind::LeaveLast] {
+            graph.keep_until_ready(&work, kind, serving.quorum(unit).cannot_do_without());
+        }
     }
     graph
 }
@@ -184,6 +193,8 @@ struct UnitWork<'a> {
     sick: Vec<NodeId>,
     /// The restarts on other hosts whose unit can be the leader of its ensemble.
     candidates: Vec<(NodeId, &'a ManagedUnit)>,
+    /// The leaving member that keeps its vote during the restarts.
+    spare: Option<Spare>,
 }
 
 impl UnitWork<'_> {
@@ -231,11 +242,14 @@ impl Graph {
         };
         // Members with different lists must not meet.
         let left = work.of(PartKind::Leave);
-        let left = (unit.leaves_stopped && !left.is_empty()).then(|| {
-            let otherwise =
-                "a member that leaves could not be stopped, so this one keeps its list of members";
-            self.gate(left, Opens::Done(otherwise))
-        });
+        let otherwise = "a member that leaves could not be stopped, so this one keeps its list of members";
+        let left = match work.spare {
+            // One without a plan would be a majority with the spare and a member with the old list.
+            Some(spare) if left.len() < spare.stopped_before => {
+                Some(self.gate(left, Opens::Never(otherwise.to_owned())))
+            }
+            _ => (unit.leaves_stopped && !left.is_empty()).then(|| self.gate(left, Opens::Done(otherwise))),
+        };
         let start: Vec<GateId> = healthy.iter().copied().chain(set).chain(left).collect();
         // A setting may be applied through any member of an ensemble, including one that is being started.
         let settable: Vec<GateId> = healthy.iter().chain(&settled).copied().collect();
@@ -264,8 +278,11 @@ impl Graph {
             let otherwise = "another member is not healthy and did not recover, so this one is left running";
             self.gate(work.sick.clone(), Opens::Done(otherwise))
         });
+        let otherwise = "the leaving member that keeps its vote is not ready, so this one is left running";
+        let spared =
+            work.nodes.get(&PartKind::Spare).map(|spare| self.gate(spare.clone(), Opens::Done(otherwise)));
         for id in restarts.iter().filter(|id| !work.sick.contains(id)) {
-            self.nodes[*id].gates.extend(healed);
+            self.nodes[*id].gates.extend(healed.into_iter().chain(spared));
         }
         // Running members continue until enough others for a majority have been started. A single one that serves waits for all
         // others, because not every new member has a vote at first.
@@ -282,10 +299,15 @@ impl Graph {
         let prepared = (quorum.is_single() && unit.counts_majority && !prepared.is_empty())
             .then(|| self.gate(prepared, Opens::Done(otherwise)));
         // The members of an ensemble become healthy only together, so the waits begin after all starts.
-        let started = self.over(starts.into_iter().chain(again).collect());
+        let starts = [starts, again].concat();
+        let started = self.over([starts.clone(), work.of(PartKind::Spare)].concat());
+        let otherwise = "a remaining member could not be started, so this one keeps running";
+        let complete = spared.map(|_| self.gate(starts, Opens::Done(otherwise)));
         for (kind, nodes) in &work.nodes {
             let gates = match kind {
-                PartKind::Leave | PartKind::SetLater => &Vec::new(),
+                PartKind::Leave | PartKind::LeaveLast | PartKind::SetLater => &Vec::new(),
+                // The election after it steps down needs all remaining members.
+                PartKind::Spare => &left.into_iter().chain(complete).collect(),
                 PartKind::Set => &settable.iter().copied().chain(prepared).collect(),
                 PartKind::Start => &start,
                 PartKind::Again => &start.iter().copied().chain(others).collect(),
@@ -302,11 +324,11 @@ impl Graph {
         }
     }
 
-    /// Has the leaving members of a unit run until the remaining ones have done everything that does not wait for these to
+    /// Has the members of a unit that leave in parts of this `kind` run until the remaining ones have done everything that does not wait for these to
     /// stop: otherwise a failure would leave neither the old ensemble nor the new one. `refused` says why none may leave.
-    fn keep_until_ready(&mut self, work: &UnitWork<'_>, refused: Option<String>) {
-        let leaving = work.of(PartKind::Leave);
-        let remaining = work.nodes.iter().filter(|(kind, _)| **kind != PartKind::Leave);
+    fn keep_until_ready(&mut self, work: &UnitWork<'_>, kind: PartKind, refused: Option<String>) {
+        let leaving = work.of(kind);
+        let remaining = work.nodes.iter().filter(|(kind, _)| **kind > PartKind::LeaveLast);
         let ready = remaining.flat_map(|(_, nodes)| nodes).filter_map(|id| {
             let mut before = std::iter::successors(Some(*id), |id| self.nodes[*id].after);
             before.find(|id| !self.is_behind(*id, &leaving))

@@ -15,6 +15,8 @@ use model::{HostName, UnitName};
 struct Peers {
     members: usize,
     healthy: Vec<(HostName, Vec<HealthCheck>)>,
+    /// The health checks of the leaving member that keeps its vote.
+    spare: Vec<HealthCheck>,
 }
 
 /// Gives each restart of a member, and the files that wait for it, the health checks of the others, which must pass before.
@@ -25,14 +27,20 @@ struct Peers {
 pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) {
     let mut quorums: BTreeMap<UnitName, Peers> = BTreeMap::new();
     for (address, desired, plan) in hosts.iter() {
+        let checks = |unit: &ManagedUnit| {
+            unit.health.iter().map(|check| HealthCheck { address: *address, ..check.clone() }).collect()
+        };
         for unit in desired.units.iter().filter(|unit| unit.quorum) {
             let quorum = quorums.entry(unit.name.clone()).or_default();
             quorum.members += 1;
             if !plan.unhealthy.contains(&unit.name) {
-                let checks = unit.health.iter().cloned();
-                let checks = checks.map(|check| HealthCheck { address: *address, ..check });
-                quorum.healthy.push((desired.host.clone(), checks.collect()));
+                quorum.healthy.push((desired.host.clone(), checks(unit)));
             }
+        }
+        // A spare stops earlier if the others wait for another service of its host.
+        let votes = |unit: &&ManagedUnit| unit.spare.is_some_and(|spare| spare.preparation.is_some());
+        for unit in desired.left.iter().filter(|_| desired.units.is_empty()).filter(votes) {
+            quorums.entry(unit.name.clone()).or_default().spare = checks(unit);
         }
     }
     for (_, desired, plan) in hosts {
@@ -54,7 +62,7 @@ pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) 
                 }
                 _ => continue,
             };
-            let unit = desired.units.iter().find(|unit| unit.name == name);
+            let unit = desired.units.iter().chain(&desired.left).find(|unit| unit.name == name);
             *others =
                 Payload::new(unit.and_then(|unit| quorums.get(&unit.name)?.without(&desired.host, unit)));
         }
@@ -65,7 +73,9 @@ impl Peers {
     /// The unit with the health checks of the other members; `None` if there are none, or no majority.
     fn without(&self, own: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let others = self.healthy.iter().filter(|(host, _)| host != own);
-        let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks.iter().cloned()).collect();
+        // An unhealthy member may be what the spare is waiting for.
+        let spare = self.spare.iter().filter(|_| self.healthy.iter().any(|(host, _)| host == own));
+        let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks).chain(spare).cloned().collect();
         let is_needed = self.healthy.len() >= majority(self.members) && !health.is_empty();
         is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })
     }

@@ -11,11 +11,15 @@ use model::{RoleName, UnitName};
 pub(super) enum PartKind {
     /// The stop on a host that has lost the role.
     Leave,
+    /// The steps after which a leaving member that keeps its vote follows a remaining one.
+    Spare,
+    /// The stop of that member, after the restarts of the remaining ones.
+    LeaveLast,
     /// The settings before a start.
     Set,
     /// The start of a unit that is not running.
     Start,
-    /// A restart without a majority to preserve.
+    /// A restart that takes no vote from a majority.
     Again,
     /// The wait for a healthy unit.
     Wait,

@@ -48,7 +48,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
         let running = kept.iter().filter(|unit| facts.units.get(&unit.name).is_some_and(UnitFacts::is_up));
         let readers = running.filter(|unit| unit.reads.iter().any(|path| receipt.wrote(path)));
         steps.extend(readers.map(|unit| {
-            let restart = Restart { unit: unit.name.clone(), others: Payload::default() };
+            let restart = Restart::new(unit.name.clone());
             Step::new(
                 Action::Restart(restart),
                 "it ran before the first run, and has its earlier files again",

@@ -26,8 +26,16 @@ impl HostPlan {
     /// starts or restarts, in the same command on the host. If the run is interrupted before that, the next
     /// run makes up for it.
     pub fn new(host: HostName, mut steps: Vec<Step>) -> Self {
-        let restarts: Arc<[UnitName]> =
-            steps.iter().filter_map(|step| step.action.kind().must_follow().cloned()).collect();
+        // A leaving member is restarted before any of its files change.
+        let stops =
+            |step: &Step, unit: &UnitName| matches!(&step.action, Action::Stop(stop) if stop.unit == *unit);
+        let restarts = steps.iter().enumerate().filter_map(|(index, step)| {
+            step.action
+                .kind()
+                .must_follow()
+                .filter(|unit| !steps[index..].iter().any(|later| stops(later, unit)))
+        });
+        let restarts: Arc<[UnitName]> = restarts.cloned().collect();
         for step in &mut steps {
             // Packages change before the first of these restarts, a file before that of the unit which reads it.
             let is_of_all = matches!(step.action, Action::Packages(_));

@@ -4,7 +4,7 @@ use super::{
     Action, AwaitHealthy, Enable, PackageChange, Payload, PlanError, ReloadSystemd, Restart, Set, Start,
     Step, Stop,
 };
-use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
+use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Preparation, Setting};
 use crate::facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
 use crate::membership::View;
 use model::{HostPath, UnitName};
@@ -20,14 +20,37 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     for unit in left_behind.filter(|unit| !desired.units.iter().any(|wanted| wanted.name == **unit)) {
         let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else { continue };
         let member = desired.left.iter().find(|left| left.name == *unit && left.leaves_stopped);
-        if let Some(member) = member.filter(|_| now.is_running()) {
-            let wait = AwaitHealthy { unit: unit.clone(), managed: Payload::new(member.clone()) };
-            steps.push(Step::new(Action::AwaitHealthy(wait), "the other members have its data then"));
-        }
-        let stop = Action::Stop(Stop::new(unit.clone()));
-        steps.push(Step::new(stop, "no role of this host requires it any more"));
+        steps.extend(member.into_iter().flat_map(|member| before_leaving(member, now)));
+        let reason = match member.and_then(|member| member.spare) {
+            Some(_) => "the remaining members have their new list then",
+            None => "no role of this host requires it any more",
+        };
+        steps.push(Step::new(Action::Stop(Stop::new(unit.clone())), reason));
     }
     steps
+}
+
+/// The steps of a leaving member before its stop.
+fn before_leaving(member: &ManagedUnit, now: &UnitFacts) -> Vec<Step> {
+    let unit = || member.name.clone();
+    let wait = |reason: &str| {
+        let wait = AwaitHealthy { unit: unit(), managed: Payload::new(member.clone()) };
+        Step::new(Action::AwaitHealthy(wait), reason)
+    };
+    let votes = wait("it has a vote while the remaining members restart");
+    match (member.spare.map(|spare| spare.preparation), now.is_running()) {
+        (None, true) => vec![wait("the other members have its data then")],
+        (None, false) | (Some(None), _) => Vec::new(),
+        (Some(Some(_)), false) => {
+            let start = Action::Start(Start { unit: unit(), first: Payload::new(None) });
+            vec![Step::new(start, "an interrupted run did not complete its restart"), votes]
+        }
+        (Some(Some(Preparation::Follow)), true) => vec![votes],
+        (Some(Some(Preparation::StepDown)), true) => {
+            let restart = Action::Restart(Restart { steps_down: true, ..Restart::new(unit()) });
+            vec![Step::new(restart, "a leaving member leads, and a remaining one is to be elected"), votes]
+        }
+    }
 }
 
 /// The unhealthy units of the host.
@@ -122,7 +145,7 @@ fn of_unit(
             let is_changed = !reasons.is_empty();
             if is_changed {
                 let action = match now.is_running() {
-                    true => Action::Restart(Restart { unit: name(), others: Payload::default() }),
+                    true => Action::Restart(Restart::new(name())),
                     false => Action::Start(Start { unit: name(), first: Payload::new(None) }),
                 };
                 step(action, reasons.join(", "));

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{ClusterHost, Rights};
+use crate::desired::Spare;
 use crate::inventory::{External, Inventory};
 use crate::roles::{Catalogue, Role, RoleEnsemble};
 use crate::template::Shape;
@@ -30,6 +31,9 @@ pub struct Ensemble {
     pub moved: Vec<HostName>,
     /// The existing members that are not in the inventory.
     pub leaving: Vec<ListedMember>,
+    /// The one of these that runs until the others have their new list, with its host.
+    #[serde(skip)]
+    pub spare: Option<(HostName, Spare)>,
     /// The change as a word, for the name of a backup; empty without one.
     pub change: String,
     /// Whether it is an external service, whose members are not hosts of the inventory.

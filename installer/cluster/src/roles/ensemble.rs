@@ -33,10 +33,10 @@ pub struct RoleEnsemble {
     /// Whether a member must be stopped before it is removed from the lists of the others.
     #[serde(default)]
     pub leaves_stopped: bool,
-    /// Whether only one member at a time can join an ensemble of two or more: the next one joins
-    /// after all lists have been updated.
+    /// Whether an ensemble of two or more changes by one member at a time. The next one joins after all lists have been
+    /// updated. With `leaves_stopped`, the last leaving member runs until the remaining ones have restarted with their new list.
     #[serde(default)]
-    pub grows_by_one: bool,
+    pub changes_by_one: bool,
     /// Whether the members decide by majority. An even number of members is then refused, since it tolerates no more
     /// failures than one member less.
     #[serde(default = "by_majority")]

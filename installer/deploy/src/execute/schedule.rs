@@ -73,6 +73,8 @@ pub(super) struct Schedule<'g> {
     windows: Vec<WindowState>,
     /// The number of nodes that are not over.
     left: usize,
+    /// The number of running nodes.
+    running: usize,
 }
 
 /// The consequences of a finished node.
@@ -101,7 +103,7 @@ impl<'g> Schedule<'g> {
             returning.iter().for_each(|node| nodes[*node].returns_to = Some(id));
             windows.push(WindowState { away: *away, hopes: returning.len(), ..WindowState::default() });
         }
-        Self { graph, left: nodes.len(), nodes, gates, windows }
+        Self { graph, left: nodes.len(), nodes, gates, windows, running: 0 }
     }
 
     /// The nodes that can start immediately.
@@ -113,7 +115,6 @@ impl<'g> Schedule<'g> {
 
     /// Records the result of a running node and returns the consequences.
     pub(super) fn over(&mut self, node: NodeId, ended: Ended) -> Turn {
-        let mut turn = Turn::default();
         if let Some(window) = self.graph.nodes[node].window {
             let window = &mut self.windows[window];
             window.running -= 1;
@@ -127,7 +128,20 @@ impl<'g> Schedule<'g> {
             }
         }
         let next = self.end(node, ended);
+        self.after_node(next)
+    }
+
+    /// The consequences of a node that runs no longer, for the `next` ones.
+    fn after_node(&mut self, next: VecDeque<NodeId>) -> Turn {
+        let mut turn = Turn::default();
+        self.running -= 1;
         self.consider(next, &mut turn);
+        // The graph does not know the leaders, so a follower can be behind a later node of the leader's host.
+        while self.running == 0
+            && let Some(leader) = self.nodes.iter_mut().position(|node| node.postponed_by.take().is_some())
+        {
+            self.consider(VecDeque::from([leader]), &mut turn);
+        }
         turn
     }
 
@@ -148,9 +162,7 @@ impl<'g> Schedule<'g> {
             self.nodes[node].postponed_by = Some(leader.gate);
         }
         self.nodes[node].state = State::Waiting;
-        let mut turn = Turn::default();
-        self.consider(VecDeque::from([node]), &mut turn);
-        turn
+        self.after_node(VecDeque::from([node]))
     }
 
     /// Whether every node is over.
@@ -246,6 +258,7 @@ impl<'g> Schedule<'g> {
 
     fn begin(&mut self, id: NodeId, turn: &mut Turn) {
         self.nodes[id].state = State::Running;
+        self.running += 1;
         turn.begin.push(id);
     }
 
@@ -298,6 +311,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use cluster::plan::IfLeader;
 
     fn node(after: Option<NodeId>, gates: Vec<GateId>, window: Option<usize>) -> Node {
         Node { host: 0, steps: vec![0], after, gates, window, if_leader: None }
@@ -388,6 +402,24 @@ mod tests {
         schedule.start();
         assert_eq!(schedule.over(0, Ended::Displaced).begin, [1]);
         assert_eq!(schedule.over(1, Ended::Displaced).skip.len(), 1, "the second one is a failure");
+    }
+
+    #[test]
+    fn a_leader_is_postponed_unless_a_follower_waits_for_it() {
+        let unit = r#"{"name": "a.service", "role": "a", "packages": [], "reads": [], "needs": [], "quorum": true, "health": [],
+            "patience": {"secs": 1, "nanos": 0}}"#;
+        let if_leader = Some(Box::new(IfLeader { unit: serde_json::from_str(unit).unwrap(), gate: 0 }));
+        let member = |gates| Node { if_leader: if_leader.clone(), ..node(None, gates, Some(0)) };
+        let gates = vec![Gate { nodes: vec![0, 1], opens: Opens::AllButOne }, role(vec![0], 1)];
+        for (of_follower, order) in [(vec![], [1, 0]), (vec![1], [0, 1])] {
+            let nodes = vec![member(vec![]), member(of_follower)];
+            let graph = Graph { nodes, gates: gates.clone(), windows: vec![window(1, 0)] };
+            let mut schedule = Schedule::new(&graph);
+            assert!(schedule.start().begin == [0] && schedule.may_lead(0));
+            assert_eq!(schedule.postpone(0).begin, order[..1]);
+            assert!(!schedule.may_lead(0) && !schedule.may_lead(1));
+            assert_eq!(schedule.over(order[0], Ended::Done).begin, order[1..]);
+        }
     }
 
     proptest! {

@@ -67,7 +67,20 @@ impl Run<'_> {
     /// ensemble with stopped members may need the run to recover.
     pub(super) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
-        self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))
+        self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))?;
+        // Members that seem to have no majority would be restarted all at once.
+        let waited = self.await_all(mission, |host, plan| {
+            let is_electing = |unit: &&ManagedUnit| {
+                unit.quorum
+                    && plan.unhealthy.contains(&unit.name)
+                    && plan.restarts().any(|name| *name == unit.name)
+            };
+            let electing = host.desired().units.iter().filter(is_electing);
+            electing
+                .map(|unit| (brief_wait(unit, ELECTION), "an election may be in progress".to_owned()))
+                .collect()
+        });
+        waited.map(drop)
     }
 
     /// Waits for those of the services in `which` that are not healthy yet because services of their role, or of one that they

@@ -315,6 +315,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         needs: if *index > 0 { vec![role(index - 1)] } else { Vec::new() },
         quorum: *index == 0,
         leaves_stopped: false,
+        spare: None,
         counts_majority: false,
         rolling: Rolling::One,
         leader: (*index == 0).then(|| "leads".to_owned()),

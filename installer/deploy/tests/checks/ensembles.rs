@@ -42,6 +42,7 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
     let etcd = |ids: &str| format!("member follower cluster=7 {ids}");
     let (one, three, five) = ("m1", "m{1..3}", "m{1..5}");
     let all = "1@10.0.0.1 2@10.0.0.2 3@10.0.0.3";
+    let of_five = format!("{all} 4@10.0.0.4 5@10.0.0.5");
     type Said<'a> = &'a [(&'a str, &'a str, String)];
     let beside = |said: &str| {
         let new = ["m2", "m3", "m4", "m5"].map(|host| (host, "zookeeper", "empty".to_owned()));
@@ -129,16 +130,12 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
         (five, &growing("4@10.0.0.4"), &["Repair m3, m4 first"]),
         (one, &[("m1", "zookeeper", format!("member number=1 {all}"))], &[]),
         // A disk is lost, and the others do not serve: lost hosts may have the only copy of a write.
-        (
-            three,
-            &with_emptied(&format!("{all} 4@10.0.0.4 5@10.0.0.5")),
-            &["Start ZooKeeper on 10.0.0.4, 10.0.0.5"],
-        ),
+        (three, &with_emptied(&of_five), &["Start ZooKeeper on 10.0.0.4, 10.0.0.5"]),
         // Every majority of four has one of the two.
         (three, &with_emptied(&format!("{all} 4@10.0.0.4")), &[]),
-        (three, &with_emptied(all), &["Repair m1, m3 first"]),
-        // An interrupted run has written their shorter list, and has not restarted them.
-        (three, &with_emptied(&format!("outdated {all}")), &[]),
+        (three, &with_emptied(all), &[]),
+        // Two of five can give no server its data.
+        (five, &[&with_emptied(&of_five)[..], &beside("")[3..]].concat(), &["Repair m1, m3 first"]),
     ];
     for (names, said, expected) in cases {
         let last = names.trim_start_matches("m{").trim_start_matches('m').trim_end_matches('}');

@@ -8,12 +8,17 @@ use cluster::desired::DesiredHost;
 use cluster::facts::{Facts, FactsQuery, UnitFacts};
 use cluster::inventory::Rollout;
 use cluster::membership::Repair;
-use cluster::plan::{self, Action, Graph, HostPlan, Node, PlannedHost};
+use cluster::plan::{self, Action, Graph, HostPlan, Node, Opens, PlannedHost};
 use cluster::receipt::Receipt;
 use deploy::host::memory::MemoryHost;
 
 /// The plans of settled hosts after a change of the inventory, in their order.
 fn ordered(before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
+    led_by(1, before, after)
+}
+
+/// These plans, if the members with this number lead.
+fn led_by(leader: u32, before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
     let (old, new) = (Bench::with(before), Bench::with(after));
     let facts = |bench: &Bench| -> BTreeMap<String, Facts> {
         let of_host = |desired: &DesiredHost| {
@@ -27,7 +32,8 @@ fn ordered(before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
                 let own = members.iter().find(|member| member.name == desired.host);
                 let list: String =
                     members.iter().map(|member| format!(" {}@{}", member.number, member.address)).collect();
-                let said = own.map(|own| format!("member follower number={}{list}", own.number));
+                let state = |number: u32| if number == leader { "leader" } else { "follower" };
+                let said = own.map(|own| format!("member {} number={}{list}", state(own.number), own.number));
                 let fact = format!("{}_member", role.replace('-', "_")).parse().unwrap();
                 host.values.insert(fact, said.unwrap_or_else(|| "empty".to_owned()));
             }
@@ -62,25 +68,70 @@ fn every_change_of_members_comes_to_an_end() {
         (with_roles(&apart), with_roles(&[(1, all), (2, all), (3, all)])),
     ] {
         let (plans, graph) = ordered(&before, &after);
-        let mut over = vec![false; graph.nodes.len()];
-        loop {
-            let can_start = |id: &usize| {
-                let Node { after, gates, .. } = &graph.nodes[*id];
-                let mut before = after.iter().chain(gates.iter().flat_map(|gate| &graph.gates[*gate].nodes));
-                !over[*id] && before.all(|id| over[*id])
-            };
-            let next: Vec<usize> = (0..over.len()).filter(can_start).collect();
-            if next.is_empty() {
-                break;
-            }
-            next.into_iter().for_each(|id| over[id] = true);
-        }
-        let stuck = graph.nodes.iter().zip(&over).filter(|(_, over)| !**over);
-        let stuck: Vec<String> = stuck
-            .map(|(node, _)| format!("m{}: {}", node.host + 1, plans[node.host].steps[node.steps[0]].action))
-            .collect();
+        let stuck: Vec<String> = rounds(&plans, &graph).remove(&usize::MAX).unwrap_or_default();
         assert_eq!(stuck, [""; 0], "{after}");
     }
+}
+
+/// The steps by the round in which they can run at the earliest; `usize::MAX` for never.
+fn rounds(plans: &[HostPlan], graph: &Graph) -> BTreeMap<usize, Vec<String>> {
+    let mut round_of = vec![usize::MAX; graph.nodes.len()];
+    for round in 0..graph.nodes.len() {
+        for (id, Node { after, gates, .. }) in graph.nodes.iter().enumerate() {
+            let mut before = after.iter().chain(gates.iter().flat_map(|gate| &graph.gates[*gate].nodes));
+            if before.all(|id| round_of[*id] < round) {
+                round_of[id] = round_of[id].min(round);
+            }
+        }
+    }
+    let mut rounds: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+    for (node, round) in graph.nodes.iter().zip(round_of) {
+        let plan = &plans[node.host];
+        let steps = node.steps.iter().map(|step| format!("{}: {}", plan.host, plan.steps[*step].action));
+        rounds.entry(round).or_default().extend(steps);
+    }
+    rounds
+}
+
+#[test]
+fn one_of_two_leaving_servers_keeps_its_vote_until_the_others_have_their_list() {
+    let order = |leader: u32, stay: &[u8], leave: &[u8]| {
+        let (plans, graph) = led_by(leader, &masters(&[stay, leave].concat(), &[]), &masters(stay, leave));
+        let is_shown = |step: &&String| step.ends_with(" zookeeper.service");
+        let shown = |steps: Vec<String>| {
+            let steps = steps.iter().filter(is_shown).map(|step| step.trim_end_matches(" zookeeper.service"));
+            steps.collect::<Vec<_>>().join(", ")
+        };
+        rounds(&plans, &graph).into_values().map(shown).filter(|round| !round.is_empty()).collect::<Vec<_>>()
+    };
+    let restarts = "m1: restart, m2: restart, m3: restart";
+    assert_eq!(order(2, &[1, 2, 3], &[4, 5]), ["m4: stop and disable", restarts, "m5: stop and disable"]);
+    assert_eq!(
+        order(5, &[1, 2, 3], &[4, 5]),
+        ["m4: stop and disable", "m5: restart", restarts, "m5: stop and disable"]
+    );
+    // A single server takes no followers.
+    assert_eq!(order(3, &[1], &[2, 3]), ["m2: stop and disable, m3: stop and disable", "m1: restart"]);
+}
+
+#[test]
+fn no_server_gets_the_shorter_list_while_both_leaving_ones_run() {
+    let after = masters(&[1, 2, 3], &[4, 5]);
+    let (plans, _) = ordered(&masters(&[1, 2, 3, 4, 5], &[]), &after);
+    let desired = learned(&shrinking(&[1, 2, 3], &[])).desired;
+    // Checks have excluded them.
+    let planned = |(desired, plan)| PlannedHost { desired, plan: Some(plan) };
+    let mut hosts: Vec<PlannedHost<'_>> = desired.iter().zip(&plans).map(planned).collect();
+    (hosts[3].plan, hosts[4].plan) = (None, None);
+    let graph = plan::graph(&hosts, Rollout::default());
+    let restarts = |node: &&Node| {
+        node.steps
+            .iter()
+            .any(|step| plans[node.host].steps[*step].action.to_string() == "restart zookeeper.service")
+    };
+    let is_refused =
+        |node: &Node| node.gates.iter().any(|gate| matches!(graph.gates[*gate].opens, Opens::Never(_)));
+    assert_eq!(graph.nodes.iter().filter(restarts).map(is_refused).collect::<Vec<_>>(), [true; 3]);
 }
 
 #[test]
@@ -89,7 +140,7 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
     let serves = |last: u8| format!("member follower{}", list(last));
     let silent = "m1 does not serve or was not asked";
     type Case<'a> = (&'a str, &'a [u8], &'a [u8], Option<String>, &'a str);
-    let cases: [Case<'_>; 10] = [
+    let cases: [Case<'_>; 11] = [
         ("zookeeper", &[1], &[2, 3], Some(serves(3)), ""),
         ("zookeeper", &[1], &[2, 3], Some(format!("member{}", list(3))), silent),
         ("zookeeper", &[1], &[2, 3], None, silent),
@@ -97,6 +148,7 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
         ("zookeeper", &[1, 2, 3], &[4, 5], Some(serves(5)), ""),
         ("zookeeper", &[1, 2, 3], &[4, 5], Some("empty".to_owned()), "m1 has lost its data"),
         ("zookeeper", &[1], &[2, 3, 4, 5], Some(serves(5)), "only 1 of 5 members would remain"),
+        ("zookeeper", &[1, 2, 3], &[4, 5, 6, 7], Some(serves(7)), "only 3 of 7 members would remain"),
         ("mesos-master", &[1], &[2, 3, 4, 5], Some(serves(1)), "only 1 of 5 members would remain"),
         // Its members are removed one after another while all of them run.
         ("etcd", &[1], &[2, 3, 4, 5], Some(serves(5)), ""),
@@ -216,16 +268,16 @@ fn stop(bench: &mut Bench, host: &str, enabled: &str) {
 }
 
 #[test]
-fn two_of_five_servers_go_on_only_if_a_run_has_stopped_the_leaving_ones() {
+fn two_of_five_servers_go_on_only_if_a_run_has_stopped_a_leaving_one() {
     let mut bench = shrinking(&[1, 2, 3], &[2]);
     let list: String = (1..=5).map(|number| format!(" {number}@10.0.0.{number}")).collect();
     for number in [1, 3] {
         bench.fact(&format!("m{number}"), "zookeeper_member", &format!("member number={number}{list}"));
     }
-    stop(&mut bench, "m4", "disabled");
+    stop(&mut bench, "m4", "enabled");
     stop(&mut bench, "m5", "enabled");
-    assert!(bench.findings().contains("Start ZooKeeper on 10.0.0.5:"), "{}", bench.findings());
-    stop(&mut bench, "m5", "disabled");
+    assert!(bench.findings().contains("Start ZooKeeper on 10.0.0.4, 10.0.0.5:"), "{}", bench.findings());
+    stop(&mut bench, "m4", "disabled");
     assert!(!bench.findings().contains("fail membership"), "{}", bench.findings());
 }
 
@@ -240,4 +292,76 @@ fn no_ensemble_begins_anew_beside_its_former_members() {
         let seen = format!("it had the role {role} and may have the data");
         assert_eq!(findings.matches(&seen).count(), 4, "{findings}");
     }
+}
+
+/// The hosts as they are rendered with the existing members.
+fn learned(bench: &Bench) -> Bench {
+    let facts =
+        bench.cluster.hosts.iter().map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
+    let learned = Bench::of(cluster::membership::learned(&bench.cluster, &facts).unwrap());
+    Bench { facts: bench.facts.clone(), ..learned }
+}
+
+#[test]
+fn an_interrupted_shrink_goes_on_with_its_spare() {
+    let unit: model::UnitName = "zookeeper.service".parse().unwrap();
+    let of_spare = |bench: &Bench| {
+        let bench = learned(bench);
+        assert!(!bench.findings().contains("zookeeper would be stopped"), "{}", bench.findings());
+        let steps = bench.plans().remove(4).unwrap().steps.into_iter().map(|step| step.action.to_string());
+        let verb = |step: String| {
+            step.contains("zookeeper.service").then(|| step.split(' ').next().map(str::to_owned))
+        };
+        steps.filter_map(verb).flatten().collect::<Vec<_>>().join(" ")
+    };
+    let list = |last: u8| (1..=last).map(|number| format!(" {number}@10.0.0.{number}")).collect::<String>();
+    let mut bench = shrinking(&[1, 2, 3], &[]);
+    stop(&mut bench, "m4", "disabled");
+    // The spare has won an election, and a server with the new list cannot follow it.
+    bench.fact("m1", "zookeeper_member", &format!("member number=1{}", list(3)));
+    assert_eq!(of_spare(&bench), "restart wait stop");
+    // The run was killed while the spare stepped down.
+    bench.fact("m1", "zookeeper_member", &format!("member leader number=1{}", list(5)));
+    stop(&mut bench, "m5", "enabled");
+    assert_eq!(of_spare(&bench), "stop", "it was stopped by hand");
+    bench.facts("m5").pending.insert(unit.clone());
+    assert_eq!(of_spare(&bench), "start wait stop");
+    // A disk is lost, and the two other servers have different lists.
+    bench.facts("m5").units.insert(unit, UnitFacts::running());
+    bench.fact("m1", "zookeeper_member", &format!("member number=1{}", list(3)));
+    bench.fact("m2", "zookeeper_member", "empty");
+    bench.fact("m3", "zookeeper_member", &format!("member number=3{}", list(5)));
+    assert_eq!(of_spare(&bench), "stop");
+    // No file has the old list, with which the leader still runs.
+    bench.fact("m1", "zookeeper_member", &format!("member follower number=1{}", list(3)));
+    bench.fact("m3", "zookeeper_member", &format!("member leader outdated number=3{}", list(3)));
+    assert_eq!(
+        learned(&bench).cluster.ensemble("zookeeper").unwrap().spare.as_ref().unwrap().0.as_str(),
+        "m5"
+    );
+}
+
+#[test]
+fn there_is_no_spare_beside_a_leaving_server_that_may_come_back() {
+    let has_spare = |bench: &Bench| learned(bench).cluster.ensemble("zookeeper").unwrap().spare.is_some();
+    let mut bench = shrinking(&[1, 2, 3], &[]);
+    assert!(has_spare(&bench));
+    bench.facts("m4").receipt = None;
+    assert!(!has_spare(&bench));
+}
+
+#[test]
+fn a_server_that_an_interrupted_run_has_started_is_not_stopped_again() {
+    let mut bench = Bench::with(&masters(&[1, 2, 3, 4, 5], &[]));
+    for number in 1..=5 {
+        let said = format!("member follower outdated number={number} 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3");
+        bench.fact(&format!("m{number}"), "zookeeper_member", if number > 3 { "empty" } else { &said });
+    }
+    let servers = |bench: &Bench| learned(bench).cluster.ensemble("zookeeper").unwrap().members.len();
+    assert_eq!(servers(&bench), 3, "the restarts may be those for the third server");
+    let unit: model::UnitName = "zookeeper.service".parse().unwrap();
+    let facts = bench.facts("m4");
+    facts.receipt.insert(Receipt::new("t", "m4".parse().unwrap())).units.push(unit.clone());
+    facts.units.insert(unit, UnitFacts::running());
+    assert_eq!(servers(&bench), 4);
 }

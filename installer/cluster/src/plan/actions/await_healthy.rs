@@ -65,24 +65,26 @@ impl ActionKind for AwaitHealthy {
 
 /// A shell loop that waits like `apply`: until the unit is active and every health check passes.
 fn until_healthy(unit: &ManagedUnit) -> String {
-    let checks: String = unit.health.iter().map(|check| format!(" &&\n    {}", ask(check))).collect();
+    let checks: String = unit.health.iter().map(|check| format!(" &&\n    {}", ask(check, None))).collect();
     format!("until systemctl is-active --quiet {}{checks}\ndo sleep 1; done", unit.name)
 }
 
-fn ask(HealthCheck { address, port, probe }: &HealthCheck) -> String {
+/// A command of bash that makes a health check. `sign` replaces the text that the answer must contain.
+pub(super) fn ask(HealthCheck { address, port, probe }: &HealthCheck, sign: Option<&str>) -> String {
     match probe {
+        Probe::Tcp if sign.is_some() => "false".to_owned(),
         Probe::Tcp => format!("(: </dev/tcp/{address}/{port}) 2>/dev/null"),
         Probe::Http { path, contains } => {
-            fetch("", &format!("http://{address}:{port}{path}"), contains.as_deref())
+            fetch("", &format!("http://{address}:{port}{path}"), sign.or(contains.as_deref()))
         }
         Probe::Https { path, contains, folder } => {
             let files = format!(" --cacert {folder}/ca.pem --cert {folder}/cert.pem --key {folder}/key.pem");
-            fetch(&files, &format!("https://{address}:{port}{path}"), contains.as_deref())
+            fetch(&files, &format!("https://{address}:{port}{path}"), sign.or(contains.as_deref()))
         }
         Probe::Line { send, contains } => format!(
             "(exec 3<>/dev/tcp/{address}/{port} && echo {} >&3 && timeout 3 cat <&3) 2>/dev/null | grep -qF {}",
             quoted(send),
-            quoted(contains)
+            quoted(sign.unwrap_or(contains))
         ),
     }
 }

@@ -6,10 +6,14 @@ use model::{HostName, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign, start};
+use super::manual_step::quoted;
+use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign, await_healthy, start};
 use crate::desired::ManagedUnit;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+
+/// The longest stop of a member that steps down. An election takes about a second; without a result, the ensemble needs it back.
+const ELECTION_SECONDS: u32 = 15;
 
 /// Restarts a running unit after a change of a file or package that it uses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -19,6 +23,26 @@ pub struct Restart {
     /// The unit with the health checks of the other members of its quorum, which must pass before.
     #[serde(skip)]
     pub others: Payload<Option<ManagedUnit>>,
+    /// Whether it stays down until one of the others leads. Otherwise it could win the election again.
+    #[serde(skip)]
+    pub steps_down: bool,
+}
+
+impl Restart {
+    /// Restarts a unit without regard to others.
+    pub fn new(unit: UnitName) -> Self {
+        Self { unit, others: Payload::default(), steps_down: false }
+    }
+
+    /// The commands that wait until one of the others leads, if the unit steps down.
+    fn election(&self) -> Option<String> {
+        let others = self.others.get().ok()?.as_ref().filter(|_| self.steps_down)?;
+        let sign = others.leader.as_deref()?;
+        let asks: Vec<String> =
+            others.health.iter().map(|check| await_healthy::ask(check, Some(sign))).collect();
+        let wait = format!("until {}; do sleep 0.1; done", asks.join(" || "));
+        Some(format!("timeout {ELECTION_SECONDS} bash -c {}", quoted(&wait)))
+    }
 }
 
 impl fmt::Display for Restart {
@@ -45,12 +69,19 @@ impl ActionKind for Restart {
     }
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(start::invocation(&self.unit, &self.to_string(), None))
+        // The mark has the next run start the unit, if this script is killed.
+        let stop = r#"mkdir -p -- "$state/pending" && : >"$state/pending/$unit" && systemctl stop -- "$unit" || exit"#;
+        let script = self.election().map(|election| format!("{stop}\n{election}\nstart"));
+        Ok(start::invocation(&self.unit, &self.to_string(), script.as_deref()))
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let unit = &self.unit;
-        Ok(ManualStep::new(format!("Restart `{unit}`"), format!("systemctl restart {unit}")))
+        let commands = match self.election() {
+            None => format!("systemctl restart {unit}"),
+            Some(election) => format!("systemctl stop {unit}\n{election}\nsystemctl start {unit}"),
+        };
+        Ok(ManualStep::new(format!("Restart `{unit}`"), commands))
     }
 
     #[cfg(feature = "test-support")]

@@ -86,7 +86,7 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
     if let Some(mirrors) = &cluster.mirrors {
         mirrors::distribute(mirrors, &mut hosts);
     }
-    units::add_left(&mut hosts);
+    units::add_left(cluster, &mut hosts);
     mistakes.or(hosts)
 }
 

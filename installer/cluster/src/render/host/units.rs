@@ -7,13 +7,14 @@ use crate::desired::{
     DesiredHost, DesiredPackage, FirstStart, HealthCheck, HostFact, Identity, ManagedFile, ManagedUnit,
     Probe, Setting, Tasks, UnitImage,
 };
+use crate::resolve::Cluster;
 use crate::roles::{Role, RoleIdentity, RoleImage, RoleSetting, RoleUnit, Scope, Where, applies};
 use model::diagnostic::{Mistake, Spanned};
 use model::{HostPath, PackageName, RoleName, SettingName, UnitName};
 
 /// Adds to each host the units that it may have had and that are not simply stopped: members of ensembles, and services with tasks.
 /// Their health checks get its own address.
-pub(super) fn add_left(hosts: &mut [DesiredHost]) {
+pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
     let mut known: BTreeMap<&UnitName, (&ManagedUnit, Option<&HostFact>)> = BTreeMap::new();
     for host in hosts.iter() {
         for unit in host.units.iter().filter(|unit| unit.quorum || unit.tasks.is_some()) {
@@ -22,7 +23,7 @@ pub(super) fn add_left(hosts: &mut [DesiredHost]) {
             known.entry(&unit.name).or_insert_with(|| (unit, list()));
         }
     }
-    // They are never started.
+    // Nothing is installed or set for them.
     let stopped = |unit: &ManagedUnit| ManagedUnit {
         packages: Vec::new(),
         reads: Vec::new(),
@@ -38,7 +39,9 @@ pub(super) fn add_left(hosts: &mut [DesiredHost]) {
         for (unit, list) in known.iter().filter(|(unit, _)| !host.roles.contains(&unit.role)) {
             let here = |check: &HealthCheck| HealthCheck { address: host.address, ..check.clone() };
             let health = unit.health.iter().map(here).collect();
-            host.left.push(ManagedUnit { health, ..unit.clone() });
+            let spare = cluster.ensemble(unit.role.as_str()).and_then(|ensemble| ensemble.spare.as_ref());
+            let spare = spare.filter(|(name, _)| unit.quorum && *name == host.host).map(|(_, spare)| *spare);
+            host.left.push(ManagedUnit { health, spare, ..unit.clone() });
             host.facts.extend(list.clone());
         }
         host.left.shrink_to_fit();
@@ -80,6 +83,7 @@ impl<'a> Work<'_, 'a> {
             needs: self.needs(role, &read),
             quorum: unit.quorum,
             leaves_stopped: role.ensemble.as_ref().is_some_and(|ensemble| ensemble.leaves_stopped),
+            spare: None,
             counts_majority: role.requires.iter().any(|requirement| {
                 let majority = requirement.majority.as_ref();
                 majority.is_some_and(|majority| majority.of.value == role.name && majority.file.is_some())
