@@ -324,11 +324,12 @@ impl Graph {
         }
     }
 
-    /// Has the members of a unit that leave in parts of this `kind` run until the remaining ones have done everything that does not wait for these to
-    /// stop: otherwise a failure would leave neither the old ensemble nor the new one. `refused` says why none may leave.
+    /// Has the members of a unit that leave in parts of this `kind` run until the remaining ones have done everything that does
+    /// not wait for these to stop: otherwise a failure would leave neither the old ensemble nor the new one. `refused` says why
+    /// none may leave.
     fn keep_until_ready(&mut self, work: &UnitWork<'_>, kind: PartKind, refused: Option<String>) {
         let leaving = work.of(kind);
-        let remaining = work.nodes.iter().filter(|(kind, _)| **kind > PartKind::LeaveLast);
+        let remaining = work.nodes.range(PartKind::Set..);
         let ready = remaining.flat_map(|(_, nodes)| nodes).filter_map(|id| {
             let mut before = std::iter::successors(Some(*id), |id| self.nodes[*id].after);
             before.find(|id| !self.is_behind(*id, &leaving))
