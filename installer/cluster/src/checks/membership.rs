@@ -110,7 +110,8 @@ fn of_ensemble(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     about.map(|host| problem(host, seen, remedy)).into_iter().collect()
 }
 
-/// An ensemble that would begin anew, although a host that was not asked or has lost the role may have its data.
+/// An ensemble that would begin anew, although a host that was not asked or has lost the role may have its data. If all data
+/// is lost, that is only a warning.
 fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let (role, unasked) = (&ensemble.role.name, ensemble.unasked());
     // The run starts none of the members.
@@ -146,7 +147,20 @@ fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let remedy = "Restore the data on a member, from there or from a backup (docs/members.md). To begin without it, `reset` this \
                   host with `--limit`, or add `--skip-check membership`.";
     let former = input.hosts.iter().filter(|subject| subject.leaves(role.as_str()));
-    former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy)).collect()
+    let former = former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy));
+    let was_member = |subject: &&Subject<'_>| {
+        let mut had = subject.facts.receipt.iter().flat_map(|receipt| &receipt.units);
+        is_installed(subject)
+            && had.any(|name| ensemble.role.units.iter().any(|unit| unit.name.value == *name))
+    };
+    let is_empty = |subject: &&Subject<'_>| {
+        ensemble.hosts.iter().any(|(host, _, view)| host.name == subject.host.name && view.is_some())
+    };
+    let emptied = input.hosts.iter().filter(was_member).find(is_empty).map(|subject| {
+        let seen = format!("no member of {role} has its data any more, so the ensemble begins anew, empty");
+        subject.problem(Level::Warned, seen, "To keep the data, restore a backup first (docs/members.md).")
+    });
+    former.chain(emptied).collect()
 }
 
 /// Running members without data in the inventory's folder: they would start again without what they have. One of ours that is not

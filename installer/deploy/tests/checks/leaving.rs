@@ -294,6 +294,16 @@ fn no_ensemble_begins_anew_beside_its_former_members() {
     }
 }
 
+#[test]
+fn an_ensemble_that_has_lost_all_data_begins_anew_with_a_warning() {
+    let mut bench = Bench::new();
+    bench.fact("m1", "zookeeper_member", "empty");
+    assert_eq!(bench.findings(), "");
+    let receipt = bench.facts("m1").receipt.insert(Receipt::new("t", "m1".parse().unwrap()));
+    receipt.units.push("zookeeper.service".parse().unwrap());
+    assert!(bench.findings().contains("no member of zookeeper has its data"), "{}", bench.findings());
+}
+
 /// The hosts as they are rendered with the existing members.
 fn learned(bench: &Bench) -> Bench {
     let facts =
