@@ -6,7 +6,7 @@ use super::{Input, Problem, Subject};
 use crate::components;
 use crate::facts::{Answer, Facts, Question, UnitFacts};
 use crate::finding::{Finding, Level};
-use crate::membership::{Membership, View};
+use crate::membership::{Membership, View, in_receipt};
 use crate::resolve::{Cluster, ClusterHost, ListedMember, Member, majority};
 use crate::roles::{PathRef, Role};
 use model::diagnostic::Spanned;
@@ -149,14 +149,12 @@ fn earlier_data(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let former = input.hosts.iter().filter(|subject| subject.leaves(role.as_str()));
     let former = former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy));
     let was_member = |subject: &&Subject<'_>| {
-        let mut had = subject.facts.receipt.iter().flat_map(|receipt| &receipt.units);
-        is_installed(subject)
-            && had.any(|name| ensemble.role.units.iter().any(|unit| unit.name.value == *name))
+        subject.host.has(role.as_str())
+            && !unasked.contains(&subject.host.name.as_str())
+            && is_installed(subject)
+            && in_receipt(subject.facts, ensemble.role).next().is_some()
     };
-    let is_empty = |subject: &&Subject<'_>| {
-        ensemble.hosts.iter().any(|(host, _, view)| host.name == subject.host.name && view.is_some())
-    };
-    let emptied = input.hosts.iter().filter(was_member).find(is_empty).map(|subject| {
+    let emptied = input.hosts.iter().find(was_member).map(|subject| {
         let seen = format!("no member of {role} has its data any more, so the ensemble begins anew, empty");
         subject.problem(Level::Warned, seen, "To keep the data, restore a backup first (docs/members.md).")
     });
@@ -205,7 +203,7 @@ fn still_needed(input: &Input<'_>, ensemble: &Membership<'_>) -> Vec<Problem> {
     let is_planned = |name: &HostName| {
         input.hosts.iter().any(|subject| subject.host.name == *name && subject.plan.is_ok())
     };
-    // It stops only after all remaining members are healthy, and some may wait for their new list.
+    // The spare stops only after all remaining members are healthy, and some may wait for their new list.
     let is_spare =
         ensemble.spare().is_some_and(|(host, spare)| spare.stopped_before == 0 && leaving == [host.as_str()]);
     let is_ready = |member: &Member, view: &Option<View>| {

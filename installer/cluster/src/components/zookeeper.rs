@@ -26,8 +26,8 @@ impl Component for ZooKeeper {
         if !ill.is_empty() && !new.is_empty() && (grows || !can_recover) {
             return Some(format!("Repair {} first: new servers copy its data.", ill.join(", ")));
         }
-        // A write is on a majority of a list. A server that a run has disabled has none that the others lack, since it was stopped
-        // while they were healthy.
+        // Each write is stored on a majority of a list. Disabled servers have no writes of their own: a run stops a server only
+        // while the remaining ones are healthy.
         let lost = ensemble.not_disabled();
         let has_majority_elsewhere = |view: &View| {
             let is_gone =

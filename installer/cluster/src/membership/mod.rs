@@ -12,7 +12,7 @@ use std::net::IpAddr;
 use crate::facts::{Facts, UnitFacts};
 use crate::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
 use crate::roles::Role;
-use model::{Digest, HostName, RoleName};
+use model::{Digest, HostName, RoleName, UnitName};
 
 /// The membership of a host, from the fact in `[ensemble] member` of the role.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -96,7 +96,7 @@ pub struct Membership<'a> {
     pub moved: Vec<&'a HostName>,
     /// The hosts without the role whose receipts have it.
     former: Vec<Former<'a>>,
-    /// The hosts on which a unit of the role runs that a run has started.
+    /// The desired members whose unit is up and in their receipt.
     started: Vec<&'a HostName>,
 }
 
@@ -114,10 +114,10 @@ struct Former<'a> {
 impl<'a> Former<'a> {
     /// `None` unless the host lacks the role, and its receipt has a unit of it.
     fn new(host: &'a ClusterHost, facts: &Facts, role: &Role) -> Option<Self> {
-        let receipt = facts.receipt.as_ref().filter(|_| !host.has(role.name.as_str()))?;
+        in_receipt(facts, role).next().filter(|_| !host.has(role.name.as_str()))?;
         let units = || role.units.iter().filter_map(|unit| facts.units.get(unit.name.as_str()));
         let is_pending = role.units.iter().any(|unit| facts.pending.contains(&unit.name.value));
-        role.units.iter().any(|unit| receipt.units.contains(&unit.name)).then(|| Self {
+        Some(Self {
             host,
             is_running: units().any(UnitFacts::is_running),
             may_run: units().any(UnitFacts::may_run),
@@ -126,13 +126,15 @@ impl<'a> Former<'a> {
     }
 }
 
-/// Whether a unit of the role is up, and is in the host's receipt.
+/// The units of the role that are in the host's receipt.
+pub(crate) fn in_receipt<'f>(facts: &'f Facts, role: &Role) -> impl Iterator<Item = &'f UnitName> {
+    let all = facts.receipt.iter().flat_map(|receipt| &receipt.units);
+    all.filter(|name| role.units.iter().any(|unit| unit.name.value == **name))
+}
+
+/// Whether one of these units is up.
 fn is_started(facts: &Facts, role: &Role) -> bool {
-    let mut ours = facts.receipt.iter().flat_map(|receipt| &receipt.units);
-    ours.any(|name| {
-        role.units.iter().any(|unit| unit.name.value == *name)
-            && facts.units.get(name).is_some_and(UnitFacts::is_up)
-    })
+    in_receipt(facts, role).filter_map(|name| facts.units.get(name)).any(UnitFacts::is_up)
 }
 
 impl<'a> Membership<'a> {

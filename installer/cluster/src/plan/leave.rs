@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::parts::PartKind;
-use super::{Action, HostPlan};
+use super::step::stops;
+use super::{HostPlan, Step};
 use crate::desired::{DesiredHost, ManagedUnit};
 use model::RoleName;
 
@@ -24,9 +25,9 @@ pub(super) fn parts<'a>(
     plan: &HostPlan,
     levels: &BTreeMap<&RoleName, usize>,
 ) -> Vec<Leaving<'a>> {
-    let kind_of = |unit: &ManagedUnit, action: &Action| {
-        let is_stop = matches!(action, Action::Stop(stop) if stop.unit == unit.name);
-        (is_stop || action.starts_unit() == Some(&unit.name)).then_some(match unit.spare {
+    let kind_of = |unit: &ManagedUnit, step: &Step| {
+        let is_stop = stops(step, &unit.name);
+        (is_stop || step.action.starts_unit() == Some(&unit.name)).then_some(match unit.spare {
             None => PartKind::Leave,
             Some(_) if is_stop => PartKind::LeaveLast,
             Some(_) => PartKind::Spare,
@@ -34,7 +35,7 @@ pub(super) fn parts<'a>(
     };
     let of_unit = |unit: &'a ManagedUnit| {
         [PartKind::Leave, PartKind::Spare, PartKind::LeaveLast].map(|kind| {
-            let is_in = |index: &usize| kind_of(unit, &plan.steps[*index].action) == Some(kind);
+            let is_in = |index: &usize| kind_of(unit, &plan.steps[*index]) == Some(kind);
             Leaving { unit, kind, steps: (0..plan.steps.len()).filter(is_in).collect() }
         })
     };

@@ -26,14 +26,10 @@ impl HostPlan {
     /// starts or restarts, in the same command on the host. If the run is interrupted before that, the next
     /// run makes up for it.
     pub fn new(host: HostName, mut steps: Vec<Step>) -> Self {
-        // A leaving member is restarted before any of its files change.
-        let stops =
-            |step: &Step, unit: &UnitName| matches!(&step.action, Action::Stop(stop) if stop.unit == *unit);
+        // A leaving member needs no mark: it restarts and stops before its files change.
         let restarts = steps.iter().enumerate().filter_map(|(index, step)| {
-            step.action
-                .kind()
-                .must_follow()
-                .filter(|unit| !steps[index..].iter().any(|later| stops(later, unit)))
+            let unit = step.action.kind().must_follow()?;
+            (!steps[index..].iter().any(|later| stops(later, unit))).then_some(unit)
         });
         let restarts: Arc<[UnitName]> = restarts.cloned().collect();
         for step in &mut steps {
@@ -118,4 +114,9 @@ impl Step {
     pub fn new(action: Action, reason: impl Into<String>) -> Self {
         Self { action, reason: beginning(reason) }
     }
+}
+
+/// Whether the step stops and disables the unit.
+pub(super) fn stops(step: &Step, unit: &UnitName) -> bool {
+    matches!(&step.action, Action::Stop(stop) if stop.unit == *unit)
 }

@@ -1,5 +1,6 @@
 //! Plans what becomes of the tasks of a service before restarts that end them.
 
+use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Start, Step, identity};
 use crate::components::{self, ServiceOnHost};
 use crate::desired::{DesiredHost, ManagedUnit, Tasks};
@@ -121,10 +122,6 @@ fn name_lost(step: &mut Step, facts: &Facts, listed_by: &FactName) {
 
 pub(super) fn restarts(step: &Step, unit: &UnitName) -> bool {
     matches!(&step.action, Action::Restart(restart) if restart.unit == *unit)
-}
-
-fn stops(step: &Step, unit: &UnitName) -> bool {
-    matches!(&step.action, Action::Stop(stop) if stop.unit == *unit)
 }
 
 /// Why the unit's own restart ends its tasks.

@@ -131,7 +131,7 @@ impl<'g> Schedule<'g> {
         self.after_node(next)
     }
 
-    /// The consequences of a node that runs no longer, for the `next` ones.
+    /// Frees the place of a node that has ended or is postponed, and examines the `next` ones.
     fn after_node(&mut self, next: VecDeque<NodeId>) -> Turn {
         let mut turn = Turn::default();
         self.running -= 1;
@@ -152,7 +152,7 @@ impl<'g> Schedule<'g> {
             .is_some_and(|it| self.gates[it.gate].behind.is_empty() && self.gate(it.gate) == Verdict::Wait)
     }
 
-    /// Has a running node that leads, and has done nothing, begin again after the other members.
+    /// Moves the leader's node behind those of the other members. It must not have executed a step yet.
     pub(super) fn postpone(&mut self, node: NodeId) -> Turn {
         let Node { window, if_leader, .. } = &self.graph.nodes[node];
         window.iter().for_each(|window| self.windows[*window].running -= 1);

@@ -69,7 +69,7 @@ impl ActionKind for Restart {
     }
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        // The mark has the next run start the unit, if this script is killed.
+        // If this script is killed, the next run finds the mark and starts the unit.
         let stop = r#"mkdir -p -- "$state/pending" && : >"$state/pending/$unit" && systemctl stop -- "$unit" || exit"#;
         let script = self.election().map(|election| format!("{stop}\n{election}\nstart"));
         Ok(start::invocation(&self.unit, &self.to_string(), script.as_deref()))
