@@ -7,6 +7,8 @@
     reason = "a test stops at the first surprise"
 )]
 
+#[path = "checks/certificates.rs"]
+mod certificates;
 #[path = "../../cluster/tests/common/mod.rs"]
 mod common;
 #[path = "checks/ensembles.rs"]
@@ -15,6 +17,8 @@ mod ensembles;
 mod leaving;
 #[path = "checks/network.rs"]
 mod network;
+#[path = "checks/numbers.rs"]
+mod numbers;
 #[path = "checks/software.rs"]
 mod software;
 #[path = "checks/transaction.rs"]

@@ -1,0 +1,66 @@
+//! The certificates of ensembles that are running.
+
+use super::ensembles::some_file;
+use super::{Bench, INVENTORY};
+use cluster::facts::{FileFacts, UnitFacts};
+
+#[test]
+fn a_running_quorum_is_not_switched_to_tls_or_from_it_member_by_member() {
+    let inventory = INVENTORY.replace(
+        r#"{ name = "m1", address = "10.0.0.1", roles = ["master"] },"#,
+        r#"{ name = "m{1..3}", address = "10.0.0.{1..3}", roles = ["master"] },"#,
+    );
+    let with_tls = |bench: &mut Bench, unit: &str| {
+        bench.facts("m1").files.insert("/etc/etcd/tls/ca.pem".parse().unwrap(), some_file());
+        bench.facts("m1").units.insert(unit.parse().unwrap(), UnitFacts::running());
+    };
+    let mut bench = Bench::with(&inventory);
+    with_tls(&mut bench, "etcd.service");
+    insta::assert_snapshot!(bench.findings(), @"fail peer-tls m1: etcd.service runs with TLS between its members and is to run without it: members with and without TLS cannot form a quorum | Write the `[tls]` that the members have, or stop it on all of its hosts first (`systemctl stop etcd.service`), as described in docs/security.md; the next run starts all members together.");
+    let mut stopped = Bench::with(&inventory);
+    with_tls(&mut stopped, "other.service");
+    assert_eq!(stopped.findings(), "", "a quorum that is stopped starts as a whole");
+    let mut single = Bench::new();
+    with_tls(&mut single, "etcd.service");
+    assert_eq!(single.findings(), "", "one member has no peers");
+}
+
+#[test]
+fn a_single_server_with_tls_gets_its_first_peers() {
+    let folder = tempfile::tempdir().unwrap();
+    let three =
+        INVENTORY.replace("\"m1\", address = \"10.0.0.1\"", "\"m{1..3}\", address = \"10.0.0.{1..3}\"");
+    let mut bench = Bench::secured(&three, folder.path().to_str().unwrap());
+    bench.facts("m1").units.insert("zookeeper.service".parse().unwrap(), UnitFacts::running());
+    bench.fact("m1", "zookeeper_member", "member leader number=1");
+    ["m2", "m3"].iter().for_each(|host| bench.fact(host, "zookeeper_member", "empty"));
+    assert_eq!(bench.findings(), "");
+    // With peers, it would have to change to TLS together with them.
+    bench.fact("m1", "zookeeper_member", "member leader number=1 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3");
+    bench.fact("m2", "zookeeper_member", "member follower number=2 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3");
+    assert!(
+        bench.findings().contains("fail peer-tls m1: zookeeper.service runs without TLS"),
+        "{}",
+        bench.findings()
+    );
+}
+
+#[test]
+fn a_new_authority_is_not_put_beside_the_one_that_services_trust() {
+    let folder = tempfile::tempdir().unwrap();
+    let authority = |name: &str| Bench::secured(INVENTORY, folder.path().join(name).to_str().unwrap());
+    let ca = |bench: &Bench| bench.cluster.hosts[0].credentials.as_ref().unwrap().ca.clone();
+    let etcd = "/etc/etcd/tls/ca.pem";
+    let (old, mut new) = (ca(&authority("old")), authority("new"));
+    let there = FileFacts { content: Some(old.pem.clone().into_bytes()), ..some_file() };
+    new.facts("m1").files.insert(etcd.parse().unwrap(), there.clone());
+    let found = new.findings().replace(&ca(&new).note, "THE NEW ONE");
+    assert!(found.starts_with(&format!(
+        "exclude tls-authority m1: {etcd} holds another authority than the run would bring: THE NEW ONE | Put the authority's folder"
+    )), "{found}");
+    new.skip.insert("tls-authority");
+    assert_eq!(new.findings(), "");
+    let mut same = authority("old");
+    same.facts("m1").files.insert(etcd.parse().unwrap(), there);
+    assert_eq!(same.findings(), "");
+}
