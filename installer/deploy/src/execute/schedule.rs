@@ -110,6 +110,7 @@ impl<'g> Schedule<'g> {
     pub(super) fn start(&mut self) -> Turn {
         let mut turn = Turn::default();
         self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
+        self.end_deadlock(&mut turn);
         turn
     }
 
@@ -142,7 +143,22 @@ impl<'g> Schedule<'g> {
         {
             self.consider(VecDeque::from([leader]), &mut turn);
         }
+        self.end_deadlock(&mut turn);
         turn
+    }
+
+    /// Skips all waiting nodes if none runs. A cycle in the graph would otherwise hold the hosts' locks for ever.
+    fn end_deadlock(&mut self, turn: &mut Turn) {
+        if self.running > 0 {
+            return;
+        }
+        for id in 0..self.nodes.len() {
+            if !matches!(self.nodes[id].state, State::Over(_)) {
+                let why = "the remaining steps wait for each other, which is a defect of this tool: make the changes of the \
+                           inventory in separate runs, and report it with the plan";
+                self.skip(id, why.to_owned(), turn);
+            }
+        }
     }
 
     /// Whether a node must first ask if it leads: no other member has claimed that yet.
@@ -380,6 +396,20 @@ mod tests {
     }
 
     #[test]
+    fn nodes_that_wait_for_each_other_are_skipped() {
+        let mut nodes = vec![node(None, vec![0], None), node(Some(0), vec![], None)];
+        let graph = Graph { nodes: nodes.clone(), gates: vec![role(vec![1], 1)], windows: vec![] };
+        assert_eq!(Schedule::new(&graph).start().skip.len(), 2);
+
+        nodes.push(node(None, vec![], None));
+        let graph = Graph { nodes, ..graph };
+        let mut schedule = Schedule::new(&graph);
+        assert_eq!(schedule.start(), Turn { begin: vec![2], skip: vec![] });
+        assert!(schedule.over(2, Ended::Done).skip[0].1.contains("wait for each other"));
+        assert!(schedule.finished());
+    }
+
+    #[test]
     fn a_window_slides_and_closes_after_too_many_failures() {
         let nodes = (0..5).map(|_| node(None, vec![], Some(0))).collect();
         let graph = Graph { nodes, gates: vec![], windows: vec![window(2, 1)] };
@@ -446,6 +476,7 @@ mod tests {
                 prop_assert!(graph.nodes[id].after.is_none_or(|before| done[before]));
                 done[id] = !fails[id];
                 let turn = schedule.over(id, if fails[id] { Ended::Failed } else { Ended::Done });
+                prop_assert!(turn.skip.iter().all(|(_, why)| !why.contains("wait for each other")));
                 running.extend(turn.begin);
             }
             prop_assert!(schedule.finished());
