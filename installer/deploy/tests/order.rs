@@ -160,6 +160,18 @@ fn members_are_judged_after_an_election() {
     }
 }
 
+/// Members without a majority restart all at once, which an election must not cause.
+#[test]
+fn members_that_are_electing_still_restart_one_after_another() {
+    let (bench, packages) = Bench::settled();
+    bench.hosts.all().for_each(|mut host| (host.deaf, host.is_electing) = (true, true));
+    let done = bench.apply(&three(&[(0, 7), (1, 7), (2, 7)]), &packages);
+    assert!(done.all_well(), "{done:?}");
+    let steps = done.begun.iter().filter(|step| step.contains("zookeeper.service"));
+    let verbs = steps.filter_map(|step| step.split(' ').nth(1)).skip_while(|verb| *verb == "wait");
+    assert_eq!(verbs.collect::<Vec<_>>(), ["restart", "wait"].repeat(3), "{:?}", done.begun);
+}
+
 #[test]
 fn a_service_that_is_down_is_not_waited_for() {
     let (bench, packages) = Bench::settled();

@@ -5,12 +5,15 @@
 
 use std::fs::Permissions;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::process::{Child, Command, Output, Stdio};
 
 use base64::Engine as _;
 use camino::{Utf8Path, Utf8PathBuf};
+use cluster::desired::{HealthCheck, ManagedUnit, Probe};
 use cluster::facts::{FactsQuery, Nonce};
+use cluster::plan::{ActionKind as _, Payload, Remote, Restart};
 use model::{Digest, HostPath};
 use rustix::fs::FlockOperation;
 
@@ -445,6 +448,40 @@ fn a_command_without_its_whole_input_does_not_start() {
     assert!(!log.exists());
     assert!(place.run(WORK, &arguments, "12345").status.success());
     assert_eq!((place.read("log").as_str(), place.path("state/work.in").exists()), ("12345", false));
+}
+
+#[test]
+fn a_member_that_steps_down_stays_down_until_another_one_leads() {
+    let (place, other) = (Place::new(), TcpListener::bind("127.0.0.1:0").unwrap());
+    place.program("systemctl", &format!("echo $1 >>{}", place.path("verbs")));
+    let others: ManagedUnit = serde_json::from_value(serde_json::json!({
+        "name": "a.service", "role": "a", "packages": [], "reads": [], "needs": [], "quorum": true,
+        "leader": "Mode: leader", "patience": {"secs": 1, "nanos": 0},
+        "health": [HealthCheck {
+            address: [127, 0, 0, 1].into(),
+            port: other.local_addr().unwrap().port(),
+            probe: Probe::Line { send: "srvr".to_owned(), contains: "Mode:".to_owned() },
+        }],
+    }))
+    .unwrap();
+    let restart = Restart { unit: others.name.clone(), others: Payload::new(Some(others)), steps_down: true };
+    let Ok(Remote::Run(invocation)) = restart.remote("now") else { panic!("a restart is a command") };
+    let script = &invocation.command.words()[2];
+    let mut shell = place.shell(script, &[place.path("state").as_str(), "a.service"]).spawn().unwrap();
+    // A script that ends early would leave the listener waiting for ever.
+    let (asked, questions) = std::sync::mpsc::channel();
+    std::thread::spawn(move || other.incoming().try_for_each(|question| asked.send(question.unwrap())));
+    for mode in ["follower", "follower", "leader"] {
+        let mut question = questions.recv_timeout(std::time::Duration::from_secs(30)).unwrap();
+        question.read_exact(&mut [0; "srvr\n".len()]).unwrap();
+        assert_eq!(place.read("verbs"), "stop\n");
+        assert!(place.path("state/pending/a.service").exists(), "the next run must start it after a kill");
+        writeln!(question, "Mode: {mode}").unwrap();
+    }
+    assert!(shell.wait().unwrap().success());
+    assert_eq!(place.read("verbs"), "stop\nreset-failed\nrestart\n");
+    assert!(!place.path("state/pending/a.service").exists());
+    assert_eq!(questions.try_iter().count(), 0, "it asks no more once another one leads");
 }
 
 #[test]

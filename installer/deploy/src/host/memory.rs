@@ -41,6 +41,8 @@ pub struct Machine {
     pub gathered: usize,
     /// Units that fail after the first facts, with their state until a run waits for them.
     pub shaken: BTreeMap<UnitName, String>,
+    /// Whether its services answer again once a run waits for one, as after an election.
+    pub is_electing: bool,
     /// The holder of the lock.
     pub locked_by: Option<String>,
     /// The result of a command that continued after its run lost the connection.
@@ -165,6 +167,7 @@ impl Host for MemorySession<'_> {
             machine.done.push(action.to_string());
             if let Action::AwaitHealthy(wait) = action {
                 machine.shaken.remove(&wait.unit);
+                machine.deaf &= !std::mem::take(&mut machine.is_electing);
             }
             action.kind().in_memory(&mut machine.host).map_err(|error| {
                 let output = Tail::of("it said", error.to_string());
