@@ -159,6 +159,10 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
             shrinking.push((unit, work));
         }
     }
+    // The gates from here on leave out what is behind their nodes, so they come after all others.
+    for (_, work) in &shrinking {
+        graph.start_before_spare(work);
+    }
     // Members that must be forgotten before they stop need others first.
     shrinking.sort_by_key(|(unit, _)| unit.leaves_stopped);
     for (unit, work) in shrinking {
@@ -299,15 +303,11 @@ impl Graph {
         let prepared = (quorum.is_single() && unit.counts_majority && !prepared.is_empty())
             .then(|| self.gate(prepared, Opens::Done(otherwise)));
         // The members of an ensemble become healthy only together, so the waits begin after all starts.
-        let starts = [starts, again].concat();
-        let started = self.over([starts.clone(), work.of(PartKind::Spare)].concat());
-        let otherwise = "a remaining member could not be started, so this one keeps running";
-        let complete = spared.map(|_| self.gate(starts, Opens::Done(otherwise)));
+        let started = self.over([starts, again, work.of(PartKind::Spare)].concat());
         for (kind, nodes) in &work.nodes {
             let gates = match kind {
                 PartKind::Leave | PartKind::LeaveLast | PartKind::SetLater => &Vec::new(),
-                // The election after it steps down needs all remaining members.
-                PartKind::Spare => &left.into_iter().chain(complete).collect(),
+                PartKind::Spare => &left.into_iter().collect(),
                 PartKind::Set => &settable.iter().copied().chain(prepared).collect(),
                 PartKind::Start => &start,
                 PartKind::Again => &start.iter().copied().chain(others).collect(),
@@ -321,6 +321,18 @@ impl Graph {
                 let new: Vec<GateId> = gates.iter().copied().filter(|gate| !known.contains(gate)).collect();
                 known.extend(new);
             }
+        }
+    }
+
+    /// Has the spare wait for the starts of the remaining members, since the election after it steps down needs all of them. A
+    /// start that waits for the spare's host, for example for its mirror, is left out.
+    fn start_before_spare(&mut self, work: &UnitWork<'_>) {
+        for spare in work.of(PartKind::Spare) {
+            let mut starts = [work.of(PartKind::Start), work.of(PartKind::Again)].concat();
+            starts.retain(|id| !self.is_behind(*id, &[spare]));
+            let otherwise = "a remaining member could not be started, so this one keeps running";
+            let gate = self.gate(starts, Opens::Done(otherwise));
+            self.nodes[spare].gates.push(gate);
         }
     }
 

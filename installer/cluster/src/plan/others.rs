@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::{Action, HostPlan, Payload};
-use crate::desired::{DesiredHost, HealthCheck, ManagedUnit};
+use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
 use crate::resolve::majority;
 use model::{HostName, UnitName};
 
@@ -15,37 +15,45 @@ use model::{HostName, UnitName};
 struct Peers {
     members: usize,
     healthy: Vec<(HostName, Vec<HealthCheck>)>,
+    /// Checks that the unhealthy members listen, as they do while they look for a leader.
+    listening: Vec<HealthCheck>,
     /// The health checks of the leaving member that keeps its vote.
     spare: Vec<HealthCheck>,
+    /// Whether the spare is sure to run during the restarts. It stops earlier if they wait for another service of its host.
+    is_spare_lasting: bool,
 }
 
 /// Gives each restart of a member, and the files that wait for it, the health checks of the others, which must pass before.
-/// The wait before a member leaves gets those of the remaining ones. Without a majority of healthy members there is nothing to
-/// preserve.
+/// The wait before a member leaves gets those of the remaining ones and of the spare. Without a majority of healthy members
+/// there is nothing to preserve.
 ///
 /// `hosts` have the addresses at which others reach them; their services may listen at another one.
 pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) {
     let mut quorums: BTreeMap<UnitName, Peers> = BTreeMap::new();
     for (address, desired, plan) in hosts.iter() {
-        let checks = |unit: &ManagedUnit| {
+        let checks = |unit: &ManagedUnit| -> Vec<HealthCheck> {
             unit.health.iter().map(|check| HealthCheck { address: *address, ..check.clone() }).collect()
         };
         for unit in desired.units.iter().filter(|unit| unit.quorum) {
             let quorum = quorums.entry(unit.name.clone()).or_default();
             quorum.members += 1;
-            if !plan.unhealthy.contains(&unit.name) {
+            if plan.unhealthy.contains(&unit.name) {
+                let listens = |check| HealthCheck { probe: Probe::Tcp, ..check };
+                quorum.listening.extend(checks(unit).into_iter().map(listens));
+            } else {
                 quorum.healthy.push((desired.host.clone(), checks(unit)));
             }
         }
-        // A spare stops earlier if the others wait for another service of its host.
         let votes = |unit: &&ManagedUnit| unit.spare.is_some_and(|spare| spare.preparation.is_some());
-        for unit in desired.left.iter().filter(|_| desired.units.is_empty()).filter(votes) {
-            quorums.entry(unit.name.clone()).or_default().spare = checks(unit);
+        for unit in desired.left.iter().filter(votes) {
+            let quorum = quorums.entry(unit.name.clone()).or_default();
+            (quorum.spare, quorum.is_spare_lasting) = (checks(unit), desired.units.is_empty());
         }
     }
     for (_, desired, plan) in hosts {
         for step in &mut plan.steps {
             let held_by = step.action.held_by().cloned();
+            let steps_down = matches!(&step.action, Action::Restart(restart) if restart.steps_down);
             let (name, others) = match (&mut step.action, held_by) {
                 (Action::Restart(restart), _) => (restart.unit.clone(), &mut restart.others),
                 (Action::WriteFile(file), Some(unit)) => (unit, &mut file.others),
@@ -55,7 +63,8 @@ pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) 
                         (is_left, quorums.get(&wait.unit), wait.managed.get())
                         && let Some(mut all) = peers.without(&desired.host, own)
                     {
-                        all.health.extend(own.health.iter().cloned());
+                        let spare = peers.spare.iter().filter(|_| own.spare.is_none());
+                        all.health.extend(spare.chain(&own.health).cloned());
                         wait.managed = Payload::new(all);
                     }
                     continue;
@@ -63,8 +72,12 @@ pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) 
                 _ => continue,
             };
             let unit = desired.units.iter().chain(&desired.left).find(|unit| unit.name == name);
-            *others =
-                Payload::new(unit.and_then(|unit| quorums.get(&unit.name)?.without(&desired.host, unit)));
+            *others = Payload::new(unit.zip(quorums.get(&name)).and_then(|(unit, peers)| {
+                let mut others = peers.without(&desired.host, unit)?;
+                // The election needs the votes of all remaining members.
+                others.health.extend(peers.listening.iter().filter(|_| steps_down).cloned());
+                Some(others)
+            }));
         }
     }
 }
@@ -74,7 +87,8 @@ impl Peers {
     fn without(&self, own: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let others = self.healthy.iter().filter(|(host, _)| host != own);
         // An unhealthy member may be what the spare is waiting for.
-        let spare = self.spare.iter().filter(|_| self.healthy.iter().any(|(host, _)| host == own));
+        let is_healthy = self.healthy.iter().any(|(host, _)| host == own);
+        let spare = self.spare.iter().filter(|_| is_healthy && self.is_spare_lasting);
         let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks).chain(spare).cloned().collect();
         let is_needed = self.healthy.len() >= majority(self.members) && !health.is_empty();
         is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::Bench;
 use super::ensembles::{masters, with_roles};
-use cluster::desired::DesiredHost;
-use cluster::facts::{Facts, FactsQuery, UnitFacts};
+use cluster::desired::{DesiredHost, ManagedUnit, Mirrors, Probe};
+use cluster::facts::{Answer, Facts, FactsQuery, UnitFacts};
 use cluster::inventory::Rollout;
 use cluster::membership::Repair;
 use cluster::plan::{self, Action, Graph, HostPlan, Node, Opens, PlannedHost};
@@ -19,6 +19,11 @@ fn ordered(before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
 
 /// These plans, if the members with this number lead.
 fn led_by(leader: u32, before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
+    planned(&changed(leader, before, after))
+}
+
+/// Settled hosts after a change of the inventory, whose members with this number lead.
+fn changed(leader: u32, before: &str, after: &str) -> Bench {
     let (old, new) = (Bench::with(before), Bench::with(after));
     let facts = |bench: &Bench| -> BTreeMap<String, Facts> {
         let of_host = |desired: &DesiredHost| {
@@ -45,9 +50,18 @@ fn led_by(leader: u32, before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
     let by_name = new.cluster.hosts.iter().map(|host| (&host.name, &known[host.name.as_str()])).collect();
     let mut new = Bench::of(cluster::membership::learned(&new.cluster, &by_name).unwrap());
     new.facts = facts(&new);
-    let plans: Vec<HostPlan> = new.plans().into_iter().map(Result::unwrap).collect();
+    new
+}
+
+/// The plans of all hosts, in their order.
+fn planned(bench: &Bench) -> (Vec<HostPlan>, Graph) {
+    let mut plans: Vec<HostPlan> = bench.plans().into_iter().map(Result::unwrap).collect();
+    let hosts = bench.desired.iter().cloned().zip(&mut plans);
+    plan::wait_for_others(
+        &mut hosts.map(|(host, plan)| (host.address, host.into(), plan)).collect::<Vec<_>>(),
+    );
     let planned = |(desired, plan)| PlannedHost { desired, plan: Some(plan) };
-    let members: Vec<PlannedHost<'_>> = new.desired.iter().zip(&plans).map(planned).collect();
+    let members: Vec<PlannedHost<'_>> = bench.desired.iter().zip(&plans).map(planned).collect();
     let graph = plan::graph(&members, Rollout::default());
     (plans, graph)
 }
@@ -182,21 +196,57 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
     }
 }
 
+/// Five settled masters, of which m4 and m5 leave.
+fn five_to_three(leader: u32) -> Bench {
+    changed(leader, &masters(&[1, 2, 3, 4, 5], &[]), &masters(&[1, 2, 3], &[4, 5]))
+}
+
+/// The health checks of a unit as `srvr 10.0.0.1`, or `tcp 10.0.0.1` for a mere connection.
+fn asked(unit: &ManagedUnit) -> String {
+    let checks = unit.health.iter().map(|check| match check.probe {
+        Probe::Tcp => format!("tcp {}", check.address),
+        _ => format!("srvr {}", check.address),
+    });
+    let mut checks: Vec<String> = checks.collect();
+    checks.dedup();
+    checks.join(", ")
+}
+
 #[test]
-fn a_member_leaves_only_while_the_remaining_ones_are_healthy() {
-    let after = masters(&[1, 2, 3], &[4, 5]);
-    let (mut plans, _) = ordered(&masters(&[1, 2, 3, 4, 5], &[]), &after);
-    let hosts = Bench::with(&after).desired.into_iter().zip(&mut plans);
-    let mut hosts: Vec<_> = hosts.map(|(host, plan)| (host.address, host.into(), plan)).collect();
-    plan::wait_for_others(&mut hosts);
-    let asked = plans[3].steps.iter().find_map(|step| match &step.action {
+fn a_member_leaves_only_while_the_remaining_ones_and_the_spare_are_healthy() {
+    let (plans, _) = planned(&five_to_three(1));
+    let wait = plans[3].steps.iter().find_map(|step| match &step.action {
         Action::AwaitHealthy(wait) if wait.unit.as_str() == "zookeeper.service" => wait.managed.get().ok(),
         _ => None,
     });
-    let mut asked: Vec<String> =
-        asked.unwrap().health.iter().map(|check| check.address.to_string()).collect();
-    asked.dedup();
-    assert_eq!(asked, ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"]);
+    assert_eq!(
+        asked(wait.unwrap()),
+        "srvr 10.0.0.1, srvr 10.0.0.2, srvr 10.0.0.3, srvr 10.0.0.5, srvr 10.0.0.4"
+    );
+}
+
+/// Without a third vote there would be no majority for as long as the spare is down.
+#[test]
+fn the_spare_steps_down_only_while_all_remaining_servers_listen() {
+    let mut bench = five_to_three(5);
+    bench.facts("m1").answers.fill(Answer::Nothing);
+    let (plans, _) = planned(&bench);
+    let others = plans[4].steps.iter().find_map(|step| step.action.waits_for().unwrap());
+    assert_eq!(asked(others.unwrap()), "srvr 10.0.0.2, srvr 10.0.0.3, tcp 10.0.0.1");
+}
+
+#[test]
+fn the_spare_waits_for_no_server_that_waits_for_its_mirror() {
+    let mut bench = five_to_three(1);
+    let role: model::RoleName = "package-mirror".parse().unwrap();
+    let mirror = Bench::with(&with_roles(&[(1, "\"master\""), (5, "\"package-mirror\"")])).desired.remove(1);
+    bench.desired[4].roles.push(role.clone());
+    bench.desired[4].units.extend(mirror.units);
+    bench.desired[1].set_mirrors(Mirrors { role, servers: vec!["10.0.0.5:8008".to_owned()] });
+    bench.facts("m2").packages.remove("zookeeper");
+    stop(&mut bench, "m2", "enabled");
+    let (plans, graph) = planned(&bench);
+    assert_eq!(rounds(&plans, &graph).remove(&usize::MAX), None);
 }
 
 /// Five masters, of which `stay` keep their role, and these are empty.
@@ -226,7 +276,7 @@ fn shrinking(stay: &[u8], empty: &[u8]) -> Bench {
 
 #[test]
 fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
-    let planned = |bench: &Bench| {
+    let repair = |bench: &Bench| {
         let hosts = bench.cluster.hosts.iter();
         let facts = hosts.map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
         let deferred = Repair::needed(&bench.cluster, &facts).into_iter().flat_map(|repair| repair.deferred);
@@ -241,23 +291,23 @@ fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
         )
     };
     let at_once = r#"deferred "", servers [1, 2, 3], quorum 2, 2 leave etcd"#;
-    assert_eq!(planned(&shrinking(&[1, 2, 3], &[])), at_once);
+    assert_eq!(repair(&shrinking(&[1, 2, 3], &[])), at_once);
     let mut bench = shrinking(&[1, 2, 3], &[1]);
-    assert_eq!(planned(&bench), r#"deferred "m4 m5", servers [1, 2, 3, 4, 5], quorum 3, 0 leave etcd"#);
+    assert_eq!(repair(&bench), r#"deferred "m4 m5", servers [1, 2, 3, 4, 5], quorum 3, 0 leave etcd"#);
     // An interrupted run has stopped one host: etcd takes no new member until it has forgotten that one.
     bench.facts("m4").units.clear();
-    assert_eq!(planned(&bench), r#"deferred "m5", servers [1, 2, 3, 4, 5], quorum 3, 1 leave etcd"#);
+    assert_eq!(repair(&bench), r#"deferred "m5", servers [1, 2, 3, 4, 5], quorum 3, 1 leave etcd"#);
     // A master between two starts still has a vote.
     bench.facts("m5").units.get_mut("mesos-master.service").unwrap().active = "activating".to_owned();
-    assert!(planned(&bench).contains("quorum 3"));
+    assert!(repair(&bench).contains("quorum 3"));
     // No member can raise the quorum.
     bench.fact("m2", "mesos_master_member", "member follower quorum=9");
-    assert!(planned(&bench).contains("quorum 3"));
+    assert!(repair(&bench).contains("quorum 3"));
     // The check of members refuses the rest.
     bench.fact("m3", "zookeeper_member", "member number=3");
-    assert!(planned(&bench).starts_with(r#"deferred "","#));
-    assert!(planned(&shrinking(&[1, 2, 6], &[6])).starts_with(r#"deferred "","#));
-    assert!(planned(&shrinking(&[1, 2, 3], &[1, 2])).starts_with(r#"deferred "","#));
+    assert!(repair(&bench).starts_with(r#"deferred "","#));
+    assert!(repair(&shrinking(&[1, 2, 6], &[6])).starts_with(r#"deferred "","#));
+    assert!(repair(&shrinking(&[1, 2, 3], &[1, 2])).starts_with(r#"deferred "","#));
 }
 
 /// Stops the members on a host, and lets them start at its next boot or not.
