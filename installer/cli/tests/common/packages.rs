@@ -1,4 +1,4 @@
-//! The packages of release `lab`, shared by all tests on hosts.
+//! The packages that all tests on hosts share: those of release `lab`, or those in a given folder.
 
 use std::process::Command;
 
@@ -10,8 +10,27 @@ pub(crate) fn shared() -> Utf8PathBuf {
     Utf8Path::new(env!("CARGO_TARGET_TMPDIR")).join("end-to-end")
 }
 
+/// A folder that `build` has made for one release, to test with the real programs.
+fn given() -> Option<Utf8PathBuf> {
+    let folder = std::env::var("CALICO_MESOS_INSTALL_TEST_PACKAGES").ok()?;
+    Some(Utf8Path::new(&folder).canonicalize_utf8().unwrap())
+}
+
+/// The release of the packages.
+#[allow(dead_code, reason = "not every test asks")]
+pub(crate) fn release() -> String {
+    let Some(folder) = given() else { return "lab".to_owned() };
+    let entries = folder.read_dir_utf8().unwrap().map(|entry| entry.unwrap().file_name().to_owned());
+    let releases: Vec<String> = entries.filter(|name| !name.starts_with('.')).collect();
+    assert_eq!(releases.len(), 1, "{folder} must contain one release: {releases:?}");
+    releases.concat()
+}
+
 /// The folder of the packages. The first test of a run that needs them builds them, while the others wait.
 pub(crate) fn packages() -> Utf8PathBuf {
+    if let Some(folder) = given() {
+        return folder;
+    }
     let (dist, done) = (shared().join("dist"), shared().join("dist.run"));
     fs_err::create_dir_all(shared()).unwrap();
     let lock = fs_err::File::create(shared().join("dist.lock")).unwrap();

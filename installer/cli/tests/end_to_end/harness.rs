@@ -7,7 +7,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use serde_json::Value;
 
 use crate::eventually::{LIMIT, eventually};
-use crate::packages::{packages, shared};
+use crate::packages::{packages, release, shared};
 use crate::subnet::Subnet;
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
@@ -41,6 +41,7 @@ impl Lab {
     fn with_inventory(mut self, dist: &Utf8Path) -> Self {
         let made = fs_err::read_to_string(self.dir().join("inventory.toml")).unwrap();
         self.inventory = made.parse().unwrap();
+        self.set("cluster", "release", release());
         self.set("packages", "repo", dist.as_str());
         self.set("ssh", "identity_file", self.dir().join("id_ed25519").as_str());
         self.set("ssh", "known_hosts", self.dir().join("known_hosts").as_str());

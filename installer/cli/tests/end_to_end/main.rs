@@ -2,7 +2,7 @@
 //!
 //! Every test has its own lab with its own subnet, which is deleted at the end in any case. The tests need
 //! root and the packages that `lab up` requires, and otherwise fail with its message. The packages of release
-//! `lab` are built once and shared.
+//! `lab` are built once and shared; `CALICO_MESOS_INSTALL_TEST_PACKAGES` names a folder with others.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,6 +14,7 @@
 mod balancer;
 mod checks;
 mod cluster;
+mod contracts;
 mod credentials;
 mod docker;
 mod draining;
