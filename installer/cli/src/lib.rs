@@ -14,7 +14,7 @@
 //! | [`local`] | atomic replacement of local files, and locks between concurrent runs |
 //!
 //! To follow one command, start with its file in [`commands`], for example `apply`. [`report`] shows the events of a
-//! run, [`journal`] parses the journals of past runs. `docs/architecture.md` explains the design decisions.
+//! run, [`journal`] parses the journals of past runs. `docs/design.md` explains the design decisions.
 
 pub mod alike;
 pub mod commands;

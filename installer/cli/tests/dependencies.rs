@@ -67,9 +67,9 @@ fn everything_comes_from_the_registry() {
 }
 
 #[test]
-fn every_dependency_has_a_reason_in_the_architecture() {
+fn every_dependency_has_a_documented_reason() {
     let map =
-        fs_err::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/architecture.md")).unwrap();
+        fs_err::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/dependencies.md")).unwrap();
     let metadata = metadata();
     let declared = metadata.workspace_packages().into_iter().flat_map(|package| &package.dependencies);
     let names: BTreeSet<&str> = declared.map(|dependency| dependency.name.as_str()).collect();

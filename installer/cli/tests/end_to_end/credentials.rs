@@ -29,7 +29,7 @@ fn callers_without_credentials_are_refused() {
     assert_eq!(asked(&lab), ["401", "401", "NoAuthError"]);
     // The masters' parent node is older than the credentials.
     lab.run("verify", &[]).exit(1).assert_check("strangers-refused", "master-1", &["cdrwa"]);
-    let documents = fs_err::read_to_string("../../docs/security.md").unwrap();
+    let documents = fs_err::read_to_string("../../docs/credentials.md").unwrap();
     let commands = documents.split_once("    java -cp").unwrap().1.split_once("    END\n").unwrap().0;
     let file: toml::Table = fs_err::read_to_string(lab.path("secrets.toml")).unwrap().parse().unwrap();
     let commands = format!("java -cp{commands}END\n").replace("\n    ", "\n");

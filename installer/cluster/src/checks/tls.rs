@@ -16,7 +16,7 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
             format!("{path} holds another authority than the run would bring: {}", ca.note),
             "Put the authority's folder, which `[tls]` names, back to where it was when the hosts were installed. Where the \
              authority is to change, list both certificates in `ca` for a while (mode \"files\"), or switch TLS off and on \
-             again as docs/security.md says; `--skip-check tls-authority` cuts services off from one another until all have it.",
+             again as docs/tls.md says; `--skip-check tls-authority` cuts services off from one another until all have it.",
         ))
     };
     input.hosts.iter().filter_map(problem).collect()
