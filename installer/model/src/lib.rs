@@ -6,6 +6,7 @@
 
 pub mod diagnostic;
 mod digest;
+mod format;
 mod name;
 mod os_release;
 mod package;
@@ -14,6 +15,7 @@ mod port;
 mod version;
 
 pub use digest::{Digest, DigestWriter, ParseDigestError};
+pub use format::{Format, LaterFormat};
 pub use name::{
     AccountName, AttributeName, CheckName, ClusterName, ContainerizerName, FactName, GroupName, HostName,
     KeyFingerprint, KeyPattern, NameError, PackageName, RoleName, RunName, SettingName, SystemWord, UnitName,

@@ -1,0 +1,79 @@
+//! The format numbers of the files that the tool stores.
+//!
+//! Every such file has the key `format`. A change of its shape takes the next number, a migration beside its type, and
+//! a row in `docs/stored-formats.md`.
+
+use std::num::NonZeroU64;
+
+use serde::Deserialize;
+
+/// The format that this version writes for one kind of file. It reads this one and all earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Format(pub u32);
+
+/// A file of a later version. It is not damaged, so it must be neither replaced nor deleted.
+///
+/// The text continues the name of the file: `{path} {error}`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "was written by a later version of calico-mesos-install: it has format {found}, and version {version} reads formats \
+     up to {known}\nKeep it as it is, and update the tool.",
+    version = env!("CARGO_PKG_VERSION")
+)]
+pub struct LaterFormat {
+    found: u64,
+    known: u32,
+}
+
+/// The one key that all formats have in common.
+#[derive(Deserialize)]
+struct Header {
+    format: NonZeroU64,
+}
+
+impl Format {
+    /// The format of a JSON object. Ask before parsing it, since a later format can have any shape.
+    ///
+    /// A text without a number has format 1. That includes a damaged one, which is left to its own parser.
+    ///
+    /// # Errors
+    /// The format is later than this one.
+    pub fn of_json(self, text: &[u8]) -> Result<u32, LaterFormat> {
+        self.accept(serde_json::from_slice(text).ok())
+    }
+
+    /// The format of a TOML document, as [`Self::of_json`].
+    ///
+    /// # Errors
+    /// The format is later than this one.
+    pub fn of_toml(self, text: &str) -> Result<u32, LaterFormat> {
+        self.accept(toml::from_str(text).ok())
+    }
+
+    fn accept(self, header: Option<Header>) -> Result<u32, LaterFormat> {
+        let found = header.map_or(1, |header| header.format.get());
+        let known = u32::try_from(found).ok().filter(|found| *found <= self.0);
+        known.ok_or(LaterFormat { found, known: self.0 })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_without_a_number_has_format_1() {
+        assert_eq!(Format(2).of_json(br#"{"a": {"format": 9}}"#), Ok(1));
+        assert_eq!(Format(2).of_toml("[a]\nformat = 9\n"), Ok(1));
+        assert_eq!(Format(2).of_json(b"{"), Ok(1));
+    }
+
+    #[test]
+    fn only_a_later_format_is_refused() {
+        assert_eq!(Format(2).of_json(br#"{"format": 2, "a": []}"#), Ok(2));
+        assert_eq!(Format(2).of_toml("format = 2\n[a]\n"), Ok(2));
+        assert!(Format(2).of_json(br#"{"format": 4294967297}"#).is_err());
+        let refusal = Format(2).of_toml("format = 3\n").unwrap_err().to_string();
+        assert!(refusal.contains("it has format 3") && refusal.ends_with("update the tool."), "{refusal}");
+    }
+}
