@@ -7,6 +7,7 @@ import signal
 import socketserver
 import sys
 
+import ipam
 import model
 import program
 from etcd import Etcd, Failed
@@ -18,6 +19,7 @@ HOST = os.environ.get("HOSTNAME", "")
 MAC = "ee:ee:ee:ee:ee:ee"
 # The pool id for networks that name no pool: all pools.
 ANY_POOL = "CalicoPoolIPv4"
+NETWORKS = "libnetwork/v1/"
 
 
 def main():
@@ -41,7 +43,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         call = CALLS.get(self.path)
         try:
             status, said = (200, call(Etcd(), args)) if call else (404, {"Err": f"no call {self.path}"})
-        except (Failed, KeyError, ValueError) as failure:
+        except (Failed, LookupError, ValueError) as failure:
             status, said = 500, {"Err": str(failure)}
         print(self.path, status, "" if status == 200 else said, flush=True)
         body = json.dumps(said if isinstance(said, dict) else {}).encode()
@@ -56,21 +58,20 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 def create_network(etcd, args):
-    # calicoctl shows the profile under the network's name.
+    etcd.put(NETWORKS + args["NetworkID"], args)
     model.write_profile(etcd.create, model.closed_profile(args["NetworkID"]))
 
 
 def endpoint_of(args, addresses=()):
-    """Returns the endpoint of a call. The network is its workload: Docker names the container only in Join."""
-    network = args["NetworkID"]
-    return model.Endpoint(HOST, "libnetwork", network, args["EndpointID"], [network], list(addresses), MAC)
+    """Returns the endpoint of a call. All have the same workload: Docker names the container only in Join."""
+    return model.Endpoint(HOST, "libnetwork", "libnetwork", args["EndpointID"], [args["NetworkID"]], [*addresses], MAC)
 
 
 def create_endpoint(etcd, args):
     address = (args["Interface"] or {}).get("Address")
     if not address:
         raise Failed("No address assigned for endpoint")
-    endpoint_of(args, [address.partition("/")[0]]).put(etcd)
+    endpoint_of(args, [address.partition("/")[0]]).put(etcd, model.own_address(etcd.tree()[0], HOST))
     return {"Interface": {"MacAddress": MAC}}
 
 
@@ -81,7 +82,7 @@ def join(etcd, args):
     program.make_pair(wanted.interface, inside, "address", MAC)
     for endpoint in model.endpoints(tree, host=HOST, id=wanted.id):
         # Writing it again notifies the node, which can set the routes now that the interface exists.
-        endpoint.put(etcd)
+        endpoint.put(etcd, gateway)
     routes = [{"Destination": f"{gateway}/32", "RouteType": 1, "NextHop": ""}]
     return {"InterfaceName": {"SrcName": inside, "DstPrefix": "cali"}, "Gateway": gateway, "StaticRoutes": routes}
 
@@ -104,9 +105,9 @@ def networks_of(tree, wanted):
 def request_address(etcd, args):
     address, (tree, _) = args.get("Address"), etcd.tree()
     if address:
-        model.reserve(etcd, tree, [model.address_of(address)], "")
+        ipam.reserve(etcd, tree, [model.address_of(address)], None)
     else:
-        address = model.take(etcd, tree, networks_of(tree, args["PoolID"]), 1, "")[0]
+        address = ipam.take(etcd, tree, networks_of(tree, args["PoolID"]), 1, None)[0]
     return {"Address": f"{address}/32", "Data": {}}
 
 
@@ -116,7 +117,7 @@ CALLS = {
     "/Plugin.Activate": lambda *_: {"Implements": ["NetworkDriver", "IpamDriver"]},
     "/NetworkDriver.GetCapabilities": lambda *_: {"Scope": "global"},
     "/NetworkDriver.CreateNetwork": create_network,
-    "/NetworkDriver.DeleteNetwork": lambda etcd, args: etcd.remove(model.PROFILES + args["NetworkID"]),
+    "/NetworkDriver.DeleteNetwork": lambda etcd, args: [etcd.remove(one + args["NetworkID"]) for one in (model.PROFILES, NETWORKS)],
     "/NetworkDriver.CreateEndpoint": create_endpoint,
     "/NetworkDriver.EndpointOperInfo": lambda *_: {"Value": {}},
     "/NetworkDriver.DeleteEndpoint": lambda etcd, args: etcd.remove(endpoint_of(args).key),
@@ -126,5 +127,5 @@ CALLS = {
     "/IpamDriver.GetDefaultAddressSpaces": lambda *_: SPACES,
     "/IpamDriver.RequestPool": request_pool,
     "/IpamDriver.RequestAddress": request_address,
-    "/IpamDriver.ReleaseAddress": lambda etcd, args: model.release(etcd, [model.address_of(args["Address"])]),
+    "/IpamDriver.ReleaseAddress": lambda etcd, args: ipam.release(etcd, [model.address_of(args["Address"])]),
 } | {call: lambda *_: {} for call in NOTHING}

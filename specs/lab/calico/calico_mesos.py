@@ -1,6 +1,6 @@
 """The plugin that the network isolator of Mesos calls, with a JSON object as input and another as output.
 
-The caller evaluates the output, not the exit status. calico-node creates the routes to connected containers.
+The caller evaluates the output, not the exit status. Felix creates the routes to connected containers.
 """
 
 import json
@@ -9,9 +9,10 @@ import socket
 import sys
 import uuid
 
+import ipam
 import model
 import program
-from etcd import Etcd, Failed, below
+from etcd import Etcd, Failed
 from version import VERSION
 
 ORCHESTRATOR = "mesos"
@@ -28,7 +29,8 @@ def main():
         answer = {"error": f"Missing {missing.args[0]}"}
     except (Failed, OSError, ValueError, TypeError) as failure:
         answer = {"error": str(failure)}
-    print(json.dumps(answer, separators=(",", ":")))
+    print(json.dumps(answer), end="")
+    sys.exit(bool(answer["error"]))
 
 
 def allocate(args):
@@ -37,13 +39,13 @@ def allocate(args):
         raise Failed("the stand-in has no IPv6 addresses")
     etcd = Etcd()
     tree, _ = etcd.tree()
-    return {"ipv4": model.take(etcd, tree, list(model.pools(tree)), args.get("num_ipv4", 0), args["uid"]), "ipv6": []}
+    return {"ipv4": ipam.take(etcd, tree, list(model.pools(tree)), args.get("num_ipv4", 0), args["uid"]), "ipv6": []}
 
 
 def reserve(args):
     """Allocates the given addresses."""
     etcd = Etcd()
-    model.reserve(etcd, etcd.tree()[0], [model.address_of(address) for address in args["ipv4_addrs"]], args["uid"])
+    ipam.reserve(etcd, etcd.tree()[0], [model.address_of(address) for address in args["ipv4_addrs"]], args["uid"])
 
 
 def isolate(args):
@@ -62,7 +64,7 @@ def isolate(args):
     endpoint = model.Endpoint(host, ORCHESTRATOR, container, uuid.uuid4().hex, names, addresses, "")
     try:
         endpoint.mac = connect(pid, endpoint.interface, addresses, gateway)
-        endpoint.put(etcd)
+        endpoint.put(etcd, gateway)
     except (Failed, OSError):
         program.remove_pair(endpoint.interface)
         raise
@@ -92,22 +94,19 @@ def connect(pid, interface, addresses, gateway):
 def release(args):
     """Releases addresses: the given ones, or all that belong to a uid."""
     etcd = Etcd()
-    given = below(etcd.tree()[0], model.ADDRESSES).items()
-    of_uid = [address for address, owner in given if "uid" in args and owner["handle"] == args["uid"]]
-    model.release(etcd, of_uid if "uid" in args else map(model.address_of, args["ips"]))
+    of_uid = ipam.of_handle(etcd.tree()[0], args["uid"]) if "uid" in args else None
+    ipam.release(etcd, of_uid or map(model.address_of, args["ips"]))
 
 
 def cleanup(args):
-    """Removes everything that `isolate` created, and releases the addresses."""
-    container, etcd, host = args["container_id"], Etcd(), socket.gethostname()
+    """Releases a container's addresses and removes its endpoint. The interface goes with the container."""
+    container, _, etcd, host = args["container_id"], args["hostname"], Etcd(), socket.gethostname()
     found = model.endpoints(etcd.tree()[0], host=host, orchestrator=ORCHESTRATOR, workload=container)
     if not found:
         raise Failed(f"No endpoint found with container-id: {container}")
     for endpoint in found:
-        program.remove_pair(endpoint.interface)
+        ipam.release(etcd, endpoint.addresses)
         etcd.remove(endpoint.workload_key)
-        # Addresses are released last, once no route leads to this container.
-        model.release(etcd, endpoint.addresses)
 
 
 COMMANDS = {"allocate": allocate, "reserve": reserve, "isolate": isolate, "release": release, "cleanup": cleanup}

@@ -1,81 +1,75 @@
-"""A host's node: registers the host in etcd, and configures BIRD, routes and packet filter from the data in etcd."""
+"""The programs of a host's node, by the name that they are called with: its start, confd and Felix."""
 
 import json
 import os
 import pathlib
-import signal
-import socket
+import subprocess
 import sys
-import time
 
 import bird
+import felix
+import ipam
 import model
-import program
-import table
 from etcd import Etcd, Failed
 from version import VERSION
 
-KERNEL = pathlib.Path("/proc/sys/net/ipv4")
+DEFAULTS = {
+    "v1/config/InterfacePrefix": "cali",
+    "bgp/v1/global/as_num": "64511",
+    "bgp/v1/global/node_mesh": json.dumps({"enabled": True}),
+    "v1/config/LogSeverityFile": "none",
+    "v1/config/LogSeverityScreen": "info",
+    "v1/config/LogFilePath": "none",
+    "v1/config/IpInIpEnabled": "false",
+    "v1/config/ReportingIntervalSecs": "0",
+}
 
 
 def main():
-    print(f"calico-node {VERSION} (stand-in: BIRD and nftables, without ip-in-ip and IPv6)", flush=True)
-    if "--version" in sys.argv:
-        return
-    host, address, routing = os.environ.get("HOSTNAME"), model.address_of(os.environ.get("IP", "")), bird.Bird()
-    signal.signal(signal.SIGTERM, lambda *_: (routing.kill(), os._exit(0)))
     try:
-        KERNEL.joinpath("ip_forward").write_text("1")
-        etcd = Etcd()
-        register(etcd, host, address)
-        keep(etcd, host, address, routing)
-    finally:
-        routing.kill()
+        {"start_runit": start, "confd": confd, "calico-felix": felix.main}[os.path.basename(sys.argv[0])]()
+    except Failed as failure:
+        sys.exit(str(failure))
+
+
+def start():
+    print(f"calico-node {VERSION} (stand-in: without ip-in-ip and IPv6)", flush=True)
+    register(Etcd(), os.environ["HOSTNAME"], model.address_of(os.environ.get("IP", "")))
+    print("Calico node started successfully", flush=True)
+    os.execv("/sbin/runsvdir", ["/sbin/runsvdir", "-P", "/etc/service"])
 
 
 def register(etcd, host, address):
     tree, _ = etcd.tree()
     if os.environ.get("NO_DEFAULT_POOLS") != "true" and not model.pools(tree):
         etcd.put(model.pool_key("192.168.0.0/16"), {"cidr": "192.168.0.0/16"})
-    for key, value in {"bgp/v1/global/as_num": 64511, "bgp/v1/global/node_mesh": {"enabled": True}}.items():
-        if key not in tree:
-            etcd.create(key, value)
-    etcd.put("v1/Ready", True)
-    etcd.ask("PUT", f"{model.HOSTS}{host}/ip_addr_v4", value=address)
-    print(f"Calico node registered as {host} with {address}", flush=True)
+    # Every start writes these folders, whether they exist or not.
+    for folder in (ipam.affinities(host), model.POOLS):
+        etcd.ask("PUT", folder, "?dir=true")
+        etcd.ask("PUT", folder.replace("v4", "v6"), "?dir=true")
+    values = {key: value for key, value in DEFAULTS.items() if key not in tree}
+    values |= {"v1/Ready": "true", f"v1/host/{host}/bird_ip": address, f"{model.HOSTS}{host}/ip_addr_v4": address}
+    # The address of the tunnel has neither a handle nor an endpoint.
+    tunnel = f"v1/host/{host}/config/IpInIpTunnelAddr"
+    tunnelled = [network for network, pool in model.pools(tree).items() if pool.get("ipip")]
+    if tunnel not in tree:
+        values |= {tunnel: one for one in ipam.take(etcd, tree, tunnelled, 1, None)}
+    for key, value in values.items():
+        etcd.ask("PUT", key, value=value)
 
 
-def keep(etcd, host, address, routing):
-    """Applies the configuration in etcd, and waits for its next change, forever."""
-    while True:
-        try:
-            tree, index = etcd.tree()
-            peers = set(model.hosts(tree).values()) - {address}
-            routing.keep(bird.configuration(address, tree["bgp/v1/global/as_num"], peers))
-            # The filter comes first, so that no route exists without it.
-            program.run("nft", "-f", "-", text=table.text(tree, host))
-            keep_routes(model.endpoints(tree, host=host))
-            # Without a change everything is applied again after some seconds: others may flush routes and tables.
-            etcd.wait(index, seconds=10)
-        except (Failed, OSError, ValueError, KeyError) as failure:
-            # On invalid data in etcd the current configuration stays in force.
-            print(failure, file=sys.stderr, flush=True)
-            time.sleep(1)
+def confd():
+    etcd, own, config = Etcd(), pathlib.Path("/etc/confd/confd.toml"), pathlib.Path(bird.CONFIG)
+    # Unless it is told not to, confd uses the given address only to learn those of the members.
+    if not own.exists() or "no_discover = true" not in own.read_text():
+        with etcd.opener.open(f"{etcd.scheme}://{etcd.authority}/v2/members") as answer:
+            etcd.scheme, etcd.authority = json.load(answer)["members"][0]["clientURLs"][0].split("://")
 
+    def keep(tree):
+        text = bird.configuration(tree, os.environ["HOSTNAME"], os.environ["IP"])
+        if not config.exists() or config.read_text() != text:
+            config.write_text(text)
+            # The signal goes to every visible process that has `bird` in its name.
+            subprocess.run(["pkill", "-HUP", "bird"], check=False)
 
-def keep_routes(endpoints):
-    """Maintains a route to each container of this host; BIRD announces them to the other hosts."""
-    shown = json.loads(program.run("ip", "-json", "-4", "route", "show"))
-    there = {(route["dst"], route["dev"]) for route in shown if route.get("dev", "").startswith("cali")}
-    interfaces = {name for _, name in socket.if_nameindex()}
-    wanted = {(address, one.interface) for one in endpoints for address in one.addresses}
-    changes = [("del", *route) for route in there - wanted]
-    changes += [("replace", *route) for route in wanted - there if route[1] in interfaces]
-    for verb, address, interface in changes:
-        # An interface may disappear at any time with its routes; this must not affect the others.
-        try:
-            # The host answers for the gateway's address on its end of the pair.
-            KERNEL.joinpath(f"conf/{interface}/proxy_arp").write_text("1")
-            program.run("ip", "route", verb, address, "dev", interface)
-        except (Failed, OSError) as failure:
-            print(failure, file=sys.stderr, flush=True)
+    etcd.follow(keep)

@@ -1,17 +1,17 @@
 """calicoctl's commands for pools, profiles and this host's node."""
 
 import ipaddress
-import json
+import os
 import socket
 import sys
 
-import bird
 import model
 import program
 import rules
 from etcd import Etcd, Failed
 from version import VERSION
 
+DOCKER = "/var/run/docker.sock"
 USAGE = """Usage: calicoctl pool (add|remove) <CIDRS>... [--ipip] [--nat-outgoing] | pool show
        calicoctl profile (add|remove) <PROFILES>... | profile show
        calicoctl profile <PROFILE> rule (add|remove) (inbound|outbound) [--at=<N>] <RULE> | rule show
@@ -47,8 +47,7 @@ def command(etcd, words, options):
                 if not etcd.remove(model.pool_key(name) if kind == "pool" else model.PROFILES + name):
                     raise Failed(f"there is no {kind} {name}")
         case ["profile", "show"]:
-            names = network_names()
-            print_table(["Name"], [[names.get(name, name)] for name in model.profiles(tree)])
+            print_table(["Name"], [[name] for name in model.profiles(tree)])
         case ["profile", "add", *names] if names:
             for name in names:
                 model.write_profile(etcd.create, model.closed_profile(name))
@@ -88,6 +87,8 @@ def id_of(name):
 
 
 def profile_of(tree, name):
+    if name not in model.profiles(tree) and not os.path.exists(DOCKER):
+        raise Failed("requests.exceptions.ConnectionError: the name may be a network's, but Docker does not answer")
     profile = model.profiles(tree).get(id_of(name))
     if not profile:
         raise Failed(f"Profile {name} not found.")
@@ -100,7 +101,7 @@ def show_rules(profile):
         print(f"{way.capitalize()} rules:")
         for number, rule in enumerate(profile[f"{way}_rules"], 1):
             shown = {key: names.get(value, value) if key.endswith("_tag") else value for key, value in rule.items()}
-            print(f"   {number} {json.dumps(shown, separators=(',', ':'))}")
+            print(f" {number:3} {rules.to_words(shown)}")
 
 
 def change_rules(side, verb, words, at):
@@ -119,9 +120,13 @@ def change_rules(side, verb, words, at):
 
 
 def status(tree):
-    rows = [[address, "node-to-node mesh", *row] for address, *row in bird.peers()]
+    if not os.path.exists(DOCKER):
+        raise Failed("Docker is not running")
+    shown = program.run("docker", "exec", "calico-node", "birdcl", "-s", "/var/run/calico/bird.ctl", "show protocols")
+    peers = (line.split() for line in shown.splitlines() if line.startswith("Mesh_"))
+    rows = [[row[0][5:].replace("_", "."), "node-to-node mesh", *row[3:5], " ".join(row[5:])] for row in peers]
     own, number = model.hosts(tree).get(socket.gethostname()), tree.get("bgp/v1/global/as_num")
-    print(f"calico-node is running\nRunning felix version none (stand-in {VERSION})\n\nIPv4 BGP status")
+    print(f"calico-node container is running\nRunning felix version none (stand-in {VERSION})\n\nIPv4 BGP status")
     print(f"IP: {own or 'unknown'}    AS Number: {number or 'unknown'} (inherited)")
     print_table(["Peer address", "Peer type", "State", "Since", "Info"], rows)
 

@@ -3,7 +3,10 @@
 import http.client
 import json
 import os
+import re
 import ssl
+import sys
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -18,13 +21,21 @@ class Failed(Exception):
 class Etcd:
     """The keys below /calico/, named without this prefix."""
 
-    def __init__(self):
-        self.authority = os.environ.get("ETCD_AUTHORITY") or "127.0.0.1:2379"
-        self.scheme = os.environ.get("ETCD_SCHEME") or "http"
+    def __init__(self, authority="ETCD_AUTHORITY", scheme="ETCD_SCHEME"):
+        # The defaults are for missing variables, not for empty ones.
+        self.authority = os.environ.get(authority, "127.0.0.1:2379")
+        self.scheme = os.environ.get(scheme, "http")
+        if not re.fullmatch(r"[\w.-]+:\d+", self.authority):
+            raise Failed(f"Invalid {authority}. Address must take the form <address>:<port>.")
+        if self.scheme not in ("http", "https"):
+            raise Failed(f"Invalid protocol scheme in {scheme}.")
         context = None
         if self.scheme == "https":
             try:
                 context = ssl.create_default_context(cafile=os.environ.get("ETCD_CA_CERT_FILE"))
+                # Calico's etcd library speaks nothing else.
+                context.set_ciphers("DEFAULT@SECLEVEL=0")
+                context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1
                 context.load_cert_chain(os.environ.get("ETCD_CERT_FILE", ""), os.environ.get("ETCD_KEY_FILE"))
             except OSError as error:
                 raise Failed(f"ETCD_CA_CERT_FILE, ETCD_CERT_FILE or ETCD_KEY_FILE: {error}") from error
@@ -32,14 +43,14 @@ class Etcd:
         self.opener = urllib.request.build_opener(*handlers)
 
     def ask(self, method, key, query="", value=None, timeout=10):
-        """Returns status, index and body of an answer; 404 means a missing key, 412 an unmet condition."""
+        """Returns status, index and body of an answer; 404 is a missing key, 403 a folder, 412 an unmet condition."""
         url = f"{self.scheme}://{self.authority}/v2/keys{ROOT}{urllib.parse.quote(key)}{query}"
         form = None if value is None else urllib.parse.urlencode({"value": value}).encode()
         try:
             with self.opener.open(urllib.request.Request(url, form, method=method), timeout=timeout) as answer:
                 return answer.status, int(answer.headers.get("X-Etcd-Index", 0)), json.load(answer)
         except urllib.error.HTTPError as error:
-            if error.code in (404, 412):
+            if error.code in (403, 404, 412):
                 return error.code, int(error.headers.get("X-Etcd-Index", 0)), {}
             raise Failed(f"etcd refused {key}: {error.read().decode(errors='replace')}") from error
         except (OSError, http.client.HTTPException, ValueError) as error:
@@ -66,12 +77,30 @@ class Etcd:
             if not isinstance(failure.__cause__, (TimeoutError, urllib.error.HTTPError)):
                 raise
 
-    def put(self, key, value):
-        self.ask("PUT", key, value=json.dumps(value))
+    def follow(self, keep):
+        """Calls `keep` with all keys after each change and after some seconds without one, forever."""
+        while True:
+            try:
+                tree, index = self.tree()
+                keep(tree)
+                self.wait(index, seconds=10)
+            except (Failed, OSError, ValueError, KeyError) as failure:
+                # Without etcd, or with invalid data in it, the current configuration stays in force.
+                print(failure, file=sys.stderr, flush=True)
+                time.sleep(1)
+
+    def read(self, key):
+        """Returns a key's value, if any, and the condition for `put` that it is still the same."""
+        node = self.ask("GET", key, "?quorum=true")[2].get("node")
+        return (json.loads(node["value"]), f"?prevIndex={node['modifiedIndex']}") if node else (None, "?prevExist=false")
+
+    def put(self, key, value, condition=""):
+        """Writes a key, and returns whether the condition was met."""
+        return self.ask("PUT", key, condition, json.dumps(value))[0] < 400
 
     def create(self, key, value):
-        """Creates a key; an existing one is left unchanged. Returns whether it was created."""
-        return self.ask("PUT", key, "?prevExist=false", json.dumps(value))[0] != 412
+        """Creates a key; an existing one is left unchanged."""
+        self.put(key, value, "?prevExist=false")
 
     def remove(self, key):
         """Removes a key with everything below it, and returns whether it existed."""

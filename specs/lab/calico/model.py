@@ -2,9 +2,7 @@
 
 import dataclasses
 import ipaddress
-import itertools
 import re
-import socket
 
 from etcd import Failed, below
 
@@ -12,8 +10,6 @@ HOSTS = "bgp/v1/host/"
 POOLS = "v1/ipam/v4/pool/"
 PROFILES = "v1/policy/profile/"
 ENDPOINTS = "v1/host/"
-# Separate from Calico's blocks of 64 addresses, because the stand-in has a key for each address.
-ADDRESSES = "ipam/v2/assignment/ipv4/address/"
 
 ALLOW = {"action": "allow"}
 
@@ -27,7 +23,7 @@ def hosts(tree):
 def own_address(tree, host):
     address = hosts(tree).get(host)
     if address is None:
-        raise Failed(f"etcd has no address of the host {host}: calico-node has not run here")
+        raise Failed(f"BGP configuration for host {host} not found.")
     return address
 
 
@@ -42,35 +38,6 @@ def pool_key(network):
 
 def address_of(text):
     return str(ipaddress.IPv4Address(text))
-
-
-def take(etcd, tree, networks, count, handle):
-    """Allocates free addresses from these networks, each only once in the cluster."""
-    taken = below(tree, ADDRESSES)
-    free = (address for network in networks for address in map(str, network.hosts()) if address not in taken)
-    given = list(itertools.islice((address for address in free if claim(etcd, address, handle)), count))
-    if len(given) == count:
-        return given
-    release(etcd, given)
-    raise Failed("the pools have no free address left" if networks else "there is no pool of addresses in etcd")
-
-
-def reserve(etcd, tree, addresses, handle):
-    """Allocates the given addresses, either all or none."""
-    for number, address in enumerate(addresses):
-        inside = any(ipaddress.IPv4Address(address) in network for network in pools(tree))
-        if not inside or not claim(etcd, address, handle):
-            release(etcd, addresses[:number])
-            raise Failed(f"the address {address} is {'already in use' if inside else 'in none of the pools'}")
-
-
-def claim(etcd, address, handle):
-    return etcd.create(ADDRESSES + address, {"host": socket.gethostname(), "handle": handle})
-
-
-def release(etcd, addresses):
-    for address in addresses:
-        etcd.remove(ADDRESSES + address)
 
 
 def profile(name, inbound, outbound):
@@ -124,10 +91,11 @@ class Endpoint:
     def key(self):
         return f"{self.workload_key}/endpoint/{self.id}"
 
-    def put(self, etcd):
+    def put(self, etcd, gateway):
         nets = [f"{address}/32" for address in self.addresses]
         value = {"state": "active", "name": self.interface, "mac": self.mac, "profile_ids": self.profiles}
-        etcd.put(self.key, value | {"labels": {}, "ipv4_nets": nets, "ipv6_nets": []})
+        gateways = {"ipv4_gateway": gateway, "ipv6_gateway": None}
+        etcd.put(self.key, value | gateways | {"ipv4_nets": nets, "ipv6_nets": []})
 
 
 def endpoints(tree, **wanted):

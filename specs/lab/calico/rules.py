@@ -1,5 +1,6 @@
-"""The rules of profiles: converts calicoctl's arguments to etcd's JSON, and the JSON to nftables' syntax."""
+"""The rules of profiles: converts calicoctl's arguments to etcd's JSON, and the JSON to iptables' syntax."""
 
+import hashlib
 import ipaddress
 import re
 
@@ -38,36 +39,43 @@ def port_of(text):
     return text if last else int(text)
 
 
-def to_nft(rule, tags):
-    """Returns the line of nftables, or nothing for a rule that cannot fit: a tag that no address bears. nft refuses
-    the whole table for one bad rule, so that allows nothing, and denies all if it is to deny."""
-    verdict = "drop" if rule.get("action") == "deny" else "accept"
-    if any(f"{side}_tag" in rule and not tags.get(rule[f"{side}_tag"]) for side in SIDES.values()):
-        return None
+def to_words(rule):
+    """Returns a rule as calicoctl shows it."""
+    words = [rule["action"], rule.get("protocol")]
+    for word, side in SIDES.items():
+        parts = [(name, rule.get(f"{side}_{PARTS[name]}")) for name in ("ports", "tag", "cidr")]
+        shown = [f"{name} {','.join(map(str, part)) if name == 'ports' else part}" for name, part in parts if part]
+        words += [word, *shown] if shown else []
+    return " ".join(filter(None, words))
+
+
+def set_of(tag):
+    """Returns the set of a tag's addresses. Users choose tags, so their names are not used."""
+    return "felix-v4-" + hashlib.sha256(str(tag).encode()).hexdigest()[:16]
+
+
+def to_iptables(rule):
+    """Returns the line of iptables. One bad rule would cost all chains, so it allows nothing, and denies all if it is
+    to deny."""
+    verdict = "-j DROP" if rule.get("action") == "deny" else "-j RETURN"
     try:
-        return " ".join([*matches(rule, tags), verdict])
+        return " ".join([*matches(rule), verdict])
     except (ValueError, TypeError, Failed):
-        return "drop" if verdict == "drop" else None
+        return verdict if verdict == "-j DROP" else None
 
 
-def matches(rule, tags):
+def matches(rule):
     protocol = rule.get("protocol")
     if set(rule) - KEYS or protocol not in (None, *PROTOCOLS):
         raise ValueError("not understood")
     if protocol:
-        yield f"ip protocol {protocol}"
-    for side, field in (("src", "saddr"), ("dst", "daddr")):
+        yield f"-p {protocol}"
+    for side in SIDES.values():
         if f"{side}_tag" in rule:
-            yield f"ip {field} {members(tags[rule[f'{side}_tag']])}"
+            yield f"-m set --match-set {set_of(rule[f'{side}_tag'])} {side}"
         if f"{side}_net" in rule:
-            yield f"ip {field} {ipaddress.IPv4Network(rule[f'{side}_net'], strict=False)}"
+            yield f"--{side} {ipaddress.IPv4Network(rule[f'{side}_net'], strict=False)}"
         if f"{side}_ports" in rule:
             if protocol not in ("tcp", "udp"):
                 raise ValueError("ports of no protocol")
-            ports = [str(port_of(str(port))).replace(":", "-") for port in rule[f"{side}_ports"]]
-            yield f"{protocol} {side[0]}port {members(ports)}"
-
-
-def members(items):
-    """Returns a set in nftables' syntax. It must not be empty."""
-    return "{ " + ", ".join(sorted(set(items))) + " }"
+            yield f"-m multiport --{side[0]}ports " + ",".join(str(port_of(str(one))) for one in rule[f"{side}_ports"])

@@ -1,56 +1,65 @@
-"""The nftables table `ip calico`, with which a node filters the traffic of its host's containers.
+"""The chains and sets `felix-…`, with which a node filters the traffic of its host's containers.
 
 Only interfaces `cali…` are filtered. A packet needs a matching rule in a profile of the sender and in one of the
 receiver; packets from the host itself are accepted. All others are dropped.
 """
 
-import collections
 import re
 
 import model
+import program
 import rules
 
+# Packets of established connections return to the built-in chain, and meet its policy.
+KNOWN = "-m conntrack --ctstate RELATED,ESTABLISHED -j RETURN"
+SENT, RECEIVED = "-i cali+ -j felix-FROM-ENDPOINT", "-o cali+ -j felix-TO-ENDPOINT"
+FRAME = {
+    "felix-INPUT": [f"-i cali+ {KNOWN}", SENT],
+    "felix-FORWARD": [f"-i cali+ {KNOWN}", f"-o cali+ {KNOWN}", SENT, RECEIVED, "-i cali+ -j ACCEPT", "-o cali+ -j ACCEPT"],
+    "felix-FROM-ENDPOINT": ["-j DROP"],
+    "felix-TO-ENDPOINT": ["-j DROP"],
+}
+MASQUERADE = "-m set --match-set felix-masq-ipam-pools src -m set ! --match-set felix-all-ipam-pools dst -j MASQUERADE"
 
-def text(tree, host):
-    """Returns the input for `nft -f -` that replaces the whole table."""
-    endpoints, profiles = model.endpoints(tree), model.profiles(tree)
-    own = [one for one in endpoints if one.host == host]
-    tags = collections.defaultdict(set)
-    for one in endpoints:
-        for tag in (tag for name in one.profiles if name in profiles for tag in profiles[name]["tags"]):
-            tags[tag].update(one.addresses)
-    lines = []
-    numbers = {name: number for number, name in enumerate(profiles)}
-    for name, number in numbers.items():
-        for way in ("inbound", "outbound"):
-            lines += chain(f"{way}-{number}", [rules.to_nft(rule, tags) for rule in profiles[name][f"{way}_rules"]])
-    for one in own:
-        # Users choose the names of profiles, so chains are numbered and names appear only in sanitised comments.
-        known = [(numbers[name], re.sub(r'[^ !#-\[\]-~]', "?", name)[:120]) for name in one.profiles if name in numbers]
-        spoofed = f"ip saddr != {rules.members(one.addresses)} drop"
-        for direction, way, first in (("from", "outbound", [spoofed]), ("to", "inbound", [])):
-            jumps = [f'jump {way}-{number} comment "{name}"' for number, name in known]
-            lines += chain(f"{direction}-{one.interface}", [*first, *jumps, "drop"])
-    sent = looked_at("iifname", "from", own)
-    # `accept` ends only one base chain, so there are two. The host's own packets are not filtered.
-    lines += chain("from-forwarded", ["type filter hook forward priority 0; policy accept;", *sent])
-    lines += chain("from-to-host", ["type filter hook input priority 0; policy accept;", *sent])
-    received = looked_at("oifname", "to", own)
-    lines += chain("to-forwarded", ["type filter hook forward priority 1; policy accept;", *received])
-    pools = model.pools(tree)
+
+def wanted(tree, host):
+    """Returns the members of each set, and the rules of each chain."""
+    endpoints, profiles, pools = model.endpoints(tree), model.profiles(tree), model.pools(tree)
     masked = [str(network) for network, pool in pools.items() if pool.get("masquerade")]
-    if masked:
-        # Packets that leave all pools get their host's address, if their own pool is nat-outgoing.
-        line = f"ip saddr {rules.members(masked)} ip daddr != {rules.members(map(str, pools))} masquerade"
-        lines += chain("outgoing", ["type nat hook postrouting priority 100; policy accept;", line])
-    # Only an existing table can be deleted.
-    return "\n".join(["table ip calico", "delete table ip calico", "table ip calico {", *lines, "}", ""])
+    sets = {"felix-all-ipam-pools": [*map(str, pools)], "felix-masq-ipam-pools": masked}
+    chains = {name: [*lines] for name, lines in FRAME.items()}
+    for one in endpoints:
+        own = [profiles[name] for name in one.profiles if name in profiles]
+        for tag in (tag for profile in own for tag in profile["tags"]):
+            sets.setdefault(rules.set_of(tag), []).extend(one.addresses)
+        for direction, side, way in (("from", "-i", "outbound"), ("to", "-o", "inbound")) if one.host == host else ():
+            name = f"felix-{direction}-{one.id[:11]}"
+            lines = [rules.to_iptables(rule) for profile in own for rule in profile[f"{way}_rules"]]
+            chains[name] = [*filter(None, lines), "-j DROP"]
+            chains[f"felix-{direction.upper()}-ENDPOINT"].insert(0, f"{side} {one.interface} -g {name}")
+    # A rule may name a tag that no address bears.
+    return {name: [] for name in re.findall(r"--match-set (\S+)", str(chains))} | sets, chains
 
 
-def chain(name, lines):
-    return [f"  chain {name} {{", *(f"    {line}" for line in lines if line), "  }"]
+def write(sets, chains):
+    lines = []
+    for name, members in sets.items():
+        lines += [f"create {name} hash:net", "create felix-tmp hash:net", "flush felix-tmp"]
+        lines += [*(f"add felix-tmp {member}" for member in members), f"swap felix-tmp {name}", "destroy felix-tmp"]
+    program.run("ipset", "-exist", "restore", text="\n".join([*lines, ""]))
+    restore("iptables", chains)
+    restore("ip6tables", FRAME)
+    there = "felix-masq-ipam-pools" in program.run("iptables-save", "-t", "nat")
+    if there != bool(sets["felix-masq-ipam-pools"]):
+        program.run("iptables", "-t", "nat", "-D" if there else "-I", "POSTROUTING", *MASQUERADE.split())
 
 
-def looked_at(field, direction, own):
-    jumps = [f"{field} {one.interface} goto {direction}-{one.interface}" for one in own]
-    return [f'{field} != "cali*" accept', "ct state established,related accept", *jumps, "drop"]
+def restore(tool, chains):
+    """Replaces all of Felix's chains at once, and leaves those of others alone."""
+    there = program.run(f"{tool}-save", "-t", "filter")
+    stale = set(re.findall(r"(?m)^:(felix-\S+)", there)) - set(chains)
+    hooks = [f"{chain} -j felix-{chain}" for chain in ("INPUT", "FORWARD")]
+    lines = ["*filter", *(f":{name} -" for name in (*chains, *stale))]
+    lines += [f"-A {name} {line}" for name, own in chains.items() for line in own]
+    lines += [*(f"-I {hook}" for hook in hooks if hook not in there), *(f"-X {name}" for name in stale)]
+    program.run(f"{tool}-restore", "--noflush", text="\n".join([*lines, "COMMIT", ""]))

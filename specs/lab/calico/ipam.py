@@ -1,0 +1,92 @@
+"""Addresses as Calico keeps them: blocks of 64 that belong to a host, and handles that count their addresses."""
+
+import ipaddress
+import itertools
+import socket
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import model
+from etcd import Etcd, Failed, below
+
+BLOCKS = "ipam/v2/assignment/ipv4/block/"
+HANDLES = "ipam/v2/handle/"
+Tree = dict[str, str]
+Network = ipaddress.IPv4Network
+
+
+def affinities(host: str) -> str:
+    return f"ipam/v2/host/{host}/ipv4/block/"
+
+
+def owners(block: dict[str, Any]) -> list[Any]:
+    """Returns the attributes of each address of a block; a free one has none."""
+    return [None if index is None else block["attributes"][index] for index in block["allocations"]]
+
+
+def assign(etcd: Etcd, address: str, owner: dict[str, Any] | None, borrow: bool = True) -> bool:
+    """Gives a free address to an owner, or frees a used one. Returns whether that was possible."""
+    network, host = Network(f"{address}/26", strict=False), socket.gethostname()
+    name, place = str(network).replace("/", "-"), int(ipaddress.IPv4Address(address)) % 64
+    new = {"cidr": str(network), "affinity": f"host:{host}", "allocations": [None] * 64, "unallocated": [*range(64)]}
+    while True:
+        there, unchanged = etcd.read(BLOCKS + name)
+        block = there or new
+        given = owners(block)
+        if bool(given[place]) == bool(owner) or not (borrow or block["affinity"] == new["affinity"]):
+            return False
+        handle, given[place] = (owner or given[place])["handle_id"], owner
+        attributes = [one for index, one in enumerate(given) if one and one not in given[:index]]
+        free = [one for one in block["unallocated"] if one != place] + ([] if owner else [place])
+        changes = {"attributes": attributes, "allocations": [one and attributes.index(one) for one in given]}
+        if etcd.put(BLOCKS + name, block | changes | {"unallocated": free}, unchanged):
+            break
+    if not there:
+        etcd.ask("PUT", affinities(host) + name, value="")
+    while handle:
+        there, unchanged = etcd.read(HANDLES + handle)
+        counts = there["block"] if there else {}
+        counts[str(network)] = counts.get(str(network), 0) + (1 if owner else -1)
+        counts = {cidr: count for cidr, count in counts.items() if count > 0}
+        if not counts:
+            etcd.remove(HANDLES + handle)
+        if not counts or etcd.put(HANDLES + handle, {"id": handle, "block": counts}, unchanged):
+            break
+    return True
+
+
+def candidates(tree: Tree, pools: list[Network]) -> Iterator[str]:
+    """Yields the free addresses of this host's blocks, and then those of the blocks that no host has."""
+    blocks = {Network(block["cidr"]): block for block in below(tree, BLOCKS).values()}
+    for network, block in blocks.items():
+        if block["affinity"] == f"host:{socket.gethostname()}" and any(map(network.subnet_of, pools)):
+            yield from (str(network[place]) for place in block["unallocated"])
+    for pool in pools:
+        yield from (str(one) for network in pool.subnets(new_prefix=26) if network not in blocks for one in network)
+
+
+def take(etcd: Etcd, tree: Tree, pools: list[Network], count: int, handle: str | None) -> list[str]:
+    """Allocates addresses from these pools; fewer if they have no more."""
+    owner = {"handle_id": handle, "secondary": {}}
+    return [*itertools.islice((one for one in candidates(tree, pools) if assign(etcd, one, owner, False)), count)]
+
+
+def reserve(etcd: Etcd, tree: Tree, addresses: list[str], handle: str | None) -> None:
+    """Allocates the given addresses, either all or none."""
+    for number, address in enumerate(addresses):
+        inside = any(ipaddress.IPv4Address(address) in network for network in model.pools(tree))
+        if not inside or not assign(etcd, address, {"handle_id": handle, "secondary": {}}):
+            release(etcd, addresses[:number])
+            raise Failed(f"IP '{address}' already in use." if inside else f"{address} is not in any configured pool")
+
+
+def release(etcd: Etcd, addresses: Iterable[str]) -> None:
+    for address in addresses:
+        assign(etcd, address, None)
+
+
+def of_handle(tree: Tree, handle: str) -> list[str]:
+    if HANDLES + handle not in tree:
+        raise Failed(f"Unhandled error '{handle}'")
+    given = (pair for block in below(tree, BLOCKS).values() for pair in zip(Network(block["cidr"]), owners(block)))
+    return [str(address) for address, owner in given if owner and owner["handle_id"] == handle]
