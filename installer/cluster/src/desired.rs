@@ -370,6 +370,9 @@ pub struct Setting {
     /// Whether the unit itself stores it, and must be running.
     #[serde(default)]
     pub stored_by_unit: bool,
+    /// Whether the running service can undo it at any time.
+    #[serde(default)]
+    pub recurs: bool,
 }
 
 impl Setting {
@@ -420,7 +423,7 @@ impl FactKind {
 pub struct HealthCheck {
     /// The address.
     pub address: std::net::IpAddr,
-    /// The TCP port.
+    /// The TCP port; 0 for a script.
     pub port: u16,
     /// The request and the expected answer.
     pub probe: Probe,
@@ -455,4 +458,19 @@ pub enum Probe {
         /// The text that the answer must contain.
         contains: String,
     },
+    /// A script prints a text. Never stored: no script that a host keeps is run.
+    #[serde(skip)]
+    Script {
+        /// The script.
+        script: Text,
+        /// The text that the output must contain. Any other output is the reason why the service is unhealthy.
+        contains: String,
+    },
+}
+
+impl HealthCheck {
+    /// Whether it is a script, and not a request to a port.
+    pub fn is_script(&self) -> bool {
+        matches!(self.probe, Probe::Script { .. })
+    }
 }

@@ -240,7 +240,7 @@ impl MemoryHost {
                 Probe::Http { contains, .. } | Probe::Https { contains, .. } => {
                     format!("HTTP/1.0 200 OK\r\n\r\n{}", contains.as_deref().unwrap_or_default())
                 }
-                Probe::Line { contains, .. } => contains.clone(),
+                Probe::Line { contains, .. } | Probe::Script { contains, .. } => contains.clone(),
             };
             Answer::Bytes((text + &self.adds).into_bytes())
         };

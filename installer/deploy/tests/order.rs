@@ -233,6 +233,7 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
             read: String::new(),
             write: String::new(),
             stored_by_unit: true,
+            recurs: false,
         }];
         desired
     };

@@ -37,8 +37,8 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
             );
             let remedy =
                 format!("Run `hostnamectl set-hostname {name}` on it, or name it `{is}` in the inventory.");
-            // A service would refuse what its programs store below the other name.
-            let level = level(input.cluster.is_bound_to_name(subject.host));
+            // Some of its programs would store data below one name, and others look for it below the other.
+            let level = level(input.cluster.needs_unique_name(subject.host));
             problems.push(subject.problem(level, seen, remedy));
         }
         let later = &subject.facts.boot_name;

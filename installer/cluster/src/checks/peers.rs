@@ -92,8 +92,9 @@ fn relied_on<'a>(
 /// The ports of a role: all of them for its peers, those with health checks for others, since clients use these.
 fn tcp_ports<'a>(host: &'a ClusterHost, role: &'a Role, to_peer: bool) -> impl Iterator<Item = u16> + 'a {
     let for_clients = |port: &PortRef| {
-        let mut asked = role.units.iter().flat_map(|unit| &unit.health).peekable();
-        asked.peek().is_none() || asked.any(|health| health.port().value == *port)
+        let checks = role.units.iter().flat_map(|unit| &unit.health);
+        let mut asked = checks.filter_map(|health| health.port()).peekable();
+        asked.peek().is_none() || asked.any(|asked| asked.value == *port)
     };
     let tcp = role.ports.iter().filter(|port| port.protocol == Protocol::Tcp);
     let tcp = tcp.filter(move |port| to_peer || for_clients(&port.port.value));

@@ -104,7 +104,7 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Health {
         (Probe::Tcp, Answer::Bytes(_)) => Ok(String::new()),
         (_, Answer::Nothing | Answer::Failed { .. }) => Err("no answer".to_owned()),
         (Probe::Http { .. } | Probe::Https { .. }, answer) => answer.body(),
-        (Probe::Line { .. }, answer) => Ok(answer.text().unwrap_or_default()),
+        (Probe::Line { .. } | Probe::Script { .. }, answer) => Ok(answer.text().unwrap_or_default()),
     };
     let (asked, wanted) = match probe {
         Probe::Tcp => (format!("tcp {address}:{port}"), None),
@@ -113,6 +113,7 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Health {
             (format!("https://{address}:{port}{path}"), contains.as_deref())
         }
         Probe::Line { send, contains } => (format!("`{send}` to {address}:{port}"), Some(contains.as_str())),
+        Probe::Script { contains, .. } => return of_script(seen, contains),
     };
     match (seen, wanted) {
         (Err(seen), _) => Health::Unhealthy(format!("{asked}: {seen}")),
@@ -121,6 +122,18 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Health {
             Health::Unhealthy(format!("{asked}: `{wanted}` is not in the answer `{seen}`"))
         }
         (Ok(_), _) => Health::Healthy,
+    }
+}
+
+/// A script says by itself what is wrong.
+fn of_script(output: Result<String, String>, wanted: &str) -> Health {
+    match output {
+        Ok(text) if text.contains(wanted) => Health::Healthy,
+        Ok(text) => {
+            let words = text.split_whitespace().flat_map(|word| " ".chars().chain(word.chars()));
+            Health::Unhealthy(words.skip(1).take(300).collect())
+        }
+        Err(seen) => Health::Unhealthy(format!("its health script gives {seen}")),
     }
 }
 
@@ -167,6 +180,15 @@ mod tests {
             let refused = Answer::Failed { status: 1, said: "Connection refused".to_owned() };
             assert_ne!(judge(&check(probe), &refused), Health::Healthy);
         }
+    }
+
+    #[test]
+    fn the_output_of_a_script_is_the_reason() {
+        let probe = check(Probe::Script { script: "true".into(), contains: "works".to_owned() });
+        assert_eq!(judge(&probe, &bytes("it works\n")), Health::Healthy);
+        assert_eq!(judge(&probe, &bytes("it is\n dead\n")), Health::Unhealthy("it is dead".to_owned()));
+        assert_eq!(judge(&probe, &bytes(&"x".repeat(999))), Health::Unhealthy("x".repeat(300)));
+        assert_ne!(judge(&probe, &Answer::Nothing), Health::Healthy);
     }
 
     #[test]

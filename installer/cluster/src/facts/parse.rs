@@ -302,6 +302,7 @@ mod tests {
             read: read.into(),
             write: "".into(),
             stored_by_unit: false,
+            recurs: false,
         }
     }
 

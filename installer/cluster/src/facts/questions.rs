@@ -127,8 +127,10 @@ impl HttpRequest {
     /// The request as bytes. HTTP 1.0, so that the answer ends with the connection and is not chunked.
     fn bytes(&self) -> Vec<u8> {
         let Self { address, port, method, path, body, .. } = self;
-        let mut text =
-            format!("{method} {path} HTTP/1.0\r\nHost: {address}:{port}\r\nAccept: application/json\r\n");
+        // Some services declare no type for their answers, and refuse a request that accepts JSON only.
+        let mut text = format!(
+            "{method} {path} HTTP/1.0\r\nHost: {address}:{port}\r\nAccept: application/json, */*\r\n"
+        );
         if !body.is_empty() {
             text.push_str(&format!("Content-Type: application/json\r\nContent-Length: {}\r\n", body.len()));
         }
@@ -149,6 +151,7 @@ impl Question {
                 Self::Http(HttpRequest { tls: Some(folder.clone()), ..HttpRequest::get(address, port, path) })
             }
             Probe::Line { send, .. } => Self::Line { address: address.to_string(), port, send: send.clone() },
+            Probe::Script { script, .. } => Self::Script(script.to_string()),
         }
     }
 

@@ -121,7 +121,7 @@ impl Record {
             role: unit.role.clone(),
             packages: unit.packages.clone(),
             reads: unit.reads.clone(),
-            health: unit.health.clone(),
+            health: unit.health.iter().filter(|check| !check.is_script()).cloned().collect(),
         };
         let settings = desired.units.iter().flat_map(|unit| &unit.settings);
         Self {
@@ -303,8 +303,12 @@ impl RecordedUnit {
         known: &Units,
         cluster: &Cluster,
     ) -> Result<ManagedUnit, RecordError> {
-        let Self { name, role, packages, reads, health } = self;
+        let Self { name, role, packages, reads, mut health } = self;
         if let Some(now) = inventory.units.iter().find(|unit| unit.name == name) {
+            // Scripts are not recorded. Today's fit the unit of that time only if its other checks are today's.
+            if now.health.iter().filter(|check| !check.is_script()).eq(&health) {
+                health.clone_from(&now.health);
+            }
             let mut unit = ManagedUnit { packages, reads, health, image: None, ..now.clone() };
             // A setting without a recorded value is left unchanged, and so is what the whole ensemble stores.
             unit.settings.retain_mut(|setting| match settings.get(&setting.name) {

@@ -47,7 +47,7 @@ pub use step::{HostPlan, Step};
 pub use tasks::with_drain;
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, UnitFacts};
+use crate::facts::{Facts, SettingFacts, UnitFacts};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
 use model::{Digest, HostPath, PackageName, UnitName};

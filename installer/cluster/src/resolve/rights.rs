@@ -81,15 +81,9 @@ impl Cluster {
         self.rights_of(host).map(|(_, rights)| rights).filter(named).map(|rights| rights.role.as_str())
     }
 
-    /// Whether the host's programs store data below its host name, which no other host may have then.
+    /// Whether the host's programs store data below its host name, which must then be its own name in the inventory.
     pub(crate) fn needs_unique_name(&self, host: &ClusterHost) -> bool {
         self.stores_of(host).next().is_some()
-    }
-
-    /// Whether a service accepts the host's data only below the name in the inventory.
-    pub(crate) fn is_bound_to_name(&self, host: &ClusterHost) -> bool {
-        let limits = |service: &str| self.ensemble(service).is_some_and(|service| !service.rights.is_empty());
-        self.stores_of(host).any(limits)
     }
 }
 

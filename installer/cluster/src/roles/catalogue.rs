@@ -248,7 +248,7 @@ impl Catalogue {
                 );
             }
         }
-        let asked = role.units.iter().flat_map(|unit| unit.health.iter().map(RoleHealth::port));
+        let asked = role.units.iter().flat_map(|unit| unit.health.iter().filter_map(RoleHealth::port));
         let asked = asked.map(|port| (port, [VarKind::Port].as_slice()));
         let opened =
             role.ports.iter().map(|port| (&port.port, [VarKind::Port, VarKind::PortRange].as_slice()));

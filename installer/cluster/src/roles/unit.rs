@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{PortRef, Scope};
-use crate::desired::{Probe, Rolling};
+use crate::desired::Rolling;
 use model::diagnostic::{Document, Mistake, Spanned, TimeSpan};
 use model::{
     ContainerizerName, FactName, HostPath, PackageName, RoleName, SettingName, UnitName, UrlPath, VarName,
@@ -149,6 +149,10 @@ pub struct RoleSetting {
     /// of before its start. A rollback leaves it as it is.
     #[serde(default)]
     pub stored_by_unit: bool,
+    /// Whether the running service can undo it at any time, as with a clean-up. A difference at the end of a run is then left to
+    /// the next run, and is no failure.
+    #[serde(default)]
+    pub recurs: bool,
 }
 
 impl RoleSetting {
@@ -158,7 +162,7 @@ impl RoleSetting {
     }
 }
 
-/// A request to a port of the unit, sent from its own host, with the answer of a healthy service.
+/// A request to a port of the unit or a script, on its own host, with the answer of a healthy service.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
 #[schemars(tag = "kind")]
@@ -192,34 +196,31 @@ pub enum RoleHealth {
         #[schemars(extend("examples" = ["imok"]))]
         contains: String,
     },
+    /// A shell script, run as root, prints a text within 20 seconds. Not for members of a quorum, which ask each other.
+    Script {
+        /// Its template, relative to `templates/`.
+        #[schemars(extend("examples" = ["web/health"]))]
+        template: Spanned<String>,
+        /// A text that the output must contain. Any other output is shown as the reason.
+        #[schemars(extend("examples" = ["all is well"]))]
+        contains: String,
+    },
 }
 
 impl RoleHealth {
     /// The port to connect to.
-    pub fn port(&self) -> &Spanned<PortRef> {
+    pub fn port(&self) -> Option<&Spanned<PortRef>> {
         match self {
-            Self::Tcp { port } | Self::Http { port, .. } | Self::Line { port, .. } => port,
+            Self::Tcp { port } | Self::Http { port, .. } | Self::Line { port, .. } => Some(port),
+            Self::Script { .. } => None,
         }
     }
 
-    /// The request, without TLS.
-    pub fn probe(&self) -> Probe {
+    /// The template of the script, if it is one.
+    fn script(&self) -> Option<&Spanned<String>> {
         match self {
-            Self::Tcp { .. } => Probe::Tcp,
-            Self::Http { path, contains, .. } => {
-                Probe::Http { path: path.to_string(), contains: contains.clone() }
-            }
-            Self::Line { send, contains, .. } => {
-                Probe::Line { send: send.clone(), contains: contains.clone() }
-            }
-        }
-    }
-
-    /// The folder with the files for requests over TLS, if the role writes them.
-    pub fn tls(&self) -> Option<&HostPath> {
-        match self {
-            Self::Http { tls, .. } => tls.as_ref(),
-            Self::Tcp { .. } | Self::Line { .. } => None,
+            Self::Script { template, .. } => Some(template),
+            _ => None,
         }
     }
 }
@@ -232,11 +233,16 @@ impl RoleUnit {
 
     /// The templates of its scripts, without those of settings.
     pub fn scripts(&self) -> impl Iterator<Item = &Spanned<String>> {
-        [&self.first_start, &self.rejoined, &self.cleanup].into_iter().flatten()
+        let health = self.health.iter().filter_map(RoleHealth::script);
+        [&self.first_start, &self.rejoined, &self.cleanup].into_iter().flatten().chain(health)
     }
 
     pub(super) fn check(&self, document: &mut Document) {
-        for port in self.health.iter().map(RoleHealth::port) {
+        for script in self.health.iter().filter_map(RoleHealth::script).filter(|_| self.quorum) {
+            let mistake = Mistake::new(&script.place, "the other members of a quorum cannot run this script");
+            document.push(mistake.help("ask a port, or name the script in `rejoined`"));
+        }
+        for port in self.health.iter().filter_map(RoleHealth::port) {
             if let PortRef::Range(range) = &port.value {
                 let mistake =
                     Mistake::new(&port.place, format!("`{range}` are many ports, and one is asked"));

@@ -86,6 +86,9 @@ pub(super) fn ask(HealthCheck { address, port, probe }: &HealthCheck, sign: Opti
             quoted(send),
             quoted(sign.unwrap_or(contains))
         ),
+        Probe::Script { script, contains } => {
+            format!("(\n{}\n) 2>/dev/null | grep -qF {}", script.trim(), quoted(sign.unwrap_or(contains)))
+        }
     }
 }
 

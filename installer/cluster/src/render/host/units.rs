@@ -8,7 +8,7 @@ use crate::desired::{
     Probe, Setting, Tasks, UnitImage,
 };
 use crate::resolve::Cluster;
-use crate::roles::{Role, RoleIdentity, RoleImage, RoleSetting, RoleUnit, Scope, Where, applies};
+use crate::roles::{Role, RoleHealth, RoleIdentity, RoleImage, RoleSetting, RoleUnit, Scope, Where, applies};
 use model::diagnostic::{Mistake, Spanned};
 use model::{HostPath, PackageName, RoleName, SettingName, UnitName};
 
@@ -93,7 +93,7 @@ impl<'a> Work<'_, 'a> {
             leader_has: unit.leader_has.clone(),
             settings: unit.settings.iter().filter_map(|setting| self.setting(role, setting)).collect(),
             first_start: self.first_start(role, unit),
-            health: unit.health.iter().filter_map(|health| self.health(health)).collect(),
+            health: unit.health.iter().filter_map(|health| self.health(role, health)).collect(),
             rejoined: unit.rejoined.as_ref().and_then(|name| self.script(role, name)).map(Into::into),
             cleanup: unit.cleanup.as_ref().and_then(|name| self.script(role, name)).map(Into::into),
             patience: unit.patience(),
@@ -168,18 +168,30 @@ impl<'a> Work<'_, 'a> {
             return None;
         }
         let name: SettingName = setting.name.value.clone();
-        Some(Setting { name, wanted, read, write, stored_by_unit: setting.stored_by_unit })
+        let RoleSetting { stored_by_unit, recurs, .. } = *setting;
+        Some(Setting { name, wanted, read, write, stored_by_unit, recurs })
     }
 
-    fn health(&self, health: &crate::roles::RoleHealth) -> Option<HealthCheck> {
-        let port = self.host.ports(health.port())?.only()?;
-        let probe = match (health.probe(), health.tls()) {
-            // A service without its TLS files does not use TLS.
-            (Probe::Http { path, contains }, Some(folder)) if self.has_credentials_in(folder) => {
-                Probe::Https { path, contains, folder: folder.clone() }
+    fn health(&mut self, role: &'a Role, health: &'a RoleHealth) -> Option<HealthCheck> {
+        let probe = match health {
+            RoleHealth::Tcp { .. } => Probe::Tcp,
+            RoleHealth::Http { path, contains, tls, .. } => {
+                let (path, contains) = (path.to_string(), contains.clone());
+                // A service without its TLS files does not use TLS.
+                match tls.as_ref().filter(|folder| self.has_credentials_in(folder)) {
+                    Some(folder) => Probe::Https { path, contains, folder: folder.clone() },
+                    None => Probe::Http { path, contains },
+                }
             }
-            (probe, _) => probe,
+            RoleHealth::Line { send, contains, .. } => {
+                Probe::Line { send: send.clone(), contains: contains.clone() }
+            }
+            RoleHealth::Script { template, contains } => {
+                let script = self.script(role, template).filter(|script| !script.trim().is_empty())?;
+                Probe::Script { script: script.into(), contains: contains.clone() }
+            }
         };
+        let port = health.port().map_or(Some(0), |port| self.host.ports(port)?.only())?;
         Some(HealthCheck { address: self.host.interface(), port, probe })
     }
 
