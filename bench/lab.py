@@ -1,14 +1,15 @@
 """Booted hosts with an inventory, their subnets, and connections of tasks: the common parts of the programs in this folder."""
 
-import datetime
 import ipaddress
 import json
 import os
 import pathlib
 import platform
 import random
+import shlex
 import socket
 import subprocess
+import sys
 import threading
 import tomllib
 
@@ -184,15 +185,18 @@ class Connections(threading.Thread):
         return {task: host for task, (host, _) in self.open.items()}
 
 
-def add_row(results, heading, row):
-    """Adds a row to the table below a heading of a Markdown file."""
+def set_result(results, heading, result):
+    """Replaces the table below a heading of a Markdown file with a result, this program's command and this machine."""
     before, mark, rest = results.read_text().partition(f"## {heading}\n")
     section, following, others = rest.partition("\n## ")
-    line = " | ".join(map(str, row))
-    results.write_text(f"{before}{mark}{section.rstrip()}\n| {line} |\n{following}{others}")
+    text = "".join(line for line in section.splitlines(keepends=True) if not line.startswith("|")).rstrip()
+    command = shlex.join([f"bench/{pathlib.Path(sys.argv[0]).name}", *sys.argv[1:]])
+    rows = "".join(f"| {key} | {value} |\n" for key, value in (result | {"command": f"`{command}`", "machine": machine()}).items())
+    mark = mark or f"\n## {heading}\n"
+    results.write_text(f"{before}{mark}{text}\n\n| | result |\n|---|---|\n{rows}{following}{others}")
 
 
 def machine():
-    """This machine and the date, for results."""
+    """This machine, for results."""
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") >> 30
-    return f"{os.cpu_count()} cores, {memory} GiB, Linux {platform.release()}", str(datetime.date.today())
+    return f"{os.cpu_count()} cores, {memory} GiB, Linux {platform.release()}"

@@ -22,16 +22,19 @@ def keep(part, figures, command):
     file = BENCH / "results.json"
     known = json.loads(file.read_text()) if file.exists() else {}
     rounded = json.loads(json.dumps(figures), parse_float=lambda text: round(float(text), 3))
-    known[part] = dict(zip(("machine", "date"), machine())) | {"command": command, "figures": rounded}
+    known[part] = {"machine": machine(), "command": command, "figures": rounded}
     file.write_text("{\n" + ",\n".join(f'"{name}": {json.dumps(kept)}' for name, kept in known.items()) + "\n}\n")
     write(known)
 
 
 def write(known):
-    all_targets = [target for part, of in targets.OF_PART.items() if part in known for target in of(known[part]["figures"])]
-    parts = [f"### Targets\n\n{verdicts(all_targets)}"]
-    parts += [text(known[part]["figures"]) + "\n{date}, {machine}: `{command}`.\n".format(**known[part])
-              for part, text in TEXTS.items() if part in known]
+    parts = []
+    for part, text in TEXTS.items():
+        if part in known:
+            figures = known[part]["figures"]
+            # A figure with a target stands in the table of targets only.
+            against = [verdicts(targets.OF_PART[part](figures))] if part in targets.OF_PART else []
+            parts += [text(figures), *against, "`{command}` on {machine}.\n".format(**known[part])]
     results = BENCH / "RESULTS.md"
     before, _, rest = results.read_text().partition(BEGIN)
     results.write_text(before + BEGIN + "\n" + "\n".join(parts) + "\n" + END + rest.partition(END)[2])
@@ -50,11 +53,11 @@ def verdicts(measured):
     return table(["workload", "target", "measured", ""], rows)
 
 
-def durations(rows):
-    """A table of durations by row and tool."""
+def durations(rows, ratios):
+    """A table of durations by row and tool, and with `ratios` as multiples of plain SSH too."""
     def cell(took, floor):
         spread = f" ({min(took):.2f}–{max(took):.2f})" if len(took) > 1 else ""
-        return f"{median(took):.2f}{spread} · {median(took) / median(floor):.2f}"
+        return f"{median(took):.2f}{spread}" + (f" · {median(took) / median(floor):.2f}" if ratios else "")
 
     names = [name for name in COLOURS if any(name in by_tool for by_tool in rows.values())]
     return table(["workload", *names], [[row, *(cell(by[name], by[FLOOR]) if name in by else "–" for name in names)]
@@ -64,22 +67,22 @@ def durations(rows):
 def hosts(figures):
     profiles = [[workload, *(f"{median(run.get(key, 0) for run in runs):.2f}" for key in [*PHASES, "tool", "machine"])]
                 for workload, runs in figures["profiles"].items()]
-    return (f"### {figures['hosts']} booted hosts\n\nSeconds: the median, in brackets the lowest and the highest of several runs, and "
-            f"the ratio to plain SSH.\n\n{durations(figures['seconds'])}\n![The same as a chart](results.svg)\n\n"
+    return (f"### {figures['hosts']} booted hosts\n\nSeconds: the median, in brackets the lowest and the highest of several runs."
+            f"\n\n{durations(figures['seconds'], ratios=False)}\n![The same as multiples of plain SSH](results.svg)\n\n"
             "The profile of this tool: the seconds of each phase, and the processor time of the tool and of the whole machine, "
             f"hosts included.\n\n{table(['workload', *PHASES, 'CPU of the tool', 'CPU of the machine'], profiles)}")
 
 
 def sizes(runs):
     rows = {f"{workload}, N = {run['hosts']}": by_tool for run in runs for workload, by_tool in run["seconds"].items()}
-    return f"### Other numbers of booted hosts\n\n{durations(rows)}"
+    return f"### Other numbers of booted hosts\n\nSeconds, and the ratio to plain SSH.\n\n{durations(rows, ratios=True)}"
 
 
 def load(runs):
-    rows = [[idle.what, f"{idle.measured:.2f}", f"{loaded.measured:.2f}", f"{loaded.measured / idle.measured - 1:+.0%}"]
+    rows = [[idle.what, f"{loaded.measured / idle.measured - 1:+.0%}"]
             for idle, loaded in zip(*map(targets.ratios, runs))]
-    return ("### On a loaded machine\n\nThe ratios of the targets, without and with an endless loop for each processor.\n\n"
-            + table(["workload", "idle", "loaded", "difference"], rows))
+    return ("### On a loaded machine\n\nHow an endless loop on each processor changes the ratios of the targets.\n\n"
+            + table(["workload", "change"], rows))
 
 
 def wire(figures):
@@ -95,31 +98,29 @@ def mirror(runs):
 
 
 def light(runs):
-    rows = [[f"{run['hosts']:,}", f"{1000 * run['cpu'] / run['hosts']:.1f}", run["memory"], f"{run['bytes'] / run['hosts'] / 1000:.0f}",
-             f"{run['seconds']:.0f}"] for run in runs]
-    return ("### Many hosts, nothing to do\n\n`plan` for hosts that only answer, with a limit of 1,024 open files and sshd's own "
+    rows = [[f"{run['hosts']:,}", f"{run['bytes'] / run['hosts'] / 1000:.0f}", f"{run['seconds']:.0f}"] for run in runs]
+    return ("### Many hosts, nothing to do\n\n`plan` for simulated hosts, with a limit of 1,024 open files and sshd's own "
             "`MaxStartups`. The time includes that of the one sshd that stands for all of them.\n\n"
-            + table(["hosts", "CPU of the tool, ms a host", "memory, MiB", "KB a host on the wire", "seconds"], rows))
+            + table(["hosts", "KB a host on the wire", "seconds"], rows))
 
 
 def offline(figures):
-    rows = [[what, f"{run['seconds']:.1f}", run["memory"]] for what, run in figures["runs"].items()]
-    return (f"### {figures['hosts']:,} hosts, offline\n\nThe command `validate`, then the stages of one process that writes no files and "
-            "makes up the facts.\n\n" + table(["what", "seconds", "peak memory, MiB"], rows))
+    others = " ".join(f"The stage `{what}` takes {figures['runs'][what]['seconds']:.1f} s and {targets.megabytes(figures['runs'][what]):.0f} MB."
+                      for what in ("facts", "checks"))
+    return (f"### {figures['hosts']:,} hosts, offline\n\nTime and peak memory of `validate`, then of the stages of one process that writes no "
+            f"files and makes up the facts. {others}\n")
 
 
 def page(figures):
-    return (f"### The report page\n\nThe page of a first run on {figures['hosts']:,} hosts has {figures['bytes'] / 1e6:.1f} MB. "
-            f"Chromium has laid it out after {figures['seconds']:.2f} s.\n")
+    return f"### The report page\n\nThe page of a first run on {figures['hosts']:,} hosts has {figures['bytes'] / 1e6:.1f} MB.\n"
 
 
-def quickstart(runs):
-    return ("### The quick start\n\nIn a new clone without cached crates, sources and base image, but with Debian's packages installed, "
-            "`scripts/quickstart` takes {:.0f} s, and {:.0f} s the second time. The packages alone take {:.0f} s.\n".format(*runs))
+def quickstart(_):
+    return "### The quick start\n\nIn a new clone without cached crates, sources and base image, but with Debian's packages installed.\n"
 
 
 def release(figures):
-    slow = {name: took for name, took in figures["crates"].items() if took >= 4}
+    slow = {name: took for name, took in figures["crates"].items() if took >= 15}
     rows = [*slow.items(), (f"{len(figures['crates']) - len(slow)} others", sum(figures["crates"].values()) - sum(slow.values()))]
     return (f"### A release build\n\nIt takes {figures['seconds']:.0f} s, and the program has {figures['bytes'] / 1e6:.1f} MB. The seconds "
             "of each crate, from `cargo build --timings`:\n\n" + table(["crate", "seconds"], [[name, f"{took:.0f}"] for name, took in rows]))
