@@ -11,10 +11,11 @@ use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
 use std::process::{Child, Command, Output};
 
-use cluster::apps::{AppDefinition, Catalogue, Samples, probe_command};
+use cluster::apps::{AppDefinition, Catalogue, Samples, definitions, probe_command};
 use cluster::data::Data;
 use cluster::resolve::Cluster;
 use eventually::{LIMIT, eventually};
+use serde_json::json;
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
 
@@ -93,6 +94,50 @@ fn the_stars_open_the_ports_on_which_they_listen() {
         let ui = rule.contains("profile management-ui ");
         assert!(rule.ends_with(if ui { "ports 9001" } else { "ports 9000" }), "{rule}");
     }
+}
+
+#[test]
+fn names_in_samples_are_those_of_mesos_dns() {
+    let inventory =
+        inventory(r#"["mesos"]"#) + "vars = { marathon_framework_name = \"Prod_Marathon 1._eu\" }";
+    let (cluster, _) = common::resolve(&inventory, &Data::built_in());
+    let catalogue = Catalogue::load(&Data::built_in()).unwrap();
+    let stars = catalogue.pick(&["stars-mesos".to_owned()], &cluster.containerizers).unwrap()[0];
+    let rendered = Samples::new(&catalogue, &cluster, &"1.1.7".parse().unwrap()).render(stars).unwrap();
+    assert!(rendered.apps[0].to_line().contains("b-stars.prod-marathon1.eu.mesos:9000"));
+}
+
+#[test]
+fn groups_and_exported_apps_are_read() {
+    let read = |file| -> Vec<serde_json::Value> {
+        definitions(file).unwrap().iter().map(|app| serde_json::to_value(app).unwrap()).collect()
+    };
+    let inner = json!({"id": "db", "apps": [{"id": "a", "cmd": "x"}, {"id": "/shop/db/b", "cmd": "x"}]});
+    let group =
+        json!({"id": "/shop", "dependencies": [], "apps": [{"id": "web", "cmd": "x"}], "groups": [inner]});
+    let ids: Vec<_> = read(group).iter().map(|app| app["id"].clone()).collect();
+    assert_eq!(ids, ["/shop/web", "/shop/db/a", "/shop/db/b"]);
+
+    let plain = json!({"id": "/web", "cmd": "x", "fetch": [{"uri": "u", "extract": false}]});
+    let mut shown = plain.clone();
+    (shown["uris"], shown["version"], shown["tasksRunning"]) = (json!(["u"]), json!("2016"), json!(1));
+    for file in [json!({"app": shown}), json!({"apps": [shown]}), shown] {
+        assert_eq!(read(file), std::slice::from_ref(&plain));
+    }
+
+    let bad = definitions(json!({"id": "g", "dependencies": ["/h"], "cmd": "x", "apps": [{"id": "a"}]}));
+    let bad: Vec<String> = bad.unwrap_err().iter().map(ToString::to_string).collect();
+    assert!(bad[0].starts_with("the app g/a has 1") && bad[1].starts_with("the group /g has 2"), "{bad:?}");
+}
+
+#[test]
+fn an_app_is_judged_for_the_version_of_marathon() {
+    let docker = json!({"type": "DOCKER", "docker": {"image": "x", "network": "USER"}});
+    let app = AppDefinition::try_from(json!({"id": "a", "container": docker, "ipAddress": {}})).unwrap();
+    let judged = |version: &str| app.clone().for_marathon(&version.parse().unwrap());
+    assert!(judged("1.1.7").unwrap_err().to_string().contains("Marathon 1.1.7 has no \"USER\""));
+    assert!(judged("1.4.13").unwrap().to_line().contains(r#""ports":[]"#));
+    assert_eq!(judged("1.5.0").unwrap(), app);
 }
 
 struct Ends(Child);
@@ -175,5 +220,7 @@ fn definitions_are_written_and_refused_without_a_host() {
     refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json is not JSON");
     fs_err::write(folder.join("bad.json"), "[{\"id\": \"X\", \"comand\": \"y\"}]").unwrap();
     refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "Marathon does not know this key");
+    fs_err::write(folder.join("bad.json"), "\u{feff}[{\"id\": \"a\"}, {\"id\": \"b\"}]").unwrap();
+    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json: the app b has 1 mistake");
     refused(&["apps", "launch", "i.toml"], "SAMPLE");
 }

@@ -3,6 +3,8 @@
 use serde::Serialize;
 use serde_json::Value;
 
+use super::is_from;
+use model::Version;
 use model::diagnostic::quantity;
 
 /// A valid app definition, as far as it can be checked without Marathon.
@@ -15,9 +17,9 @@ pub struct AppDefinition(Value);
 #[error("{app} has {}:\n{}", quantity(.wrong.len(), "mistake"), .wrong.join("\n"))]
 pub struct BadDefinition {
     /// The app's name in messages.
-    app: String,
+    pub(super) app: String,
     /// The mistakes, as `path: message`.
-    wrong: Vec<String>,
+    pub(super) wrong: Vec<String>,
 }
 
 impl AppDefinition {
@@ -30,6 +32,26 @@ impl AppDefinition {
     /// The requested number of tasks.
     pub fn instances(&self) -> u64 {
         self.0["instances"].as_u64().unwrap_or(1)
+    }
+
+    /// The definition as a version of Marathon needs it.
+    ///
+    /// # Errors
+    /// This version would refuse it.
+    pub fn for_marathon(mut self, marathon: &Version) -> Result<Self, BadDefinition> {
+        if self.0["container"]["docker"]["network"] == "USER" && !is_from(marathon, "1.2") {
+            let wrong = format!(
+                "  /container/docker/network: Marathon {marathon} has no \"USER\"; remove it, and name the network in \
+                 `parameters`: {{\"key\": \"net\", \"value\": \"NAME\"}}"
+            );
+            return Err(BadDefinition { app: format!("the app {}", self.id()), wrong: vec![wrong] });
+        }
+        // `PUT` gives an app one port of its host unless told otherwise, and then refuses that beside `ipAddress`.
+        let has_no_ports = self.0["ports"].is_null() && self.0["portDefinitions"].is_null();
+        if has_no_ports && self.0["ipAddress"].is_object() && !is_from(marathon, "1.5") {
+            self.0["ports"] = Value::Array(Vec::new());
+        }
+        Ok(self)
     }
 
     /// The definition on a single line.

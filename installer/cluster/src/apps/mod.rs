@@ -8,6 +8,7 @@
 pub mod api;
 mod catalogue;
 mod definition;
+mod file;
 mod probe;
 mod samples;
 pub mod tasks;
@@ -15,6 +16,7 @@ mod version;
 
 pub use catalogue::{Catalogue, Sample, UnknownSample};
 pub use definition::{AppDefinition, BadDefinition};
+pub use file::definitions;
 pub use probe::probe_command;
 pub use samples::{Rendered, Samples};
 pub(crate) use version::is_from;

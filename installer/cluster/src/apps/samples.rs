@@ -21,6 +21,7 @@ const POOL: &str = "192.168.0.0/16";
 pub struct Samples<'a> {
     catalogue: &'a Catalogue,
     context: Context,
+    marathon: Version,
     /// A regular expression for the names of the agents with a containerizer, if not all agents have it.
     agents: BTreeMap<ContainerizerName, String>,
 }
@@ -77,6 +78,15 @@ impl Pool {
     }
 }
 
+/// The domain of the apps' names. Mesos-DNS makes labels of the framework's name (records/labels/labels.go of 0.6.0).
+pub(super) fn domain(cluster: &Cluster) -> String {
+    let text =
+        |name: &str, or| cluster.hosts.iter().find_map(|host| host.vars.get(name)?.as_str()).unwrap_or(or);
+    let name = text("marathon_framework_name", "marathon").to_lowercase().replace(' ', "").replace('_', "-");
+    let labels = name.split('.').map(|label| label.trim_matches('-')).filter(|label| !label.is_empty());
+    labels.chain([text("mesos_dns_domain", "mesos")]).collect::<Vec<_>>().join(".")
+}
+
 fn agents(cluster: &Cluster) -> BTreeMap<ContainerizerName, String> {
     let all: Vec<&ClusterHost> = cluster.with_role("mesos-agent").collect();
     let of = |name: &ContainerizerName| {
@@ -104,8 +114,6 @@ impl<'a> Samples<'a> {
         let text = |name: &str| {
             cluster.hosts.iter().find_map(|host| Some(host.vars.get(name)?.as_str()?.to_owned()))
         };
-        let framework = text("marathon_framework_name").unwrap_or_else(|| "marathon".to_owned());
-        let zone = text("mesos_dns_domain").unwrap_or_else(|| "mesos".to_owned());
         let pool = Pool::of(&text("ip_pool").unwrap_or_default()).or_else(|| Pool::of(POOL));
         let authority = cluster.hosts.iter().find_map(|host| host.export("etcd", "authority"));
         let context = Context {
@@ -116,11 +124,11 @@ impl<'a> Samples<'a> {
             },
             pool: pool
                 .unwrap_or_else(|| Pool { network: POOL.to_owned(), last: [192, 168, 255, 254].into() }),
-            domain: format!("{framework}.{zone}"),
+            domain: domain(cluster),
             etcd_authority: authority.unwrap_or_default().to_owned(),
             probe: catalogue.probe_command(),
         };
-        Self { catalogue, context, agents: agents(cluster) }
+        Self { catalogue, context, marathon: marathon.clone(), agents: agents(cluster) }
     }
 
     /// Renders a sample.
@@ -150,7 +158,8 @@ impl<'a> Samples<'a> {
             Some(agents) => on(agents, app),
             None => app,
         };
-        let apps = definitions.into_iter().map(placed).map(AppDefinition::try_from).collect::<Result<_, _>>();
+        let read = |app| AppDefinition::try_from(placed(app))?.for_marathon(&self.marathon);
+        let apps = definitions.into_iter().map(read).collect::<Result<_, _>>();
         Ok(Rendered {
             name: sample.name.clone(),
             apps: apps.map_err(|bad| wrong(bad.to_string()))?,
@@ -169,7 +178,6 @@ impl<'a> Samples<'a> {
 
     /// Why the sample cannot run in this cluster; `None` if it can.
     pub fn obstacle(&self, sample: &Sample) -> Option<String> {
-        let version = self.context.marathon.version.parse().ok()?;
-        sample.fits(&version).err()
+        sample.fits(&self.marathon).err()
     }
 }

@@ -14,7 +14,7 @@ use crate::commands::{Common, Exit, Failure, finish};
 use crate::line::{AppOutcome, Summary};
 use crate::report::show_summary;
 use cluster::apps::api::{AppState, Call};
-use cluster::apps::{AppDefinition, Catalogue};
+use cluster::apps::{AppDefinition, Catalogue, definitions};
 use deploy::event::Totals;
 use model::Version;
 use model::diagnostic::{Mistakes, Source, with_causes};
@@ -27,7 +27,19 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
     let own = args.file.iter().map(|file| read(file)).collect::<Result<Vec<_>, _>>()?.concat();
     let catalogue = catalogue(common)?;
     with_marathon(common, &args.hosts, "apps launch", |prepared, marathon| {
-        let mut apps = own;
+        let mut apps = Vec::new();
+        let mut bad = Vec::new();
+        for app in own {
+            match &marathon.info.kind {
+                Some(version) => {
+                    app.for_marathon(version).map_or_else(|it| bad.push(it.to_string()), |it| apps.push(it))
+                }
+                None => apps.push(app),
+            }
+        }
+        if !bad.is_empty() {
+            return Err(Failure::usage(bad.join("\n")));
+        }
         if !args.samples.is_empty() {
             let version = running_version(marathon, common, prepared)?;
             let samples = rendered(&catalogue, &prepared.cluster, &args.samples, &version)?;
@@ -130,19 +142,16 @@ fn running_version(
     }
 }
 
-/// Reads the operator's definitions from a JSON file, an object or a list, and reports all mistakes at once.
+/// Reads the operator's definitions from a JSON file, and reports all mistakes at once.
 fn read(file: &Utf8Path) -> Result<Vec<AppDefinition>, Failure> {
     let bytes = fs_err::read(file).map_err(Failure::usage)?;
     let text =
         Source::decode(file.as_str(), &bytes).map_err(|mistake| Failure::usage(Mistakes::from(mistake)))?;
-    let json: Value = serde_json::from_str(text.text())
+    let json: Value = serde_json::from_str(text.text().trim_start_matches('\u{feff}'))
         .map_err(|error| Failure::usage(format!("{file} is not JSON: {error}\ncorrect that place")))?;
-    let apps = match json {
-        Value::Array(apps) => apps,
-        app => vec![app],
-    };
-    let read = |app| AppDefinition::try_from(app).map_err(|bad| Failure::usage(format!("{file}: {bad}")));
-    apps.into_iter().map(read).collect()
+    definitions(json).map_err(|bad| {
+        Failure::usage(bad.iter().map(|bad| format!("{file}: {bad}")).collect::<Vec<_>>().join("\n"))
+    })
 }
 
 fn put(marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Outcome {

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::plan::Task;
 use super::{Access, GROUP, Running, Setup};
+use crate::apps::samples::domain;
 use crate::facts::{Answer, Question, dns};
 use crate::finding::Finding;
 use crate::resolve::ClusterHost;
@@ -58,11 +59,7 @@ pub(super) fn checks(
 
 /// The app `/a/b` has the name `b-a`, followed by the framework's name and the domain.
 fn name_of(task: &Task, setup: &Setup<'_>) -> String {
-    let hosts = &setup.cluster.hosts;
-    let text = |name: &str, or| hosts.iter().find_map(|host| host.vars.get(name)?.as_str()).unwrap_or(or);
-    let framework = text("marathon_framework_name", "marathon");
-    let domain = text("mesos_dns_domain", "mesos");
-    format!("{}-{}.{framework}.{domain}", task.name, GROUP.trim_start_matches('/'))
+    format!("{}-{}.{}", task.name, GROUP.trim_start_matches('/'), domain(setup.cluster))
 }
 
 /// The question for a host.
