@@ -264,6 +264,34 @@ fn the_wrapper_of_marathon_turns_files_and_variables_into_options() {
 }
 
 #[test]
+fn the_wrapper_of_marathon_takes_the_oldest_java_that_it_runs_on() {
+    let data = ::cluster::data::Data::built_in();
+    let text = data.text("specs/files/marathon.tera").unwrap().text().to_owned();
+    let real = text.split_once("[% if").unwrap().0.to_owned() + text.split_once("[% else %]").unwrap().1;
+    let tool = Tool::new();
+    let root = &tool.folder;
+    tool::write(&root.join("marathon"), &real.replace("[% endif %]", ""));
+    let install = |name: &str, version: &str| {
+        let java = format!("usr/lib/jvm/{name}/bin/java");
+        let script = format!("#!/bin/sh\necho 'openjdk version \"{version}\"' >&2\necho {name} $1\n");
+        tool::write(&root.join(&java), &script);
+        tool::run("chmod", &["0755", &java], root);
+    };
+    let run = |home: &str| {
+        let mut command = std::process::Command::new("sh");
+        command.arg(root.join("marathon")).env("MARATHON_INIT_ROOT", root).env("JAVA_HOME", home);
+        let result = command.env_remove("JAVA_OPTS").output().unwrap();
+        String::from_utf8(if result.status.success() { result.stdout } else { result.stderr }).unwrap()
+    };
+    [("a", "21.0.1"), ("b", "1.7.0_80"), ("c", "9")].into_iter().for_each(|(name, it)| install(name, it));
+    let home = |name: &str| root.join("usr/lib/jvm").join(name);
+    assert_eq!(run(home("c").as_str()), "c --add-opens=java.base/java.lang=ALL-UNNAMED\n");
+    assert!(run(home("b").as_str()).contains("no Java 8 or later"));
+    install("d", "1.8.0_472");
+    assert_eq!(run(""), "d -Xmx512m\n");
+}
+
+#[test]
 fn the_wrapper_turns_files_into_flags() {
     let wrapper = concat!(env!("CARGO_MANIFEST_DIR"), "/../../specs/files/mesos-init-wrapper");
     let tool = Tool::new();
