@@ -144,7 +144,8 @@ mod tests {
 
     #[test]
     fn what_the_table_has_or_does_not_speak_of_is_accepted() {
-        release(&[("mesos", "0.28.2"), ("net-modules", "0.2.0"), ("calico-mesos", "0.1.6")], "").unwrap();
+        release(&[("mesos", "0.28.2"), ("net-modules", "0.2.0"), ("calico-mesos", "0.1.5")], "").unwrap();
+        release(&[("mesos", "0.28.2"), ("calico-mesos", "0.1.6")], "").unwrap_err();
         release(&[("mesos", "0.28.2"), ("zookeeper", "3.8.0")], "").unwrap();
         release(&[("net-modules", "7")], "").unwrap();
     }
