@@ -9,6 +9,8 @@ use super::record::{Host, Record, Role};
 /// The settings of a lab's inventory besides its hosts.
 #[derive(Debug, Clone)]
 pub struct Contents {
+    /// The release.
+    pub release: String,
     /// The package repository.
     pub packages: Utf8PathBuf,
     /// The containerizer of the agents.
@@ -23,13 +25,14 @@ pub struct Contents {
 pub(super) fn inventory(record: &Record, contents: &Contents) -> String {
     let hosts: String = record.hosts.iter().map(|host| host_table(host, contents)).collect();
     let packages = quote(contents.packages.as_str());
+    let release = quote(&contents.release);
     let containerizer = &contents.containerizer;
     format!(
         r#"# Local hosts made by `lab up`. Change what you like: `lab up` only ever adds hosts at the end.
 
 [cluster]
 name = "lab"
-release = "lab"
+release = {release}
 containerizers = ["{containerizer}"]
 
 [packages]
@@ -76,7 +79,13 @@ pub(crate) mod tests {
     pub(crate) fn contents(packages: &str) -> Contents {
         let role = |name: &str| vec![name.parse().unwrap()];
         let containerizer = "mesos".parse().unwrap();
-        Contents { packages: packages.into(), containerizer, masters: role("master"), agents: role("agent") }
+        Contents {
+            release: "lab".to_owned(),
+            packages: packages.into(),
+            containerizer,
+            masters: role("master"),
+            agents: role("agent"),
+        }
     }
 
     #[test]

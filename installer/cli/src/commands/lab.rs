@@ -13,6 +13,7 @@ use crate::report::{eprintln, json_line, println};
 use cluster::roles::{Catalogue, HostKind};
 use deploy::event::Totals;
 use lab::{self, Contents, HostStatus, Kind, LabEvent, Systemd};
+use model::diagnostic::suggestion;
 
 /// Arguments of `lab`.
 #[derive(Debug, clap::Args)]
@@ -87,6 +88,9 @@ struct Up {
     /// The subnet of the hosts, which nothing else on this machine may use [default: 172.24.197.0/24]
     #[arg(long, value_name = "CIDR")]
     subnet: Option<Ipv4Net>,
+    /// The release in the inventory of a new lab
+    #[arg(long, value_name = "RELEASE", default_value = "lab")]
+    release: String,
     #[command(flatten)]
     image: Image,
 }
@@ -134,7 +138,7 @@ impl From<lab::Error> for Failure {
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let output = Output { json: common.json, start: Instant::now() };
     let (name, result) = match &args.command {
-        Command::Up(args) => ("up", up(&output, args, contents(common)?)),
+        Command::Up(args) => ("up", up(&output, args, contents(common, &args.release)?)),
         Command::Down(Dir { dir }) => ("down", down(&output, dir)),
         Command::Status(Dir { dir }) => ("status", status(&output, dir)),
         // `ssh` replaces this process and has its own output.
@@ -188,11 +192,18 @@ fn mend(output: &Output, Mend { dir, name }: &Mend) -> Result<Counts, lab::Error
 
 /// The settings of a lab's inventory: hosts get the roles that the role files assign to new hosts, and agents the
 /// first containerizer.
-fn contents(common: &Common) -> Result<Contents, Failure> {
-    let roles = Catalogue::load(&common.data()?).map_err(Failure::usage)?;
+fn contents(common: &Common, release: &str) -> Result<Contents, Failure> {
+    let data = common.data()?;
+    let releases = || data.stems("specs/releases", ".toml");
+    if !releases().any(|known| known == release) {
+        let help = suggestion(release, "releases", releases());
+        return Err(Failure::usage(format!("unknown release `{release}`\n{help}")));
+    }
+    let roles = Catalogue::load(&data).map_err(Failure::usage)?;
     let names = |hosts| roles.layout(hosts).into_iter().cloned().collect();
     let containerizer = roles.containerizers().next().map(|first| first.name.value.clone());
     Ok(Contents {
+        release: release.to_owned(),
         packages: "dist".into(),
         containerizer: containerizer.ok_or_else(|| {
             Failure::usage("no role defines a containerizer\nadd `[[containerizers]]` to a role file")
