@@ -43,6 +43,10 @@ pub struct Recipe {
     /// A suffix of RPM's `Release`, for builds that must be told apart: `site` makes `1.site`. Spec templates know it as
     /// `package.tag`.
     pub tag: Option<String>,
+    /// What this package can do that the usual build of its version cannot, in words that roles ask for: `tls` and `cgroup-v2`
+    /// for Mesos, `noexec-tmp` for calico-mesos, `zk-credentials` for Marathon.
+    #[serde(default)]
+    pub supports: BTreeSet<String>,
     /// Packages of this release that the build needs; they are built first.
     #[serde(default)]
     pub needs: BTreeSet<PackageName>,

@@ -28,6 +28,7 @@ pub mod memory;
 pub mod plan;
 pub mod proof;
 pub mod receipt;
+pub mod release;
 pub mod render;
 pub mod repository;
 pub mod resolve;

@@ -456,3 +456,45 @@ fn an_agent_has_rejoined_when_the_elected_master_lists_it_as_active() {
     assert_eq!(rejoined(&place, &host, &master(&[("/", "HTTP/1.1 503 Busy")])), "no elected master answers");
     assert_eq!(rejoined(&place, &host, &master(&[])), "", "masters may refuse to say it");
 }
+
+#[test]
+fn docker_gets_one_network_and_mesos_a_version_that_it_can_parse() {
+    const WRAPPER: &str = "/usr/local/libexec/calico-mesos-install/mesos-docker";
+    let place = Place::new();
+    place.program(
+        "it's",
+        "[ \"$3\" = --version ] && echo 'Docker version 20.10.24+dfsg1, build 2' || printf '<%s>' \"$@\"",
+    );
+    let agent = |flags: &str| {
+        let text =
+            format!("{INVENTORY}mesos_agent_flags = {{ {flags} }}").replace("[\"mesos\"]", "[\"docker\"]");
+        common::rendered(&text, &Data::built_in()).unwrap().pop().unwrap()
+    };
+    let file = |host: &DesiredHost, path: &str| {
+        host.files.get(&path.parse::<model::HostPath>().unwrap()).map(|file| file.content.trim().to_owned())
+    };
+    let own = agent("docker = \"it's\"");
+    for host in [&own, &agent("")] {
+        assert_eq!(file(host, "/etc/mesos-slave/docker").unwrap(), WRAPPER);
+    }
+    // Executors in an image could not call it.
+    assert_eq!(file(&agent("docker_mesos_image = \"mesos\""), "/etc/mesos-slave/docker"), None);
+
+    let script = file(&own, WRAPPER).unwrap();
+    let called = |words: &str| place.says(&format!("set -- -H s {words}\n{script}"));
+    assert_eq!(called("--version"), "Docker version 20.10.24, build 2");
+    for (words, passed) in [
+        (
+            "run -e 'A=a *' --net host --ip=1 --net=db --name n i ''",
+            "<run><-e><A=a *><--ip=1><--net=db><--name><n><i><>",
+        ),
+        ("run --net bridge --network=db --name n i --net x", "<run><--network=db><--name><n><i><--net><x>"),
+        (
+            "run -e --net=x --net host --name n i --net=db",
+            "<run><-e><--net=x><--net><host><--name><n><i><--net=db>",
+        ),
+        ("exec n --net host --net=db", "<exec><n><--net><host><--net=db>"),
+    ] {
+        assert_eq!(called(words), format!("<-H><s>{passed}"));
+    }
+}

@@ -5,6 +5,8 @@
 mod common;
 #[path = "sites/daemons.rs"]
 mod daemons;
+#[path = "sites/releases.rs"]
+mod releases;
 
 use std::collections::BTreeMap;
 

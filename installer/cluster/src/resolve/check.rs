@@ -65,6 +65,36 @@ pub fn check_release(inventory: &Inventory, data: &Data) -> Mistakes {
     Mistake::new(&release.place, message).help(suggestion(release, "releases", releases)).into()
 }
 
+/// Checks that the release has the packages of the hosts' roles.
+pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) {
+    // An unknown or unreadable release is reported as such.
+    if cluster.packages.is_empty() {
+        return;
+    }
+    let is_lacking = |package: &&Spanned<PackageName>| {
+        cluster.roles.releases.has_spec(package)
+            && !cluster.packages.contains_key(package.as_str())
+            && !cluster.provided.contains(cluster.in_place_of(package))
+    };
+    let (mut lacking, mut roles) = (BTreeSet::new(), Vec::new());
+    for role in cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some()) {
+        for package in role.packages.iter().filter(is_lacking) {
+            lacking.insert(package.as_str());
+            roles.push(role.name.as_str());
+        }
+    }
+    roles.dedup();
+    if !lacking.is_empty() {
+        let (release, names) = (&cluster.release, list(&lacking));
+        let (role, need) = if roles.len() == 1 { ("role", "needs") } else { ("roles", "need") };
+        let message = format!("release `{release}` lacks {names}, which the {role} {} {need}", list(roles));
+        let help = format!(
+            "add {names} to specs/releases/{release}.toml, or to `[packages] provided` for packages of the hosts' own repositories"
+        );
+        mistakes.push(Mistake::new(&inventory.release.place, message).help(help));
+    }
+}
+
 /// Checks that every role finds its needed roles in the required place.
 pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) {
     // A misspelt role may be the one that others need, so nothing more is reported.

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Cluster, ClusterHost};
+use crate::release::Packages;
 
 /// `cluster`: the values common to all hosts.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -16,6 +17,8 @@ pub struct ClusterContext<'a> {
     pub name: &'a str,
     /// The release.
     pub release: &'a str,
+    /// The packages of the release, by name.
+    pub packages: &'a Packages,
     /// The packages that come from the hosts' own repositories, in any version.
     pub provided: Vec<&'a str>,
     /// The containerizers of the agents, of all together.
@@ -58,6 +61,7 @@ impl<'a> ClusterContext<'a> {
         Self {
             name: &cluster.name,
             release: &cluster.release,
+            packages: &cluster.packages,
             provided: cluster.provided.iter().map(AsRef::as_ref).collect(),
             containerizers: cluster.containerizers.iter().map(AsRef::as_ref).collect(),
             tls: cluster.tls,

@@ -26,6 +26,9 @@ impl Resolved {
     /// Resolves an inventory.
     pub fn new(inventory: &Inventory, roles: Arc<Catalogue>) -> Self {
         let mut mistakes = check::names(inventory, &roles);
+        let packages = roles.releases.packages(&inventory.release);
+        let packages = packages.map_err(|mistake| mistakes.push(mistake)).unwrap_or_default();
+        let roles = roles.restricted_to(&packages);
         let mut values = vars::Values::new(inventory, &roles, &mut mistakes);
         let mut hosts: Vec<ClusterHost> = inventory
             .hosts
@@ -51,6 +54,7 @@ impl Resolved {
         let mut cluster = Cluster {
             name: inventory.name.clone(),
             release: inventory.release.value.clone(),
+            packages,
             containerizers: containerizers(inventory, &hosts, &roles),
             repo: inventory.packages.repo.clone(),
             provided: inventory.packages.provided.iter().map(|name| name.value.clone()).collect(),
@@ -86,6 +90,7 @@ impl Resolved {
             }
         }
         check::placement(&cluster, inventory, &mut mistakes);
+        check::packages(&cluster, inventory, &mut mistakes);
         external::check(&cluster, inventory, &mut mistakes);
         cluster.mirrors = mirrors::find(&cluster, inventory, &mut mistakes);
         mistakes.extend(exports::check(&cluster.roles));

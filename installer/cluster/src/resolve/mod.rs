@@ -36,6 +36,7 @@ use secrecy::SecretString;
 
 use crate::desired::Mirrors;
 use crate::inventory::{Candidate, Inventory, Rollout, Selector, SelectorError, Ssh, Vars};
+use crate::release::Packages;
 use crate::roles::{Catalogue, PathRef};
 use model::diagnostic::{Kind, Mistakes, Place, Spanned, Value};
 use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, RoleName, VarName};
@@ -47,6 +48,8 @@ pub struct Cluster {
     pub name: String,
     /// The release.
     pub release: String,
+    /// The packages of the release.
+    pub packages: Packages,
     /// The containerizers of its agents, of all together.
     pub containerizers: BTreeSet<ContainerizerName>,
     /// The package repository.

@@ -110,13 +110,11 @@ impl Given<'_> {
         // Programs ignore unknown variables of their environment.
         let ignores = variable.kind == VarKind::Environment || !accepts.is_complete_for(name);
         let then = if ignores { "ignore it" } else { "not start" };
-        let is_there =
-            |name: &str| accepts.only_in.get(name).is_none_or(|releases| releases.contains(release));
+        let is_there = |name: &str| self.only_elsewhere(name).is_none();
         let kind = accepts.kind(name);
-        if kind.is_some() && is_known_release && !is_there(name) {
-            let releases = list(accepts.only_in.get(*name).into_iter().flatten());
+        if let Some(elsewhere) = self.only_elsewhere(name).filter(|_| kind.is_some() && is_known_release) {
             let message = format!("`{program}` of release {release} knows no `{written}`, and would {then}");
-            return wrong(message, format!("remove it: it is there in release {releases}"));
+            return wrong(message, format!("remove it: it is there in {elsewhere}"));
         }
         let is_variant = |known: &&str| plain(known) == plain(name) && known != name;
         let known = || accepts.names.values().flatten().map(String::as_str);
@@ -175,13 +173,22 @@ impl Given<'_> {
         wrong(format!("`{written}` of `{program}` cannot be `{text}`"), help)
     }
 
+    /// The versions that know a setting, in words; `None` if that of the release is among them.
+    fn only_elsewhere(&self, name: &str) -> Option<String> {
+        let Self { cluster, accepts, .. } = self;
+        let versions = accepts.only_when.get(name).filter(|when| !when.holds(&cluster.packages));
+        let releases = accepts.only_in.get(name).filter(|releases| !releases.contains(&cluster.release));
+        versions.map(ToString::to_string).or(releases.map(|releases| format!("release {}", list(releases))))
+    }
+
     /// Whether the program is one that `accepts` describes, and not from the host's own repositories.
     fn is_known_release(&self) -> bool {
         let Self { cluster, role, accepts, .. } = self;
         let of_units = role.units.iter().filter_map(|unit| unit.packages.as_ref()).flatten();
         let mut packages = of_units.chain(&role.packages);
-        accepts.releases.is_empty()
-            || (accepts.releases.contains(&cluster.release)
+        (accepts.releases.is_empty() && accepts.when.is_none())
+            || ((accepts.releases.contains(&cluster.release)
+                || accepts.when.as_ref().is_some_and(|when| when.holds(&cluster.packages)))
                 && !packages.any(|package| cluster.provided.contains(cluster.in_place_of(&package.value))))
     }
 }

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::requires::Pattern;
+use crate::release::PackageCondition;
 use model::VarName;
 use model::diagnostic::Spanned;
 
@@ -25,8 +26,14 @@ pub struct Form {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Accepts {
-    /// The releases whose program accepts exactly these settings. For others, and for a program from the host's own
-    /// repositories, nothing is checked. Without this key, all versions accept them.
+    /// The versions that accept exactly these settings. For others, and for a program from the host's own repositories,
+    /// nothing is checked. Without this key and `releases`, all versions accept them.
+    pub when: Option<PackageCondition>,
+    /// Settings that only some of these versions know.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "new_flag": { "package": "web", "min": "2.1" } }]))]
+    pub only_when: BTreeMap<String, PackageCondition>,
+    /// Like `when`, by the names of releases. A copy of a release under another name is not among them.
     #[serde(default)]
     pub releases: Vec<String>,
     /// The names of the settings, by the type of their values. Others are refused, unless this map is empty.
@@ -38,7 +45,7 @@ pub struct Accepts {
     pub letters: BTreeMap<String, String>,
     /// Only names that match this regular expression can be unknown: others are for other programs, or for modules.
     pub among: Option<Pattern>,
-    /// Settings that only some of these releases know, each with their names.
+    /// Like `only_when`, by the names of releases.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "new_flag": ["2.0"] }]))]
     pub only_in: BTreeMap<String, Vec<String>>,

@@ -1,6 +1,7 @@
 //! The catalogue of all roles, checked against each other.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::references;
 use super::{
@@ -8,6 +9,7 @@ use super::{
     VarKind, Variable, applies,
 };
 use crate::data::Data;
+use crate::release::{Packages, Releases};
 use model::diagnostic::{Mistake, Mistakes, Place, Spanned, list, suggestion};
 use model::{ContainerizerName, RoleName, VarName};
 
@@ -15,6 +17,8 @@ use model::{ContainerizerName, RoleName, VarName};
 #[derive(Debug, Clone)]
 pub struct Catalogue {
     roles: BTreeMap<RoleName, Role>,
+    /// The releases that the roles can be used with.
+    pub(crate) releases: Releases,
 }
 
 impl Catalogue {
@@ -44,11 +48,19 @@ impl Catalogue {
                 ),
             }
         }
-        let catalogue = Self { roles };
+        let catalogue = Self { roles, releases: Releases::new(data) };
         if mistakes.is_empty() {
             mistakes.extend(catalogue.check());
         }
         mistakes.or(catalogue)
+    }
+
+    /// The roles as they are with these packages of a release.
+    pub(crate) fn restricted_to(mut self: Arc<Self>, packages: &Packages) -> Arc<Self> {
+        if self.iter().any(Role::depends_on_release) {
+            Arc::make_mut(&mut self).roles.values_mut().for_each(|role| role.restrict_to(packages));
+        }
+        self
     }
 
     /// Finds a role by name.
@@ -104,10 +116,8 @@ impl Catalogue {
     /// The roles whose variables are available to `role`'s templates: its own, those that it includes or needs, and
     /// those whose files its units read.
     pub fn visible<'a>(&'a self, role: &'a Role) -> impl Iterator<Item = &'a Role> {
-        let near = role.includes.iter().map(|include| &include.role);
-        let near = near.chain(role.needs.iter().map(|need| &need.role));
-        let near = near.chain(role.units.iter().flat_map(|unit| &unit.reads_roles));
-        let names: BTreeSet<&RoleName> = near.map(|name| &name.value).chain([&role.name]).collect();
+        let read = role.units.iter().flat_map(|unit| &unit.reads_roles).map(|name| &name.value);
+        let names: BTreeSet<&RoleName> = role.near.iter().chain(read).chain([&role.name]).collect();
         names.into_iter().filter_map(|name| self.get(name.as_str()))
     }
 

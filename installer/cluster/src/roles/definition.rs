@@ -14,6 +14,7 @@ use super::{
     Declaration, PathRef, PortRef, RoleContainerizer, RoleEnsemble, RoleFile, RoleFlagFolder, RoleLabel,
     RoleLayout, RoleModule, RolePort, RoleProtocol, RoleRights, RoleSysctl, RoleUnit,
 };
+use crate::release::PackageCondition;
 use model::diagnostic::{Document, Spanned};
 use model::{ContainerizerName, PackageName, RoleName, VarName};
 
@@ -125,6 +126,8 @@ pub struct Include {
     pub role: Spanned<RoleName>,
     /// Only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
+    /// Only if the release has this package in such a version.
+    pub when: Option<PackageCondition>,
 }
 
 /// A role that this one depends on.
@@ -141,6 +144,8 @@ pub struct Need {
     pub client_certificate: bool,
     /// Only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
+    /// Only if the release has this package in such a version.
+    pub when: Option<PackageCondition>,
 }
 
 /// The required place of a needed role.

@@ -5,6 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::release::PackageCondition;
 use model::diagnostic::{Document, Mistake, Spanned};
 use model::{AccountName, ContainerizerName, HostPath, HostPathError, Mode, UnitName, VarName};
 
@@ -50,6 +51,8 @@ pub struct RoleFile {
     pub switches: Option<String>,
     /// Only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
+    /// Only if the release has this package in such a version.
+    pub when: Option<PackageCondition>,
 }
 
 /// A map; a file is written for each entry, and its template sees the entry as `item.key` and `item.value`.

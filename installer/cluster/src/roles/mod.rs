@@ -42,9 +42,10 @@ pub use system::{RoleLabel, RoleModule, RoleProtocol, RoleSysctl, SysctlValue};
 pub use unit::{RoleHealth, RoleIdentity, RoleImage, RoleSetting, RoleTasks, RoleUnit};
 pub use variable::{Declaration, Scope, Variable};
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
+use crate::release::{PackageCondition, Packages};
 use model::diagnostic::{Document, Mistake, Mistakes, Place, Source, Spanned, suggestion};
 use model::{PackageName, RoleName, VarName};
 
@@ -61,6 +62,8 @@ pub struct Role {
     pub exports: BTreeMap<VarName, RoleExport>,
     /// Its settings that can contradict each other.
     pub conflicts: Vec<Conflict>,
+    /// The roles that it includes or needs in any release: its templates can use their variables.
+    near: BTreeSet<RoleName>,
     definition: Definition,
 }
 
@@ -110,9 +113,27 @@ impl Role {
                 .into_iter()
                 .filter_map(|section| Conflict::new(section).map_err(|mistake| document.push(mistake)).ok());
             let conflicts = conflicts.collect();
-            Self { vars, exports, conflicts, place: source.place(0..0), name, definition }
+            let near = definition.includes.iter().map(|include| &include.role);
+            let near = near.chain(definition.needs.iter().map(|need| &need.role));
+            let near = near.map(|name| name.value.clone()).collect();
+            Self { vars, exports, conflicts, near, place: source.place(0..0), name, definition }
         });
         (role, document.into_mistakes())
+    }
+
+    /// Whether it has entries for some releases only.
+    fn depends_on_release(&self) -> bool {
+        self.includes.iter().any(|include| include.when.is_some())
+            || self.needs.iter().any(|need| need.when.is_some())
+            || self.files.iter().any(|file| file.when.is_some())
+    }
+
+    /// Leaves out the entries for other releases than that with these packages.
+    fn restrict_to(&mut self, packages: &Packages) {
+        let holds = |when: Option<&PackageCondition>| when.is_none_or(|when| when.holds(packages));
+        self.definition.includes.retain(|include| holds(include.when.as_ref()));
+        self.definition.needs.retain(|need| holds(need.when.as_ref()));
+        self.definition.files.retain(|file| holds(file.when.as_ref()));
     }
 
     /// All packages that it installs, including optional ones.

@@ -7,6 +7,7 @@ use serde::Serialize;
 use tera::{Delimiters, Error, ErrorKind, Kwargs, State, Tera, TeraResult, Value};
 
 use super::{Shape, names};
+use crate::release::PackageCondition;
 use model::Digest;
 use model::diagnostic::{Mistake, Mistakes, Place, Source};
 
@@ -20,7 +21,7 @@ const NAME: &str = "template";
 /// additional filters: `bytes` reads an amount of memory, and `settings` the options of a command; `json`, `property` and
 /// `unit_word` quote a value for JSON, for properties of Java, and as a word of a command line in a unit file; `rendezvous_hash`
 /// selects one of several records for a key. The test `matching` compares a text with a regular expression, `overlapping` a network
-/// with another.
+/// with another; `having` asks for a package of the release.
 #[derive(Clone)]
 pub struct Template {
     texts: Texts,
@@ -73,6 +74,7 @@ impl Template {
         tera.register_filter("rendezvous_hash", rendezvous_hash);
         tera.register_filter("settings", settings);
         tera.register_filter("unit_word", |text: &str, _: Kwargs, _: &State| unit_word(text));
+        tera.register_test("having", having);
         tera.register_test("matching", matching);
         tera.register_test("overlapping", overlapping);
         let added = tera.set_delimiters(delimiters()).and_then(|()| tera.add_raw_templates(texts.iter()));
@@ -219,6 +221,13 @@ fn settings(words: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<Value> {
         .map(|(name, text)| (name, text.parse::<bool>().map_or(text.into(), Into::into)))
         .collect();
     Value::try_from_serializable(&values)
+}
+
+/// The test `having(package, min, below, supports)`: whether `cluster.packages` fulfils a [`PackageCondition`].
+fn having(packages: Value, kwargs: Kwargs, _: &State) -> TeraResult<bool> {
+    let packages = serde_json::to_value(&packages).and_then(serde_json::from_value);
+    let packages = packages.map_err(|_| Error::message("`having` is a test of `cluster.packages`"))?;
+    Ok(kwargs.deserialize::<PackageCondition>()?.holds(&packages))
 }
 
 /// The test `matching(pat)`: whether a regular expression matches the whole text.

@@ -44,7 +44,7 @@ fn what_daemons_refuse_is_found_offline() {
         ("marathon_options = { http_credential = \"a:b\" }", "did you mean `http_credentials`?"),
         ("marathon_java_options = [\"-Xms1g -Xmx2g\"]", "each option as a text of its own"),
         ("mesos_agent_isolation = [\"cgroup/cpu\"]", "cgroups/cpu"),
-        ("mesos_agent_flags = { docker_puller = \"x\" }", "it is there in release `0.26`"),
+        ("mesos_agent_flags = { docker_puller = \"x\" }", "it is there in mesos before 0.27"),
         ("mesos_agent_flags = { \"--gc_delay\" = \"1days\" }", "without `-` in front"),
         (
             "mesos_master_flags = { weights = \"a=2,b=1\", roles = \"a\" }",
@@ -102,7 +102,7 @@ fn what_daemons_refuse_is_found_offline() {
         ("docker_hosts = [\"unix:///run/x.sock\", \"tcp://127.0.0.1:31500\"]", "port 31500 of Docker's API"),
         ("docker_hosts = [\"tcp://0.0.0.0\"]", "an address with its port"),
         ("zookeeper_settings = { \"metricsProvider.httpPort\" = 8080 }", "on which `marathon` listens"),
-        ("marathon_zk_protected = true", "Marathon 1.1 of release 0.28 cannot protect"),
+        ("marathon_zk_protected = true", "of the release cannot protect"),
         (
             "marathon_options = { http_credentials = \"a:b\" }",
             "all users of the host could read the password",
@@ -228,6 +228,7 @@ mesos_agent_resources = { disk = 5, "gpus(*)" = "{gpu-0, gpu-1}", ports = "[2000
     // Each release has flags of its own.
     let older = SMALL
         .replace("0.28", "0.26")
+        .replace("[vars]", "[packages]\nprovided = [\"calicoctl\", \"docker\", \"etcd\", \"marathon\", \"mesos-dns\", \"zookeeper\"]\n[vars]")
         .replace("[vars]", "[vars]\nmesos_agent_flags = { docker_puller = \"x\" }");
     assert_eq!(mistakes(&older), "");
 }
