@@ -2,6 +2,7 @@
 
 import logging
 import os
+import socket
 import threading
 import time
 import uuid
@@ -22,8 +23,10 @@ class Master:
         self.leader, self.elected_time, self.recovered = None, None, False
         self.lock, self.agents = threading.RLock(), {}
         self.credentials = read_json(flags["credentials"])["credentials"] if flags["credentials"] else []
-        # The data that this master publishes in ZooKeeper.
-        self.published = {"address": list(identity.address), "id": self.id, "pid": identity.pid}
+        # The MasterInfo that this master publishes in ZooKeeper; its own `ip` is the four bytes as a number.
+        address = {"hostname": identity.hostname, "ip": identity.ip, "port": identity.address[1]}
+        self.published = address | {"address": address, "id": self.id, "pid": identity.pid, "version": VERSION}
+        self.published["ip"] = int.from_bytes(socket.inet_aton(identity.ip), "little")
 
     def leads(self):
         """Returns whether this master is the leader."""

@@ -17,11 +17,13 @@ class Network:
         self.commands = commands
         # The hook adds the host's name. Without the hook, the plugin reports the name as missing.
         self.host = {"hostname": socket.gethostname()} if hooked else {}
+        # The addresses of containers. Like net-modules, this recovers nothing after a restart of the agent.
+        self.known = {}
 
     def call(self, command, **args):
         """Calls the plugin and returns its answer."""
         kind = "ipam_command" if command in ("allocate", "release") else "isolator_command"
-        program, call = self.commands[kind], json.dumps({"command": command, "args": args | self.host})
+        program, call = self.commands[kind], json.dumps({"command": command, "args": args})
         try:
             ran = subprocess.run([program], input=call, stdout=subprocess.PIPE, text=True, check=False)
             told = json.loads(ran.stdout)
@@ -33,14 +35,17 @@ class Network:
 
     def allocate(self, container, groups, labels):
         """Allocates an address for a container."""
-        return self.call("allocate", uid=container, netgroups=groups, labels=labels, num_ipv4=1, num_ipv6=0)["ipv4"]
+        own = {"netgroups": groups, "labels": labels, "num_ipv4": 1, "num_ipv6": 0}
+        self.known[container] = self.call("allocate", uid=container, **own, **self.host)["ipv4"]
+        return self.known[container]
 
     def isolate(self, container, groups, labels, pid, addresses):
         """Connects the network namespace of a process."""
         own = {"netgroups": groups, "labels": labels, "ipv4_addrs": addresses, "ipv6_addrs": []}
-        self.call("isolate", container_id=container, pid=pid, **own)
+        self.call("isolate", container_id=container, pid=pid, **own, **self.host)
 
     def clear(self, container):
-        """Removes the network of a container, and releases its addresses."""
-        self.call("cleanup", container_id=container)
-        self.call("release", uid=container)
+        """Releases the addresses of a known container, and then removes its network."""
+        if container in self.known:
+            self.call("release", ips=self.known.pop(container))
+            self.call("cleanup", container_id=container, **self.host)

@@ -52,22 +52,25 @@ def run(*words):
     return subprocess.run(words, check=False, **how)
 
 
-def docker_line(docker, record):
+def docker(flags):
+    """Returns the beginning of every command for Docker."""
+    return [flags["docker"], "-H", f"unix://{flags['docker_socket'] or '/var/run/docker.sock'}"]
+
+
+def docker_line(flags, record):
     """Returns the `docker run` command for a task."""
     app, image = record["app"], record["app"]["container"]["docker"]
     parameters, network = image.get("parameters") or [], image.get("network") or "HOST"
-    line = [docker, "run", "--name", record["docker"], "-v", f"{record['sandbox']}:{DOCKERS_SANDBOX}"]
+    line = [*docker(flags), "run", "-v", f"{record['sandbox']}:{DOCKERS_SANDBOX}"]
     line += ["--cpu-shares", str(max(2, round(1024 * app["cpus"]))), "--memory", f"{max(4, round(app['mem']))}m"]
     for key, value in (record["environment"] | {"MESOS_SANDBOX": DOCKERS_SANDBOX}).items():
         line += ["-e", f"{key}={value}"]
-    # docker accepts only one network: that in the parameters takes precedence over the definition's own.
-    if not any(parameter["key"] in ("net", "network") for parameter in parameters):
-        line += ["--net", network.lower()]
+    # Also if a parameter names another network, which Docker refuses.
+    line += ["--net", network.lower(), *(f"--{parameter['key']}={parameter['value']}" for parameter in parameters)]
     for mapping, port in zip(image.get("portMappings") or [] if network == "BRIDGE" else [], record["ports"]):
         line += ["-p", f"{port}:{mapping.get('containerPort') or port}/{mapping.get('protocol', 'tcp')}"]
-    line += [f"--{parameter['key']}={parameter['value']}" for parameter in parameters]
-    shell = ["--entrypoint", "/bin/sh", image["image"], "-c", app["cmd"]]
-    return [*line, *(shell if app["cmd"] else [image["image"], *(app["args"] or [])])]
+    line += ["--entrypoint", "/bin/sh"] if app["cmd"] else []
+    return [*line, "--name", record["docker"], image["image"], *(["-c", app["cmd"]] if app["cmd"] else app["args"] or [])]
 
 
 class Task:
@@ -165,7 +168,6 @@ class Tasks(dict):
         own = task.record["own_network"]
         try:
             if own:
-                # Stored at once, so that the addresses are released even after a failure.
                 task.note(addresses=self.network.allocate(*task.network))
             started = run(*self.unit_line(task))
             if started.returncode != 0:
@@ -189,7 +191,7 @@ class Tasks(dict):
         line += [f"--property=StandardError=append:{record['sandbox']}/stderr"]
         line += ["--property=PrivateNetwork=yes"] if record["own_network"] else []
         if record["docker"]:
-            words = docker_line(self.flags["docker"], record)
+            words = docker_line(self.flags, record)
         else:
             line += [f"--setenv={key}={value}" for key, value in record["environment"].items()]
             line += [f"--uid={app['user']}"] if app.get("user") else []
@@ -225,7 +227,7 @@ class Tasks(dict):
             addresses = task.record["addresses"]
             if task.state == "TASK_STAGING" and task.record["docker"]:
                 # Docker knows whether the container is running, and its addresses.
-                shown = run(self.flags["docker"], "inspect", "-f", DOCKERS_ADDRESSES, task.record["docker"]).stdout
+                shown = run(*docker(self.flags), "inspect", "-f", DOCKERS_ADDRESSES, task.record["docker"]).stdout
                 addresses = shown.split()[1:] if shown.startswith("true") else None
             if task.state == "TASK_STAGING" and addresses is not None:
                 task.note("TASK_RUNNING", addresses=addresses)
@@ -246,8 +248,8 @@ class Tasks(dict):
     def clear(self, task):
         """Removes the remains of a task, except its sandbox."""
         if name := task.record["docker"]:
-            run(self.flags["docker"], "stop", "-t", "3", name)
-            run(self.flags["docker"], "rm", "-f", "-v", name)
+            run(*docker(self.flags), "stop", "-t", "3", name)
+            run(*docker(self.flags), "rm", "-f", "-v", name)
         run("systemctl", "stop", task.unit)
         run("systemctl", "reset-failed", task.unit)
         if task.record["own_network"] and self.network.commands:

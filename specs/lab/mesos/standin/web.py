@@ -101,6 +101,8 @@ def parsed(body):
 
 def ask(method, address, path, value=None):
     """Returns the JSON of an answer with status 200. Raises an Answer for another one, an OSError without any."""
+    if isinstance(address, dict):  # as in a master's node in ZooKeeper
+        address = (address["ip"], address["port"])
     connection = http.client.HTTPConnection(*address, timeout=PATIENCE)
     if Tls.client:
         connection = http.client.HTTPSConnection(*address, timeout=PATIENCE, context=Tls.client)
