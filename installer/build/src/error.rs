@@ -61,8 +61,13 @@ pub enum BuildError {
     #[error(transparent)]
     Source(#[from] SourceError),
     /// Several sources are unavailable.
-    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
-    Sources(Vec<SourceError>),
+    #[error("{}", problems.join("\n"))]
+    Sources {
+        /// The problem of each, with its remedy.
+        problems: Vec<String>,
+        /// Whether a server is among the causes.
+        unreachable: bool,
+    },
     /// The chosen back end is not installed.
     #[error(
         "--backend {backend} needs {programs}, which is not here\n{remedy}, or build with --backend host."
@@ -196,7 +201,7 @@ impl BuildError {
                 | Self::File { .. }
                 | Self::MissingTools { .. }
                 | Self::Source(SourceError::Unavailable { .. } | SourceError::Data(_))
-                | Self::Sources(_)
+                | Self::Sources { unreachable: false, .. }
                 | Self::FolderName { .. }
                 | Self::NoBackend { .. }
                 | Self::NoSpace { .. }

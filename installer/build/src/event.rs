@@ -1,5 +1,7 @@
 //! Events of a build.
 
+use std::collections::BTreeMap;
+
 use camino::Utf8PathBuf;
 use serde::Serialize;
 
@@ -138,4 +140,6 @@ pub struct Summary {
     pub unchanged: usize,
     /// The number of files that differ from the new build, for `build --verify`.
     pub different: usize,
+    /// The packages that were left out for an unavailable source, each with the reason and the remedy.
+    pub missing: BTreeMap<PackageName, String>,
 }

@@ -7,7 +7,7 @@ use super::environment::{Environment, Installed};
 use super::release::{Recipe, Release};
 use super::spec::{self, RenderedSpec};
 use super::{BuildError, Request};
-use crate::sources::{self, SourceError, SourceFile, SourceRequest};
+use crate::sources::SourceFile;
 use cluster::repository::{PackageBuild, SourceRecord};
 use model::{Digest, PackageName};
 
@@ -50,19 +50,17 @@ pub(super) struct BuildHost<'a> {
     pub(super) backend: Option<String>,
 }
 
-/// Obtains the sources and renders the specs of `packages`, which must be in dependency order.
+/// Renders the specs of `packages`, which must be in dependency order.
 pub(super) fn prepare(
     request: &Request<'_>,
     release: &Release,
     distro: &Distro,
-    packages: &[&PackageName],
+    packages: Vec<(&PackageName, Vec<SourceFile>)>,
     build_host: &BuildHost<'_>,
 ) -> Result<Vec<Job>, BuildError> {
     let mut jobs: Vec<Job> = Vec::new();
-    let mut obtained = obtain(request, release, packages)?;
-    for name in packages {
-        let Some(recipe) = release.packages.get(*name) else { continue };
-        let sources = obtained.remove(name).unwrap_or_default();
+    for (name, sources) in packages {
+        let Some(recipe) = release.packages.get(name) else { continue };
         let names: Vec<_> = sources.iter().map(|source| source.name.clone()).collect();
         let needs = jobs.iter().filter(|job| recipe.needs.contains(&job.package));
         let needs: Vec<_> = needs.map(|job| (job.package.clone(), job.key)).collect();
@@ -73,7 +71,7 @@ pub(super) fn prepare(
             .map(|installed| installed.closure(packages.iter().map(String::as_str)))
             .unwrap_or_default();
         let mut job = Job {
-            package: (*name).clone(),
+            package: name.clone(),
             version: recipe.version.clone(),
             compiles: recipe.build_requires.contains("c++") || recipe.build_requires.contains("make"),
             spec,
@@ -89,32 +87,6 @@ pub(super) fn prepare(
         jobs.push(job);
     }
     Ok(jobs)
-}
-
-/// The sources of each package. All unavailable sources are reported at once; of an unreachable server only the
-/// first.
-fn obtain<'a>(
-    request: &Request<'_>,
-    release: &Release,
-    packages: &[&'a PackageName],
-) -> Result<BTreeMap<&'a PackageName, Vec<SourceFile>>, BuildError> {
-    let mut obtained: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    let mut missing = Vec::new();
-    for package in packages {
-        let Some(recipe) = release.packages.get(*package) else { continue };
-        for (name, source) in &recipe.sources {
-            let wanted = SourceRequest { package, version: &recipe.version, name, source };
-            match sources::obtain(request.data, &wanted, request.sources) {
-                Ok(files) => obtained.entry(*package).or_default().extend(files),
-                Err(error @ SourceError::Unavailable { .. }) => missing.push(error),
-                Err(error) => return Err(error.into()),
-            }
-        }
-    }
-    match missing.len() {
-        0 => Ok(obtained),
-        _ => Err(BuildError::Sources(missing)),
-    }
 }
 
 /// The distribution packages that a build of `recipe` uses.

@@ -39,6 +39,7 @@ pub mod sources;
 mod space;
 mod spec;
 mod start;
+mod supply;
 mod tools;
 mod verify;
 mod watch;
@@ -64,6 +65,7 @@ use job::BuildHost;
 use publish::OutputFolder;
 use run::{Run, RunContext};
 use sign::Signer;
+use supply::Supply;
 
 /// What to build, with which inputs, and where the output goes.
 #[derive(Debug, Clone, Copy)]
@@ -96,7 +98,8 @@ pub struct Request<'a> {
     pub cancel: &'a AtomicBool,
 }
 
-/// Builds the packages whose inputs have changed and publishes the repository.
+/// Builds the packages whose inputs have changed and publishes the repository. Packages whose sources are
+/// unavailable are left out, and listed in the summary.
 ///
 /// # Errors
 /// The request or the data are invalid, the machine misses a prerequisite, or a package failed to build.
@@ -122,7 +125,8 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
     });
     let (builder, installed) = start::builder(request, &release, &distro, &selected)?;
     let build_host = BuildHost { installed: installed.as_ref(), backend: builder.input() };
-    let jobs = job::prepare(request, &release, &distro, &selected, &build_host)?;
+    let Supply { ready, missing } = supply::obtain(request, &release, &selected, observe)?;
+    let jobs = job::prepare(request, &release, &distro, ready, &build_host)?;
     let run = Run::new(
         RunContext {
             request,
@@ -137,7 +141,7 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
     );
     if !request.explain.is_empty() {
         run.explain(request.explain, observe);
-        return Ok(run.summary());
+        return Ok(run.summary(missing));
     }
     run.unchanged().for_each(|package| observe(BuildEvent::PackageUnchanged { package: package.clone() }));
     if run.must_publish() {
@@ -147,7 +151,7 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
         run.publish()?;
         observe(BuildEvent::Published { folder: place.folder.clone() });
     }
-    Ok(run.summary())
+    Ok(run.summary(missing))
 }
 
 /// Reads `/etc/os-release` of this machine.

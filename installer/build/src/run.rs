@@ -95,7 +95,7 @@ impl<'a> Run<'a> {
     }
 
     /// The totals of this run.
-    pub(super) fn summary(&self) -> Summary {
+    pub(super) fn summary(&self, missing: BTreeMap<PackageName, String>) -> Summary {
         Summary {
             release: self.setting.release.name.clone(),
             distro: self.setting.distro.id.clone(),
@@ -103,6 +103,7 @@ impl<'a> Run<'a> {
             built: self.todo.len(),
             unchanged: self.unchanged().count(),
             different: 0,
+            missing,
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{BuildError, Release};
-use crate::sources::{Options, Source, SourceRequest, is_here};
+use crate::sources::{Options, Source, SourceRequest, is_here, is_pinned};
 use model::PackageName;
 
 impl Release {
@@ -41,12 +41,22 @@ impl Release {
         }
         let (mut requested, mut left_out) = (Vec::new(), Vec::new());
         for (package, recipe) in &self.packages {
-            let missing = recipe.sources.iter().find_map(|(name, source)| match source {
-                Source::Given { file, how } => {
-                    let wanted = SourceRequest { package, version: &recipe.version, name, source };
-                    (!is_here(&wanted, options)).then(|| format!("{how}; then --source {name}={file}"))
-                }
-                _ => None,
+            let missing = recipe.sources.iter().find_map(|(name, source)| {
+                let remedy = match source {
+                    Source::Given { file, how } => format!("{how}; then --source {name}={file}"),
+                    // Hosts can pull an image, so a lock without it is sufficient.
+                    Source::Image { path: None, .. }
+                        if !is_pinned(source, options) && !options.overrides.contains_key(name) =>
+                    {
+                        format!(
+                            "calico-mesos-install sources lock --release {}, or --source {name}=ARCHIVE",
+                            self.name
+                        )
+                    }
+                    _ => return None,
+                };
+                let wanted = SourceRequest { package, version: &recipe.version, name, source };
+                (!is_here(&wanted, options)).then_some(remedy)
             });
             match missing {
                 None => requested.push(package.to_string()),

@@ -37,7 +37,9 @@ pub fn verify(
     let new = PackageSet::open(&summary.folder)
         .map_err(|error| BuildError::Verify { folder: summary.folder.clone(), problem: error.to_string() })?;
     let mut different = 0;
-    for (package, build) in &old.manifest.builds {
+    for (package, build) in
+        old.manifest.builds.iter().filter(|(name, _)| !summary.missing.contains_key(*name))
+    {
         let built = new.manifest.builds.get(package);
         for (file, compared) in compare(&old, build, &new, built)? {
             different += usize::from(!compared.is_empty());

@@ -7,6 +7,8 @@
     reason = "a test may stop at the first surprise"
 )]
 
+#[path = "sources/images.rs"]
+mod images;
 #[path = "sources/server.rs"]
 mod server;
 
@@ -48,14 +50,19 @@ impl Place {
     }
 
     fn run(&self, verb: &str, more: &[&str]) -> Finished {
+        self.run_with(&[], verb, more)
+    }
+
+    fn run_with(&self, environment: &[(&str, &str)], verb: &str, more: &[&str]) -> Finished {
         let path = std::env::var("PATH").unwrap();
         let output = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"))
             .current_dir(&self.folder)
+            .env_clear()
+            .envs(environment.iter().copied())
             // A test can replace programs.
             .env("PATH", format!("{}/programs:{path}", self.folder))
             .args(["--data", "data", "sources", verb, "--release", "t", "--cache", "store"])
             .args(more)
-            .env_remove("http_proxy")
             .output()
             .unwrap();
         Finished {
@@ -291,6 +298,52 @@ fn a_given_file_is_pinned_at_its_first_use() {
 }
 
 #[test]
+fn a_lock_of_a_later_version_is_refused_and_kept() {
+    let place = Place::new(&download("https://127.0.0.1:1/thing"));
+    let later = "format = 3\nfiles = []\n";
+    place.write("data/specs/sources.lock", later.as_bytes());
+    place.write("thing", b"mine");
+    let refused = place.run("lock", &["--source", "thing=thing"]);
+    assert_eq!(refused.status, 2);
+    assert!(refused.stderr.contains("update the tool"), "{}", refused.stderr);
+    assert_eq!(place.lock(), later);
+}
+
+#[test]
+fn what_is_there_is_locked_although_another_source_is_gone() {
+    let server = Server::new();
+    let url = server.put("/thing", Answer::File(b"first".to_vec(), "\"one\""));
+    let gone = download(&format!("{}/gone", server.url)).replace("sources.thing", "sources.gone");
+    let place = Place::new(&format!("{gone}\n{}", download(&url)));
+    let locked = place.run("lock", &[]);
+    assert_eq!(locked.status, 1);
+    assert!(locked.stderr.contains("--source gone=FILE"), "{}", locked.stderr);
+    assert!(place.lock().contains(&sha256(b"first")), "{}", place.lock());
+}
+
+#[test]
+fn one_proxy_setting_reaches_every_program() {
+    let image = "[packages.thing.sources.thing]\nkind = \"image\"\nimage = \"upstream.invalid/thing:1\"";
+    let url = "https://upstream.invalid/thing";
+    for source in [download(url), git_source(url, &"a".repeat(40)), image.to_owned()] {
+        let verb = if source == image { "lock" } else { "fetch" };
+        for name in ["https_proxy", "HTTPS_PROXY", "HTTP_PROXY"] {
+            let proxy = Server::new();
+            assert_eq!(Place::new(&source).run_with(&[(name, &proxy.url)], verb, &[]).status, 1);
+            assert!(proxy.asked().contains(&"upstream.invalid:443".to_owned()), "{name}: {source}");
+        }
+    }
+    let (proxy, server) = (Server::new(), Server::new());
+    let url = format!("{}/thing", server.url);
+    for source in [download(&url), git_source(&url, &"a".repeat(40))] {
+        let (before, environment) =
+            (server.asked(), [("HTTP_PROXY", &*proxy.url), ("NO_PROXY", "a.invalid, 127.0.0.1")]);
+        Place::new(&source).run_with(&environment, "fetch", &[]);
+        assert!(proxy.asked().is_empty() && server.asked() != before, "{source}");
+    }
+}
+
+#[test]
 fn offline_means_that_nobody_is_asked() {
     let server = Server::new();
     let url = server.put("/thing", Answer::File(b"first".to_vec(), "\"one\""));
@@ -313,6 +366,10 @@ fn names_stay_inside_the_folder_of_sources() {
         (download("https://example.org/a/.."), "has no name"),
         (format!("{}\nfile = \"../../etc/passwd\"", download("https://example.org/a")), "has no name"),
         (download("file:///etc/passwd"), "is not an address"),
+        (images::source("calico/node:v1", None), "is not the full name"),
+        (images::source("127.0.0.1:1/node", None), "is not the full name"),
+        (images::source("127.0.0.1:1/node:v1", Some("/a/../b")), "is not a path"),
+        (images::source("127.0.0.1:1/node:v1", Some("/a b")), "has no name"),
         (
             "[packages.thing.sources.\"../x\"]\nkind = \"folder\"\npath = \"lab\"".to_owned(),
             "name of a source",

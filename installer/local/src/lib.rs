@@ -10,6 +10,7 @@ mod error;
 mod lock;
 mod private;
 pub mod program;
+pub mod proxy;
 mod regular;
 mod replace;
 

@@ -9,6 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use camino::Utf8Path;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
+use crate::proxy;
+
 /// Why a local program failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ProgramError {
@@ -41,11 +43,13 @@ pub enum ProgramError {
 pub fn command(name: &str) -> Command {
     let mut command = Command::new(name);
     command.env_clear().env("LC_ALL", "C.UTF-8").env("TZ", "UTC").stdin(Stdio::null());
-    for kept in ["PATH", "http_proxy", "https_proxy", "no_proxy"] {
-        if let Some(value) = std::env::var_os(kept) {
-            command.env(kept, value);
-        }
-    }
+    command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+    let proxies = [
+        ("http_proxy", proxy::address("http")),
+        ("https_proxy", proxy::address("https")),
+        ("no_proxy", proxy::exceptions()),
+    ];
+    command.envs(proxies.into_iter().filter_map(|(name, value)| Some((name, value?))));
     command
 }
 

@@ -74,7 +74,7 @@ impl<W: Write> Archive<W> {
 
 #[cfg(test)]
 #[path = "../../../cli/tests/common/fuzz.rs"]
-mod fuzz;
+pub(super) mod fuzz;
 
 #[cfg(test)]
 mod tests {

@@ -7,6 +7,7 @@ use camino::Utf8PathBuf;
 use super::event::SourceLocation;
 use super::file::{Content, TreeFile};
 use super::{Lock, Origin, SourceError, SourceEvent, SourceFile, SourceRequest, tree};
+use model::Digest;
 
 /// The operator's options for sources, common to a run.
 #[derive(Debug, Clone)]
@@ -39,11 +40,13 @@ pub struct Obtained {
     pub how: SourceLocation,
     /// Its files.
     pub files: Vec<SourceFile>,
+    /// The digest of the manifest, for an image from a registry.
+    pub manifest: Option<Digest>,
 }
 
 impl Obtained {
     pub(super) fn one(how: SourceLocation, file: SourceFile) -> Self {
-        Self { how, files: vec![file] }
+        Self { how, files: vec![file], manifest: None }
     }
 }
 

@@ -4,11 +4,12 @@ use std::io::{self, Read as _, Write as _};
 use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
-use ureq::Agent;
 use ureq::http::{Response, StatusCode, header};
 use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
+use ureq::{Agent, Proxy};
 
 use super::limits::SLOWEST;
+use local::proxy;
 
 /// The maximum number of attempts that make progress.
 const ATTEMPTS: u32 = 6;
@@ -30,18 +31,40 @@ pub(super) enum DownloadError {
     Io(#[from] io::Error),
 }
 
-/// An HTTP client with the system's trusted certificates and the proxy of the environment.
-pub(super) fn agent() -> Agent {
+/// An HTTP client for `url`, with the system's trusted certificates and the proxy of the environment.
+pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
+    let scheme = if url.starts_with("https://") { "https" } else { "http" };
+    // The address is not shown, since it can contain a password.
+    let invalid = |_| DownloadError::Unreachable(format!("{scheme}_proxy is not the address of a proxy"));
+    let proxy =
+        proxy::address(scheme).map(|address| with_exceptions(&address)).transpose().map_err(invalid)?;
     let tls =
         TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(RootCerts::PlatformVerifier).build();
-    Agent::config_builder()
+    let config = Agent::config_builder()
+        .proxy(proxy)
         .tls_config(tls)
         .http_status_as_error(false)
         .timeout_connect(Some(Duration::from_secs(20)))
         .timeout_recv_response(Some(Duration::from_secs(60)))
         .user_agent(concat!("calico-mesos-install/", env!("CARGO_PKG_VERSION")))
-        .build()
-        .into()
+        .build();
+    Ok(config.into())
+}
+
+/// The proxy at `address`. As in the other programs, a name in `no_proxy` includes its subdomains.
+fn with_exceptions(address: &str) -> Result<Proxy, ureq::Error> {
+    let parsed = Proxy::new(address)?;
+    let mut proxy = Proxy::builder(parsed.protocol()).host(parsed.host()).port(parsed.port());
+    if let Some(name) = parsed.username() {
+        proxy = proxy.username(name);
+    }
+    if let Some(password) = parsed.password() {
+        proxy = proxy.password(password);
+    }
+    for name in proxy::exceptions().unwrap_or_default().split([',', ' ']).filter(|name| !name.is_empty()) {
+        proxy = proxy.no_proxy(name).no_proxy(&format!(".{name}"));
+    }
+    proxy.build()
 }
 
 /// Downloads `url` to `partial`, resuming an earlier download, also of another process. `progress` receives the
@@ -180,7 +203,8 @@ mod tests {
         });
         let folder = tempfile::tempdir().unwrap();
         let partial = Utf8Path::from_path(folder.path()).unwrap().join("partial");
-        let ended = download(&agent(), &url, &partial, 1 << 20, Duration::from_secs(1), &|_, _| {});
+        let ended =
+            download(&agent(&url).unwrap(), &url, &partial, 1 << 20, Duration::from_secs(1), &|_, _| {});
         assert!(matches!(ended, Err(DownloadError::Unreachable(_))), "{ended:?}");
         let (_stream, listener) = server.join().unwrap();
         listener.set_nonblocking(true).unwrap();

@@ -37,7 +37,7 @@ pub fn fetch(
 fn event(wanted: &SourceRequest<'_>, obtained: &Result<Obtained, SourceError>) -> SourceEvent {
     let source = wanted.name.to_owned();
     match obtained {
-        Ok(Obtained { how, files }) => {
+        Ok(Obtained { how, files, .. }) => {
             let file = |file: &super::SourceFile| ObtainedFile {
                 name: file.name.clone(),
                 sha256: file.digest,
@@ -45,6 +45,6 @@ fn event(wanted: &SourceRequest<'_>, obtained: &Result<Obtained, SourceError>) -
             };
             SourceEvent::SourceObtained { source, how: *how, files: files.iter().map(file).collect() }
         }
-        Err(error) => SourceEvent::SourceFailed { source, error: with_causes(error) },
+        Err(error) => SourceEvent::SourceFailed { source, error: with_causes(error) + &wanted.remedy() },
     }
 }

@@ -21,26 +21,15 @@ pub(super) fn obtain(
     sha256: Option<Digest>,
     file: Option<&str>,
 ) -> Result<Obtained, SourceError> {
-    let options = context.options;
-    let name = file_name(url, file);
-    let locked = options.lock.get(url).filter(|locked| sha256.is_none_or(|sha256| sha256 == locked.sha256));
-    let expected = sha256.or(locked.map(|locked| locked.sha256));
-    // Upstream may have replaced the recorded file by a longer one, whose digest is to be named.
-    let limit = locked.map_or(LARGEST, |locked| locked.size.saturating_mul(2).saturating_add(1 << 20));
-    let wanted = WantedFile { context, url, name, expected, limit, store: Store::new(&options.store) };
-    if let Some(path) = options.overrides.get(context.wanted.name) {
+    let wanted = WantedFile::new(context, url, sha256, file_name(url, file));
+    if let Some(path) = context.options.overrides.get(context.wanted.name) {
         return wanted.given(path);
     }
-    if expected.is_none() && context.strict {
-        return Err(context.wanted.unavailable(format!(
-            "nothing says what {url} must be: upstream publishes no checksum, and none is locked\n\
-             Record what is there, once you trust it: calico-mesos-install sources lock --release NAME"
-        )));
-    }
+    wanted.require_pin()?;
     if let Some(kept) = wanted.stored().map_err(|error| wanted.io(error))? {
         return Ok(wanted.obtained(SourceLocation::Store, kept.path, kept.digest));
     }
-    wanted.fetch()
+    wanted.fetch(|| wanted.downloaded(url, SourceLocation::Upstream))
 }
 
 /// Whether a download from the URL is protected against modification on the way: by TLS, or because it stays on this
@@ -75,7 +64,8 @@ pub(super) fn verify(
     )))
 }
 
-struct WantedFile<'a> {
+/// A file that is pinned by its digest.
+pub(super) struct WantedFile<'a> {
     context: &'a Context<'a>,
     url: &'a str,
     name: &'a str,
@@ -85,9 +75,43 @@ struct WantedFile<'a> {
     store: Store,
 }
 
-impl WantedFile<'_> {
+impl<'a> WantedFile<'a> {
+    /// The file `name`, whose key in the lock is `url`.
+    pub(super) fn new(context: &'a Context<'a>, url: &'a str, sha256: Option<Digest>, name: &'a str) -> Self {
+        let options = context.options;
+        let locked =
+            options.lock.get(url).filter(|locked| sha256.is_none_or(|sha256| sha256 == locked.sha256));
+        let expected = sha256.or(locked.map(|locked| locked.sha256));
+        // Upstream may have replaced the recorded file by a longer one, whose digest is to be named.
+        let limit = locked.map_or(LARGEST, |locked| locked.size.saturating_mul(2).saturating_add(1 << 20));
+        Self { context, url, name, expected, limit, store: Store::new(&options.store) }
+    }
+
+    /// Refuses a file without a known digest for a build.
+    pub(super) fn require_pin(&self) -> Result<(), SourceError> {
+        if self.expected.is_some() || !self.context.strict {
+            return Ok(());
+        }
+        Err(self.context.wanted.unavailable(format!(
+            "nothing says what {} must be: upstream publishes no checksum, and none is locked\n\
+             Record what is there, once you trust it: calico-mesos-install sources lock --release NAME",
+            self.url
+        )))
+    }
+
+    /// A temporary folder in the store, with its path.
+    pub(super) fn scratch(&self) -> Result<(tempfile::TempDir, Utf8PathBuf), SourceError> {
+        self.store.scratch().map_err(|error| self.io(error))
+    }
+
+    /// Moves a file that was taken out of one of the operator's into the store.
+    pub(super) fn kept_of_operator(&self, file: StoredFile, shown: &str) -> Result<Obtained, SourceError> {
+        self.check(&file, shown, SourceLocation::Local)?;
+        self.given(&self.store.keep(file).map_err(|error| self.io(error))?.path)
+    }
+
     /// The operator's replacement: the file, or a folder that contains it.
-    fn given(&self, path: &Utf8Path) -> Result<Obtained, SourceError> {
+    pub(super) fn given(&self, path: &Utf8Path) -> Result<Obtained, SourceError> {
         let inside = path.join(self.name);
         let path = if path.is_dir() { &inside } else { path };
         if !path.is_file() {
@@ -113,8 +137,11 @@ impl WantedFile<'_> {
         }
     }
 
-    /// Fetches the file from a mirror or upstream. Mirrors are used only for files with a known digest.
-    fn fetch(&self) -> Result<Obtained, SourceError> {
+    /// Fetches the file from a mirror, or with `upstream`. Mirrors are used only for files with a known digest.
+    pub(super) fn fetch(
+        &self,
+        upstream: impl Fn() -> Result<Obtained, SourceError>,
+    ) -> Result<Obtained, SourceError> {
         self.context.search(self.url, |mirror| match mirror {
             Some(_) if self.expected.is_none() => {
                 let problem = format!("{} has no known digest, so mirrors are not used", self.url);
@@ -124,7 +151,7 @@ impl WantedFile<'_> {
             Some(Mirror::Url(url)) => {
                 self.downloaded(&format!("{url}/{}", self.name), SourceLocation::Mirror)
             }
-            None => self.downloaded(self.url, SourceLocation::Upstream),
+            None => upstream(),
         })
     }
 
@@ -150,7 +177,9 @@ impl WantedFile<'_> {
             let source = wanted.name.to_owned();
             (self.context.observe)(SourceEvent::SourceProgress { source, bytes, total });
         };
-        download(&agent(), from, &partial, self.limit, PATIENCE, &progress).map_err(|error| match error {
+        let done =
+            agent(from).and_then(|agent| download(&agent, from, &partial, self.limit, PATIENCE, &progress));
+        done.map_err(|error| match error {
             DownloadError::Io(error) => self.io(error),
             DownloadError::Unreachable(_) => wanted.unreachable(format!("cannot reach {from}: {error}")),
             DownloadError::Status(_) | DownloadError::TooLong(_) => {
@@ -178,7 +207,12 @@ impl WantedFile<'_> {
         Ok(self.obtained(how, kept.path, kept.digest))
     }
 
-    fn check(&self, file: &StoredFile, from: &str, how: SourceLocation) -> Result<(), SourceError> {
+    pub(super) fn check(
+        &self,
+        file: &StoredFile,
+        from: &str,
+        how: SourceLocation,
+    ) -> Result<(), SourceError> {
         let Some(expected) = self.expected.filter(|expected| *expected != file.digest) else { return Ok(()) };
         let StoredFile { digest, size, .. } = file;
         let remedy = match how {
@@ -192,7 +226,7 @@ impl WantedFile<'_> {
         )))
     }
 
-    fn obtained(&self, how: SourceLocation, path: Utf8PathBuf, digest: Digest) -> Obtained {
+    pub(super) fn obtained(&self, how: SourceLocation, path: Utf8PathBuf, digest: Digest) -> Obtained {
         let origin = Origin { uri: self.url.to_owned() };
         Obtained::one(
             how,
@@ -200,7 +234,7 @@ impl WantedFile<'_> {
         )
     }
 
-    fn io(&self, error: io::Error) -> SourceError {
+    pub(super) fn io(&self, error: io::Error) -> SourceError {
         SourceError::io(format!("keeping {} in {}", self.url, self.context.options.store), error)
     }
 }

@@ -1,18 +1,45 @@
 //! The lock file of sources: the digests of files without published checksum, recorded at their first download.
 //!
 //! ```toml
-//! ["https://example.org/web"]
+//! format = 2
+//!
+//! [files."https://example.org/web"]
 //! sha256 = "…"
 //! size = 12345
 //! ```
+//!
+//! Format 1 has no number, the records at the top level, and no `manifest`.
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use model::Digest;
+use model::{Digest, Format, LaterFormat};
+
 use model::diagnostic::{Document, Mistakes, Source};
+
+const FORMAT: Format = Format(2);
+
+/// The lock file since format 2.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Stored {
+    format: u32,
+    #[serde(default)]
+    files: BTreeMap<String, Locked>,
+}
+
+/// Why a lock file cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum LockError {
+    /// It has mistakes.
+    #[error(transparent)]
+    Mistakes(#[from] Mistakes),
+    /// A later version wrote the named file.
+    #[error("{0} {1}")]
+    Later(String, LaterFormat),
+}
 
 /// The recorded files by URL.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,6 +58,9 @@ pub struct Locked {
     /// The origin of the recorded file; lock files of earlier versions lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<LockOrigin>,
+    /// The SHA-256 digest of the manifest, for an image from a registry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub manifest: Option<Digest>,
 }
 
 /// The origin of a recorded file.
@@ -47,6 +77,7 @@ impl Locked {
     /// Whether both records describe the same file, independent of its origin.
     fn is_same_file(&self, other: &Self) -> bool {
         (self.sha256, self.size) == (other.sha256, other.size)
+            || (self.manifest.is_some() && self.manifest == other.manifest)
     }
 }
 
@@ -66,9 +97,14 @@ impl Lock {
     /// Parses a lock file.
     ///
     /// # Errors
-    /// All mistakes in it.
-    pub fn parse(source: &Source) -> Result<Self, Mistakes> {
-        Ok(Self { files: Document::read_whole(source)? })
+    /// All mistakes in it, or its format is a later one.
+    pub fn parse(source: &Source) -> Result<Self, LockError> {
+        let later = |later| LockError::Later(source.name().to_owned(), later);
+        let files = match FORMAT.of_toml(source.text()).map_err(later)? {
+            1 => Document::read_whole(source)?,
+            _ => Document::read_whole::<Stored>(source)?.files,
+        };
+        Ok(Self { files })
     }
 
     /// The record of a URL.
@@ -111,7 +147,9 @@ impl Lock {
             .to_owned();
         // Serialization cannot fail: the values are strings and numbers.
         text.push('\n');
-        text.push_str(&toml::to_string(&self.files).unwrap_or_default());
+        text.push_str(
+            &toml::to_string(&Stored { format: FORMAT.0, files: self.files.clone() }).unwrap_or_default(),
+        );
         text
     }
 }
@@ -123,7 +161,7 @@ mod tests {
     use super::*;
 
     fn seen(text: &str) -> Locked {
-        Locked { sha256: Digest::of(text), size: text.len() as u64, from: None }
+        Locked { sha256: Digest::of(text), size: text.len() as u64, from: None, manifest: None }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Upstream sources: downloads with checksums, git commits, folders, packages of the distribution.
+//! Upstream sources: downloads with checksums, git commits, images, folders, packages of the distribution.
 //!
 //! ```text
 //! what a release pins (Source) → override | store | mirror | upstream → SourceFile, verified → rpmbuild's SOURCES
@@ -17,11 +17,14 @@ mod fetch;
 mod file;
 mod files;
 mod git;
+mod image;
+mod layers;
 mod limits;
 mod lock;
 mod obtain;
 mod own_program;
 mod record;
+mod registry;
 mod source;
 mod store;
 mod tree;
@@ -31,7 +34,7 @@ pub use error::SourceError;
 pub use event::{ObtainedFile, SourceEvent, SourceLocation};
 pub use fetch::fetch;
 pub use file::{Origin, SourceFile};
-pub use lock::{Changed, Lock, LockOrigin, Locked};
-pub use obtain::{given_file, is_here, obtain, verify};
+pub use lock::{Changed, Lock, LockError, LockOrigin, Locked};
+pub use obtain::{given_file, is_here, is_pinned, obtain, verify};
 pub use record::{NewRecord, Recorded, record};
 pub use source::{Source, SourceRequest, is_file_name};

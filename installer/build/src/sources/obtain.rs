@@ -7,6 +7,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 use super::context::Context;
 use super::event::SourceLocation;
 use super::file::{Content, digest_of};
+use super::image::Image;
+use super::store::Store;
 use super::{
     LockOrigin, Locked, Mirror, Obtained, Options, Origin, Source, SourceError, SourceFile, SourceRequest,
     apt, commit, files, own_program, tree,
@@ -41,7 +43,17 @@ pub fn is_here(wanted: &SourceRequest<'_>, options: &Options) -> bool {
             files::stored_path(url, *sha256, options).is_some_and(|path| path.exists())
         }
         Source::Given { file, .. } => in_a_folder(file, options).is_some(),
+        Source::Image { .. } => Image::of(wanted.source).is_some_and(|image| {
+            let store = Store::new(&options.store);
+            image.stored(options).any(|digest| store.path(digest).exists())
+                || image.given(wanted, options).is_some()
+        }),
     }
+}
+
+/// Whether the lock has a record of a source.
+pub fn is_pinned(source: &Source, options: &Options) -> bool {
+    source.lock_key().is_some_and(|key| options.lock.get(&key).is_some())
 }
 
 /// The lock file's key and record of a given file; `None` for other kinds of sources and for missing files.
@@ -52,21 +64,27 @@ pub fn given_file(
     wanted: &SourceRequest<'_>,
     options: &Options,
 ) -> Result<Option<(String, Locked)>, SourceError> {
-    let Source::Given { file, .. } = wanted.source else { return Ok(None) };
-    let Some(path) = given_path(wanted, file, options) else { return Ok(None) };
+    let path = match wanted.source {
+        Source::Given { file, .. } => given_path(wanted, file, options),
+        source => Image::of(source).and_then(|image| image.given(wanted, options)),
+    };
+    let (Some(path), Some(file)) = (path, wanted.source.file()) else { return Ok(None) };
     let metadata =
         fs_err::metadata(&path).map_err(|source| SourceError::io(format!("reading {path}"), source))?;
     let from = Some(LockOrigin::Operator);
-    Ok(Some((given_key(file), Locked { sha256: digest_of(&path)?, size: metadata.len(), from })))
+    Ok(Some((
+        given_key(&file),
+        Locked { sha256: digest_of(&path)?, size: metadata.len(), from, manifest: None },
+    )))
 }
 
 /// The lock file's key of a given file.
-fn given_key(file: &str) -> String {
+pub(super) fn given_key(file: &str) -> String {
     format!("given:{file}")
 }
 
 /// The path of a given file, from `--source` or a local mirror.
-fn given_path(wanted: &SourceRequest<'_>, file: &str, options: &Options) -> Option<Utf8PathBuf> {
+pub(super) fn given_path(wanted: &SourceRequest<'_>, file: &str, options: &Options) -> Option<Utf8PathBuf> {
     let path = options.overrides.get(wanted.name).cloned().or_else(|| in_a_folder(file, options));
     path.filter(|path| path.is_file())
 }
@@ -100,10 +118,13 @@ impl Context<'_> {
             Source::Git { url, commit, exclude, .. } => commit::obtain(self, url, commit, exclude),
             Source::Download { url, sha256, file } => files::obtain(self, url, *sha256, file.as_deref()),
             Source::Given { file, how } => self.given(file, how),
+            Source::Image { image, path, file } => {
+                Image::new(image, path.as_deref(), file.as_deref()).obtain(self)
+            }
         }
     }
 
-    fn given(&self, file: &str, how: &str) -> Result<Obtained, SourceError> {
+    pub(super) fn given(&self, file: &str, how: &str) -> Result<Obtained, SourceError> {
         let (wanted, options) = (self.wanted, self.options);
         let path = given_path(wanted, file, options).ok_or_else(|| {
             wanted.unavailable(format!(
@@ -151,7 +172,7 @@ impl Context<'_> {
                 content: Content::File(deb.path),
             });
         }
-        Ok(Obtained { how: SourceLocation::Store, files })
+        Ok(Obtained { how: SourceLocation::Store, files, manifest: None })
     }
 
     fn folder(&self, data: &Data, path: &Utf8Path) -> Result<SourceFile, SourceError> {

@@ -37,5 +37,5 @@ pub(super) fn obtain(context: &Context<'_>, data: &Data) -> Result<Obtained, Sou
         origin: origin(),
         content: Content::Tree { top: "data".to_owned(), files },
     };
-    Ok(Obtained { how: SourceLocation::Local, files: vec![program, archive] })
+    Ok(Obtained { how: SourceLocation::Local, files: vec![program, archive], manifest: None })
 }

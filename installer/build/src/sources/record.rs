@@ -2,7 +2,7 @@
 
 use super::fetch::fetch;
 use super::files::is_authentic;
-use super::{Lock, LockOrigin, Locked, Options, Source, SourceError, SourceEvent, SourceRequest};
+use super::{Lock, LockOrigin, Locked, Options, Source, SourceError, SourceEvent, SourceRequest, given_file};
 use cluster::data::Data;
 use model::Digest;
 
@@ -26,6 +26,8 @@ pub struct NewRecord {
     pub url: String,
     /// The digest of the file.
     pub digest: Digest,
+    /// The digest of the manifest, for an image.
+    pub manifest: Option<Digest>,
     /// The origin of the file.
     pub from: LockOrigin,
 }
@@ -49,9 +51,9 @@ pub fn record(
     let is_given = |source: &SourceRequest<'_>| options.overrides.contains_key(source.name);
     let (mut trusted, mut recorded) = (Vec::new(), Recorded::default());
     for source in wanted {
-        let Source::Download { url, sha256: None, .. } = source.source else { continue };
+        let Some(url) = source.source.lock_key() else { continue };
         recorded.sources += 1;
-        if is_given(source) || is_authentic(url) {
+        if is_given(source) || is_authentic(&url) || matches!(source.source, Source::Image { .. }) {
             trusted.push(source.clone());
             continue;
         }
@@ -64,23 +66,24 @@ pub fn record(
         observe(SourceEvent::SourceFailed { source: name, error });
     }
     for (source, result) in trusted.iter().zip(fetch(data, &trusted, options, workers, observe)?) {
-        let Source::Download { url, .. } = source.source else { continue };
         let Ok(obtained) = result else {
             recorded.failed += 1;
             continue;
         };
-        let is_known = lock.get(url).is_some();
-        // The lock file of the data files was compared when the source was obtained.
-        if options.lock.get(url).is_some() && !is_known {
+        let (Some(url), Some(file)) = (source.source.lock_key(), obtained.files.first()) else { continue };
+        let from = if is_given(source) { LockOrigin::Operator } else { LockOrigin::Upstream };
+        let seen =
+            Locked { sha256: file.digest, size: file.size(), from: Some(from), manifest: obtained.manifest };
+        let (url, seen) = given_file(source, options)?.unwrap_or((url, seen));
+        // An existing record was compared when the source was obtained.
+        if options.lock.get(&url).is_some() {
             continue;
         }
-        let from = if is_given(source) { LockOrigin::Operator } else { LockOrigin::Upstream };
-        for file in &obtained.files {
-            lock.add(url, Locked { sha256: file.digest, size: file.size(), from: Some(from) })?;
-            if !is_known {
-                let (source, url) = (source.name.to_owned(), url.clone());
-                recorded.new.push(NewRecord { source, url, digest: file.digest, from });
-            }
+        let is_known = lock.get(&url).is_some();
+        lock.add(&url, seen)?;
+        if !is_known {
+            let (source, from) = (source.name.to_owned(), seen.from.unwrap_or(from));
+            recorded.new.push(NewRecord { source, url, digest: seen.sha256, manifest: seen.manifest, from });
         }
     }
     Ok(recorded)

@@ -6,7 +6,8 @@ use camino::Utf8PathBuf;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::SourceError;
+use super::image::Image;
+use super::{SourceError, registry};
 use model::{Digest, PackageName};
 
 /// The source of a component.
@@ -56,6 +57,15 @@ pub enum Source {
         /// The local file name, if it differs from the end of the URL.
         file: Option<String>,
     },
+    /// An image in a registry, or one file inside it. The lock file records the digest of its manifest.
+    Image {
+        /// Its name with registry and tag, such as `docker.io/calico/node:v0.20.0`.
+        image: String,
+        /// The absolute path of a file in the image. Without it, the spec gets an archive as `docker save` writes it.
+        path: Option<String>,
+        /// The local file name; by default the end of `path`, otherwise `NAME-TAG.tar`.
+        file: Option<String>,
+    },
     /// A file that upstream does not offer for download. The operator provides it with `--source` or in a folder of
     /// `--mirror`; until then, packages that need it are not built.
     Given {
@@ -69,7 +79,24 @@ pub enum Source {
 impl Source {
     /// Whether it is upstream's own code or program, which the operator can provide with `--source`.
     pub fn is_upstream(&self) -> bool {
-        matches!(self, Self::Git { .. } | Self::Download { .. } | Self::Given { .. })
+        matches!(self, Self::Git { .. } | Self::Download { .. } | Self::Image { .. } | Self::Given { .. })
+    }
+
+    /// Its key in the lock file, if that is what pins it.
+    pub fn lock_key(&self) -> Option<String> {
+        match self {
+            Self::Download { url, sha256: None, .. } => Some(url.clone()),
+            _ => Image::of(self).map(|image| image.key),
+        }
+    }
+
+    /// The name of its file in a mirror, if it is one file.
+    pub fn file(&self) -> Option<String> {
+        match self {
+            Self::Download { url, file, .. } => Some(file_name(url, file.as_deref()).to_owned()),
+            Self::Given { file, .. } => Some(file.clone()),
+            _ => Image::of(self).map(|image| image.file),
+        }
     }
 
     /// Resolves `exclude_with` for a distribution without packages for the build requirements `lacks`.
@@ -133,7 +160,26 @@ impl Source {
                 let message = format!("{file:?} cannot be the name of a file here");
                 wrong("file", message, "use letters, digits and `-._+~`, beginning with a letter or digit");
             }
+            Self::Image { image, .. } if registry::split(image).is_none() => {
+                let help = "give registry, name and tag, as in `docker.io/calico/node:v0.20.0`; the lock has the digest";
+                wrong("image", format!("{image:?} is not the full name of an image"), help);
+            }
+            Self::Image { path: Some(path), .. }
+                if !path.strip_prefix('/').is_some_and(|path| is_inside(&path.into())) =>
+            {
+                wrong(
+                    "path",
+                    format!("{path:?} is not a path in an image"),
+                    "give an absolute path without `..`",
+                );
+            }
+            Self::Image { .. } if !self.file().is_some_and(|file| is_file_name(&file)) => {
+                let help =
+                    "give a name in `file`: letters, digits and `-._+~`, beginning with a letter or digit";
+                wrong("image", "the file has no name that can be used here".to_owned(), help);
+            }
             Self::Given { .. }
+            | Self::Image { .. }
             | Self::Deb { .. }
             | Self::Folder { .. }
             | Self::Itself {}
@@ -176,6 +222,23 @@ pub struct SourceRequest<'a> {
 }
 
 impl SourceRequest<'_> {
+    /// A line, with a line break before it, that says how to supply the source without upstream; empty for sources
+    /// that cannot be replaced or that say so themselves.
+    pub fn remedy(&self) -> String {
+        let name = self.name;
+        match (self.source, self.source.file()) {
+            (Source::Git { .. }, _) => {
+                format!(
+                    "\nTo do without upstream, supply a clone: --source {name}=DIR, or {name}.git in a folder of --mirror"
+                )
+            }
+            (Source::Download { .. } | Source::Image { .. }, Some(file)) => {
+                format!("\nTo do without upstream, supply a copy of {file}: --source {name}=FILE")
+            }
+            _ => String::new(),
+        }
+    }
+
     /// The top-level folder of a created archive.
     pub(super) fn top(&self) -> String {
         format!("{}-{}", self.name, self.version)

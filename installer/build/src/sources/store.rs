@@ -74,6 +74,15 @@ impl Store {
         Ok(self.of_url("partial", url))
     }
 
+    /// A temporary folder from which files can be moved into the store, with its path.
+    pub(super) fn scratch(&self) -> io::Result<(tempfile::TempDir, Utf8PathBuf)> {
+        let parent = self.folder.join("partial");
+        fs_err::create_dir_all(&parent)?;
+        let folder = tempfile::tempdir_in(&parent)?;
+        let path = parent.join(&*folder.path().file_name().unwrap_or_default().to_string_lossy());
+        Ok((folder, path))
+    }
+
     /// The folder of git repositories and their archives.
     pub(super) fn git(&self) -> io::Result<Utf8PathBuf> {
         let folder = self.folder.join("git");

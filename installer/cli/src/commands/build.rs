@@ -10,7 +10,7 @@ use super::interrupt::Interrupts;
 use super::source_args::SourceArgs;
 use super::{Common, Exit, Failure};
 use crate::line::{self, LintTotals, PackageTotals};
-use crate::report::{Format, eprintln, json_line};
+use crate::report::{Format, Paint as _, eprintln, json_line};
 use build::{self, Backend, BuildError, BuildEvent, Release, Request, Summary};
 
 /// Arguments of `build`.
@@ -127,7 +127,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if !common.json && args.explain.is_empty() {
         show_summary(&summary, lint, started);
     }
-    Ok(if summary.different > 0 { Exit::HostFailed } else { Exit::Done })
+    Ok(if summary.different > 0 || !summary.missing.is_empty() { Exit::HostFailed } else { Exit::Done })
 }
 
 fn totals(shown: &Shown, summary: Option<&Summary>, started: Instant) -> line::Summary {
@@ -162,10 +162,17 @@ fn failure(error: BuildError) -> Failure {
 }
 
 fn show_summary(summary: &Summary, lint: (usize, usize), started: Instant) {
-    let Summary { release, distro, folder, built, unchanged, different } = summary;
+    let Summary { release, distro, folder, built, unchanged, different, missing } = summary;
     let mut parts = vec![format!("{built} built"), format!("{unchanged} unchanged")];
     if *different > 0 {
         parts.push(format!("{different} different"));
+    }
+    if !missing.is_empty() {
+        parts.push(format!("{} left out", missing.len()));
+    }
+    // The first report of them can be half an hour of output earlier.
+    for (package, reason) in missing {
+        eprintln!("{}  {package}: {reason}", "left out".red());
     }
     if lint.0 > 0 {
         parts.push(format!("{} errors of rpmlint", lint.0));

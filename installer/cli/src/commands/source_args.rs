@@ -3,7 +3,7 @@
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure, cache};
-use build::sources::{self, Lock, Mirror, Options, SourceRequest};
+use build::sources::{self, Lock, LockError, Mirror, Options, SourceRequest};
 use cluster::data::{Data, DataError};
 use model::diagnostic::Source;
 
@@ -48,7 +48,7 @@ impl SourceArgs {
             return Err(Failure::usage(text));
         }
         let mut lock = match data.text(LOCK) {
-            Ok(source) => Lock::parse(&source).map_err(Failure::usage)?,
+            Ok(source) => Lock::parse(&source).map_err(unreadable)?,
             Err(DataError::Missing(_)) => Lock::default(),
             Err(error) => return Err(Failure::usage(error)),
         };
@@ -72,7 +72,7 @@ impl SourceArgs {
     pub(super) fn own_lock(&self, common: &Common) -> Result<Lock, Failure> {
         let file = self.lock_file(common);
         match fs_err::read_to_string(&file) {
-            Ok(text) => Lock::parse(&Source::new(file.as_str(), &text)).map_err(Failure::usage),
+            Ok(text) => Lock::parse(&Source::new(file.as_str(), &text)).map_err(unreadable),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Lock::default()),
             Err(error) => Err(Failure::usage(error)),
         }
@@ -118,6 +118,13 @@ impl SourceArgs {
     pub(super) fn lock_file(&self, common: &Common) -> Utf8PathBuf {
         let beside_data = || common.data.as_ref().map(|folder| folder.join(LOCK));
         self.lock.clone().or_else(beside_data).unwrap_or_else(|| Utf8Path::new("sources.lock").to_owned())
+    }
+}
+
+fn unreadable(error: LockError) -> Failure {
+    match error {
+        LockError::Mistakes(mistakes) => Failure::usage(mistakes),
+        later @ LockError::Later(..) => Failure::usage(later),
     }
 }
 

@@ -179,6 +179,16 @@ fn describe(wanted: &SourceRequest<'_>, options: &Options) -> (&'static str, Str
             let locked = || options.lock.get(url).map(|seen| format!("lock {}", seen.sha256.short()));
             ("download", url.clone(), published.or_else(locked))
         }
+        Source::Image { image, path, .. } => {
+            let keys = [wanted.source.lock_key(), wanted.source.file().map(|file| format!("given:{file}"))];
+            let locked = keys.iter().flatten().find_map(|key| options.lock.get(key));
+            let pinned = locked.map(|seen| format!("lock {}", seen.manifest.unwrap_or(seen.sha256).short()));
+            (
+                "image",
+                path.as_ref().map_or_else(|| image.clone(), |path| format!("{path} in {image}")),
+                pinned,
+            )
+        }
         Source::Given { file, how } => {
             let locked = options.lock.get(&format!("given:{file}"));
             let pinned = locked.map(|seen| format!("lock {}", seen.sha256.short()));
@@ -199,11 +209,8 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
             .map_err(Failure::usage)?;
     drop(transfers);
     let failed = results.iter().filter(|result| result.is_err()).count();
-    let unlocked: Vec<_> = sources
-        .iter()
-        .filter(|source| describe(source, &chosen.options).2.is_none())
-        .map(|s| s.name)
-        .collect();
+    let unlocked: Vec<_> =
+        sources.iter().filter(|source| describe(source, &options).2.is_none()).map(|s| s.name).collect();
     if common.json {
         json_line(&Summary {
             sources: Some(results.len()),
@@ -226,7 +233,10 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
 
 fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, &args.which)?;
-    let wanted = chosen.wanted(&chosen.requested(&args.which.packages))?;
+    // Images that are not locked are left out of everything else.
+    let named = &args.which.packages;
+    let wanted =
+        chosen.wanted(&if chosen.options.offline { chosen.requested(named) } else { named.clone() })?;
     let wanted: Vec<_> = wanted.into_iter().map(|(source, _)| source).collect();
     let file = args.which.sources.lock_file(common);
     let mut own = args.which.sources.own_lock(common)?;
@@ -243,9 +253,10 @@ fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure
         let summary = Summary::without_hosts("sources lock", started);
         json_line(&Summary { sources: Some(recorded.sources), failed: Some(recorded.failed), ..summary });
     } else {
-        for NewRecord { source, url, digest, from } in &recorded.new {
+        for NewRecord { source, url, digest, manifest, from } in &recorded.new {
             let origin = if *from == LockOrigin::Operator { "the given file" } else { url };
-            println!("{source}: SHA-256 {digest} from {origin}");
+            let manifest = manifest.map(|digest| format!(", manifest sha256:{digest}")).unwrap_or_default();
+            println!("{source}: SHA-256 {digest} from {origin}{manifest}");
         }
         match recorded.new.is_empty() {
             true => println!("{file}: nothing to add"),

@@ -95,3 +95,30 @@ fn the_build_has_no_network() {
     let built = tool.build_json(&[]);
     assert_eq!(built.status, 0, "{}{}", built.stderr, built.stdout);
 }
+
+#[test]
+fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it() {
+    let data = Data::new();
+    let tool = Tool::with_data(&data);
+    let digest = model::Digest::of("");
+    let more = format!(
+        "[packages.gone]\nversion = \"1\"\n\
+         sources.gone = {{ kind = \"download\", url = \"http://127.0.0.1:1/gone.tgz\", sha256 = \"{digest}\" }}\n"
+    );
+    data.write("releases/tiny.toml", &(Data::RELEASE.replace("[\"base\"]", "[\"base\", \"gone\"]") + &more));
+    let mistyped = tool.build_json(&["--source", "gone=nowhere"]);
+    assert_eq!(mistyped.status, 2, "{}", mistyped.stderr);
+    assert!(!tool.set().exists());
+
+    let built = tool.build_json(&[]);
+    assert_eq!(built.status, 1, "{}", built.stderr);
+    let names = ["package-built", "package-failed", "package-skipped"].map(|kind| built.names(kind));
+    assert_eq!(names, [["base"], ["gone"], ["top"]]);
+    assert!(tool.set().join("base-1-1.noarch.rpm").exists());
+    let again = tool.build(&["--release", "tiny", "--out", tool.out().as_str()]);
+    assert_eq!(again.status, 1);
+    for said in ["cannot reach http://127.0.0.1:1/gone.tgz", "--source gone=FILE", "1 unchanged, 2 left out"]
+    {
+        assert!(again.stderr.contains(said), "{said}: {}", again.stderr);
+    }
+}

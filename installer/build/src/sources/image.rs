@@ -1,0 +1,156 @@
+//! Images as sources: the whole archive, or one file inside.
+//!
+//! The lock pins the digest of the manifest. It also records the resulting file, by which the store and mirrors are
+//! searched. An archive that the operator saved has other bytes than skopeo's, so it is treated as a given file.
+
+use camino::{Utf8Path, Utf8PathBuf};
+
+use super::context::Context;
+use super::event::SourceLocation;
+use super::file::digest_of;
+use super::files::WantedFile;
+use super::layers::ImageArchive;
+use super::obtain::{given_key, given_path};
+use super::store::{Store, StoredFile, describe};
+use super::{Obtained, Options, Source, SourceError, SourceRequest, registry};
+use model::Digest;
+
+/// A source of the kind `image`.
+pub(super) struct Image<'a> {
+    name: &'a str,
+    /// The wanted file inside the image.
+    path: Option<&'a str>,
+    /// The local file name.
+    pub(super) file: String,
+    /// The key in the lock.
+    pub(super) key: String,
+}
+
+impl<'a> Image<'a> {
+    /// `None` for other kinds of sources.
+    pub(super) fn of(source: &'a Source) -> Option<Self> {
+        let Source::Image { image, path, file } = source else { return None };
+        Some(Self::new(image, path.as_deref(), file.as_deref()))
+    }
+
+    pub(super) fn new(image: &'a str, path: Option<&'a str>, file: Option<&str>) -> Self {
+        let last = |text: &str| text.rsplit('/').next().unwrap_or_default().to_owned();
+        let (key, default) = match path {
+            Some(path) => (format!("docker://{image}#{path}"), last(path)),
+            None => (format!("docker://{image}"), format!("{}.tar", last(image).replace(':', "-"))),
+        };
+        Self { name: image, path, file: file.map_or(default, str::to_owned), key }
+    }
+
+    /// The operator's own archive of a whole image. That of a mirror cannot replace an image that is locked.
+    pub(super) fn given(&self, wanted: &SourceRequest<'_>, options: &Options) -> Option<Utf8PathBuf> {
+        let path = given_path(wanted, &self.file, options).filter(|_| self.path.is_none())?;
+        let Some(locked) = options.lock.get(&self.key) else { return Some(path) };
+        let digest = digest_of(&path).ok();
+        let is_recorded =
+            options.lock.get(&given_key(&self.file)).is_some_and(|own| Some(own.sha256) == digest);
+        let is_chosen = options.overrides.contains_key(wanted.name);
+        (digest != Some(locked.sha256) && (is_chosen || is_recorded)).then_some(path)
+    }
+
+    /// The digests under which the store may have the file: the recorded one, and that of this machine's skopeo.
+    pub(super) fn stored(&self, options: &Options) -> impl Iterator<Item = Digest> {
+        let locked = options.lock.get(&self.key);
+        let own = locked.and_then(|locked| Store::new(&options.store).seen(&self.uri(locked.manifest?)));
+        [locked.map(|locked| locked.sha256), own].into_iter().flatten()
+    }
+
+    /// The file's address with the digest of the manifest.
+    fn uri(&self, manifest: Digest) -> String {
+        let path = self.path.map(|path| format!("#{path}")).unwrap_or_default();
+        format!("docker://{}@sha256:{manifest}{path}", self.name)
+    }
+
+    pub(super) fn obtain(&self, context: &Context<'_>) -> Result<Obtained, SourceError> {
+        let Context { wanted, options, .. } = context;
+        if self.given(wanted, options).is_some() {
+            return context.given(&self.file, "");
+        }
+        let pinned = options.lock.get(&self.key).and_then(|locked| locked.manifest);
+        let file = WantedFile::new(context, &self.key, None, &self.file);
+        let mut obtained = match options.overrides.get(wanted.name) {
+            Some(path) => self.replaced(context, &file, path)?,
+            None => self.found(context, &file, pinned)?,
+        };
+        obtained.manifest = obtained.manifest.or(pinned);
+        if let Some(manifest) = obtained.manifest {
+            obtained.files.iter_mut().for_each(|file| file.origin.uri = self.uri(manifest));
+        }
+        Ok(obtained)
+    }
+
+    /// The operator's replacement: the file itself, or an archive of the image that contains it.
+    fn replaced(
+        &self,
+        context: &Context<'_>,
+        file: &WantedFile<'_>,
+        path: &Utf8Path,
+    ) -> Result<Obtained, SourceError> {
+        let scratch = file.scratch()?;
+        let inner = if path.is_file() { self.inner(context, path, path.as_str(), &scratch.1)? } else { None };
+        match inner {
+            Some(inner) => file.kept_of_operator(inner, &format!("{} in {path}", self.file)),
+            None => file.given(path),
+        }
+    }
+
+    /// The file from the store, a mirror or the registry.
+    fn found(
+        &self,
+        context: &Context<'_>,
+        file: &WantedFile<'_>,
+        pinned: Option<Digest>,
+    ) -> Result<Obtained, SourceError> {
+        file.require_pin()?;
+        let store = Store::new(&context.options.store);
+        for digest in self.stored(context.options) {
+            if let Some(kept) = store.find(digest).map_err(|error| file.io(error))? {
+                return Ok(file.obtained(SourceLocation::Store, kept.path, kept.digest));
+            }
+        }
+        file.fetch(|| {
+            context.started(self.name);
+            let (_scratch, folder) = file.scratch()?;
+            let archive = folder.join("image.tar");
+            let manifest = registry::pull(context.wanted, self.name, pinned, &archive)?;
+            let result = match self.inner(context, &archive, self.name, &folder)? {
+                Some(inner) => inner,
+                None => describe(&archive).map_err(|error| file.io(error))?,
+            };
+            // Versions of skopeo write different archives for one manifest.
+            if pinned.is_none() || self.path.is_some() {
+                file.check(&result, self.name, SourceLocation::Upstream)?;
+            }
+            let kept = store.keep(result).map_err(|error| file.io(error))?;
+            store.remember(&self.uri(manifest), kept.digest).map_err(|error| file.io(error))?;
+            Ok(Obtained {
+                manifest: Some(manifest),
+                ..file.obtained(SourceLocation::Upstream, kept.path, kept.digest)
+            })
+        })
+    }
+
+    /// Extracts the wanted file to `folder`; `None` if the whole image is wanted, or `archive` is no image.
+    fn inner(
+        &self,
+        context: &Context<'_>,
+        archive: &Utf8Path,
+        shown: &str,
+        folder: &Utf8Path,
+    ) -> Result<Option<StoredFile>, SourceError> {
+        let Some(path) = self.path else { return Ok(None) };
+        let target = folder.join("inner");
+        let extract = || {
+            let Some(image) = ImageArchive::open(archive)? else { return Ok(None) };
+            image.extract(path, &target)?;
+            describe(&target).map(Some)
+        };
+        extract()
+            .map_err(|error: std::io::Error| context.wanted.unavailable(format!("reading {shown}: {error}")))
+    }
+}

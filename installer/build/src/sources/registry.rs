@@ -1,0 +1,87 @@
+//! Images in registries, read with skopeo: unlike Docker it needs no daemon, and reads manifests of schema 1.
+
+use std::process::Command;
+
+use camino::Utf8Path;
+
+use super::files::is_authentic;
+use super::limits::LARGEST;
+use super::{SourceError, SourceRequest};
+use local::program::{self, ProgramError};
+use model::Digest;
+
+/// The settings by which skopeo finds the user's logins, certificates and temporary folder.
+const KEPT: [&str; 5] = ["HOME", "REGISTRY_AUTH_FILE", "SSL_CERT_FILE", "TMPDIR", "XDG_RUNTIME_DIR"];
+
+/// The repository and the tag of `REGISTRY/NAME:TAG`; `None` for any other text.
+pub(super) fn split(image: &str) -> Option<(&str, &str)> {
+    let (repository, tag) = image.rsplit_once(':')?;
+    let (registry, name) = repository.split_once('/')?;
+    let is_word = |text: &str, signs: &str| {
+        text.starts_with(|c: char| c.is_ascii_alphanumeric())
+            && text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c))
+    };
+    let is_registry = is_word(registry, ".-:") && registry.contains(['.', ':']);
+    (is_registry && is_word(name, "._-/") && is_word(tag, "._-")).then_some((repository, tag))
+}
+
+/// Writes `image` to the file `archive` as `docker save` would, and returns the digest of its manifest. With `pinned`,
+/// that manifest is taken wherever the tag points.
+pub(super) fn pull(
+    wanted: &SourceRequest<'_>,
+    image: &str,
+    pinned: Option<Digest>,
+    archive: &Utf8Path,
+) -> Result<Digest, SourceError> {
+    if program::find("skopeo").is_none() {
+        return Err(wanted.unavailable(format!(
+            "{image} is fetched with skopeo, which this machine lacks\nInstall the package skopeo."
+        )));
+    }
+    let (folder, file) = (archive.parent().unwrap_or(archive), archive.file_name().unwrap_or_default());
+    let run = |arguments: &[&str]| {
+        program::capture(skopeo(folder).args(arguments), "fetching an image").map_err(|error| match error {
+            ProgramError::Failed { stderr, .. } => {
+                wanted.unreachable(format!("{image}: {}", reason(&stderr)))
+            }
+            other @ ProgramError::Start { .. } => other.into(),
+        })
+    };
+    // Only a registry on this machine may do without TLS.
+    let tls = !is_authentic(&format!("http://{image}"));
+    let manifest = match pinned {
+        Some(digest) => digest,
+        None => {
+            let text =
+                run(&["inspect", "--raw", &format!("--tls-verify={tls}"), &format!("docker://{image}")])?;
+            fs_err::write(folder.join("manifest"), text)
+                .map_err(|error| SourceError::io(format!("writing to {folder}"), error))?;
+            // The digest of schema 1 leaves out the signatures.
+            let digest = run(&["manifest-digest", "manifest"])?;
+            let digest = digest.trim().strip_prefix("sha256:").and_then(|digits| digits.parse().ok());
+            digest
+                .ok_or_else(|| wanted.unreachable(format!("{image}: its manifest has no SHA-256 digest")))?
+        }
+    };
+    let (repository, _) = split(image).unwrap_or_default();
+    let (from, to) =
+        (format!("docker://{repository}@sha256:{manifest}"), format!("docker-archive:{file}:{image}"));
+    run(&["copy", "--quiet", &format!("--src-tls-verify={tls}"), &from, &to])?;
+    Ok(manifest)
+}
+
+/// skopeo with limits for its time and its files. It runs in `folder`, since it cannot take a path with a colon.
+fn skopeo(folder: &Utf8Path) -> Command {
+    let mut command = program::command("sh");
+    let limited = r#"trap '' XFSZ; ulimit -f "$0"; exec skopeo --command-timeout 2h "$@""#;
+    command.args(["-c", limited, &(LARGEST / 512).to_string()]).current_dir(folder);
+    command.envs(KEPT.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
+    command
+}
+
+/// skopeo's last message, which can quote a registry at any length.
+fn reason(stderr: &str) -> String {
+    let line = stderr.lines().last().unwrap_or_default();
+    let message = line.split_once("msg=\"").map_or(line, |(_, message)| message.trim_end_matches('"'));
+    message.replace("\\\"", "\"").chars().take(600).collect()
+}

@@ -1,0 +1,67 @@
+//! The sources of a run. One that is unavailable costs only its package and those that need it.
+
+use std::collections::BTreeMap;
+
+use super::{BuildError, BuildEvent, Release, Request};
+use crate::sources::{self, SourceError, SourceFile, SourceRequest};
+use model::PackageName;
+
+/// The packages that can be built, and those that cannot.
+#[derive(Default)]
+pub(super) struct Supply<'a> {
+    /// The packages with all their sources, in dependency order.
+    pub(super) ready: Vec<(&'a PackageName, Vec<SourceFile>)>,
+    /// The other packages, each with the reason and the remedy.
+    pub(super) missing: BTreeMap<PackageName, String>,
+}
+
+/// Obtains the sources of `packages`, which must be in dependency order, and reports those that are left out.
+///
+/// # Errors
+/// A path of `--source` is wrong, or no package is left. The error names all unavailable sources.
+pub(super) fn obtain<'a>(
+    request: &Request<'_>,
+    release: &Release,
+    packages: &[&'a PackageName],
+    observe: &(dyn Fn(BuildEvent) + Sync),
+) -> Result<Supply<'a>, BuildError> {
+    let (mut supply, mut errors, mut events) = (Supply::default(), Vec::new(), Vec::new());
+    let mut is_refused = false;
+    for package in packages {
+        let Some(recipe) = release.packages.get(*package) else { continue };
+        let (mut files, mut problems) = (Vec::new(), Vec::new());
+        for (name, source) in &recipe.sources {
+            let wanted = SourceRequest { package, version: &recipe.version, name, source };
+            match sources::obtain(request.data, &wanted, request.sources) {
+                Ok(obtained) => files.extend(obtained),
+                Err(error @ (SourceError::Unavailable { .. } | SourceError::Unreachable { .. })) => {
+                    let is_given = request.sources.overrides.contains_key(name);
+                    is_refused |= is_given;
+                    let problem =
+                        if is_given { error.to_string() } else { format!("{error}{}", wanted.remedy()) };
+                    problems.push(problem.clone());
+                    errors.push((problem, matches!(error, SourceError::Unreachable { .. })));
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let name = (*package).clone();
+        if !problems.is_empty() {
+            let error = problems.join("\n");
+            supply.missing.insert(name.clone(), error.clone());
+            events.push(BuildEvent::PackageFailed { package: name, error, log: None, duration_ms: 0 });
+        } else if let Some(need) = recipe.needs.iter().find(|need| supply.missing.contains_key(*need)) {
+            supply.missing.insert(name.clone(), format!("it needs {need}"));
+            events.push(BuildEvent::PackageSkipped { package: name, failed: need.clone() });
+        } else {
+            supply.ready.push((package, files));
+        }
+    }
+    if is_refused || (supply.ready.is_empty() && !errors.is_empty()) {
+        let unreachable = errors.iter().any(|(_, unreachable)| *unreachable);
+        let problems = errors.into_iter().map(|(problem, _)| problem).collect();
+        return Err(BuildError::Sources { problems, unreachable });
+    }
+    events.into_iter().for_each(observe);
+    Ok(supply)
+}
