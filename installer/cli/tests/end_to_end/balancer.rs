@@ -32,7 +32,6 @@ fn marathon_lb_on_a_host_of_its_own() {
         lab.on("agent-2", "docker ps --format '{{.Names}} {{.Image}}'"),
         "marathon-lb mesosphere/marathon-lb:v1.3.1"
     );
-    assert!(lab.on("agent-2", "docker logs marathon-lb 2>&1").contains("stand-in"));
     assert!(
         lab.on("agent-1", &format!("curl -sSf http://{}:9090/_haproxy_health_check", lab.address(103)))
             .contains("200 OK")

@@ -39,11 +39,19 @@ impl Lab {
         self.in_copy(host, &folder, "dpkg -i --force-depends *.deb");
     }
 
+    /// Installs the ZooKeeper client for Python.
+    pub(crate) fn install_zookeeper_client(&self, host: &str) {
+        self.install_debs(host, &["python3-kazoo", "python3-six"]);
+    }
+
     /// Installs the repository's packages whose file names begin like this, as an operator's own repository would.
     pub(crate) fn install_by_hand(&self, host: &str, beginnings: &[&str]) {
         let folder = self.path("by-hand");
         fs_err::create_dir_all(&folder).unwrap();
-        let set = crate::packages::packages().join("lab/debian12").join(std::env::consts::ARCH);
+        let set = crate::packages::packages()
+            .join(crate::packages::release())
+            .join("debian12")
+            .join(std::env::consts::ARCH);
         for rpm in set.read_dir_utf8().unwrap().map(Result::unwrap) {
             if beginnings.iter().any(|beginning| rpm.file_name().starts_with(beginning)) {
                 fs_err::os::unix::fs::symlink(rpm.path(), folder.join(rpm.file_name())).unwrap();

@@ -7,8 +7,8 @@ use crate::harness::Lab;
 const MASTERS: [&str; 5] = ["master-1", "master-2", "master-3", "master-4", "master-5"];
 /// Sets the address of a host, and the client of its etcd.
 const HERE: &str = "a=$(hostname -I | cut -d ' ' -f 1); ctl=\"etcdctl --endpoints=http://$a:2379\"";
-/// Prints the content of znodes, and writes them first if told to. The client is the one that Mesos' stand-in has.
-const ZNODES: &str = r#"import sys; sys.path.insert(0, "/usr/libexec/mesos")
+/// Prints the content of znodes, and writes them first if told to.
+const ZNODES: &str = r#"import sys
 from kazoo.client import KazooClient
 client = KazooClient(hosts=sys.argv[1]); client.start(60)
 for path in sys.argv[3:]:
@@ -20,6 +20,7 @@ client.stop()"#;
 fn members_come_and_go_and_all_data_stays() {
     let mut lab = Lab::up("members", 5, 1);
     let all = lab.inventory["hosts"].clone();
+    MASTERS.iter().for_each(|master| lab.install_zookeeper_client(master));
     lab.keep_masters(&all, 1);
     lab.apply().exit(0);
     lab.write_data("before");

@@ -9,6 +9,7 @@ use crate::harness::{Lab, Run, text};
 /// `keys`: the signing key, and another one.
 fn the_tool_accepts_only_named_keys(lab: &mut Lab, dist: &Utf8Path, keys: [&Utf8PathBuf; 2]) {
     let uploads = "find /var/cache/calico-mesos-install -name '*.rpm*' 2>/dev/null | wc -l";
+    lab.set("cluster", "release", "lab");
     lab.set("packages", "repo", dist.as_str());
     lab.set("packages", "keys", vec![keys[1].to_string()]);
     let refused = lab.apply().exit(2);

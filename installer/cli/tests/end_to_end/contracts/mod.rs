@@ -1,3 +1,5 @@
 //! What the product relies on from each program, asked of the program itself.
 //!
 //! The same tests pass with the stand-ins and with the real programs, so a stand-in cannot agree with the product alone.
+
+mod mesos;

@@ -1,0 +1,137 @@
+//! Mesos with net-modules. Marathon only launches the tasks.
+
+use serde_json::{Value, json};
+
+use crate::eventually::{LIMIT, eventually};
+use crate::harness::Lab;
+
+/// Records the calls of the network module, and passes them on.
+const PLUGIN: &str = r#"mv /calico/calico_mesos /calico/plugin && cat >/calico/calico_mesos <<'END' && chmod 755 /calico/calico_mesos
+#!/bin/sh
+call=$(cat)
+printf '%s\n' "$call" >>/run/plugin-calls
+printf '%s' "$call" | /calico/plugin
+END"#;
+
+/// Records how Mesos calls Docker, and makes a network and an image.
+const DOCKER: &str = r#"sed -i '1a echo "$*" >>/run/docker-calls' "$(cat /etc/mesos-slave/docker)" &&
+docker network create --driver calico --ipam-driver calico databases &&
+tar -ch --hard-dereference /bin/sh $(ldd /bin/sleep | grep -o '/[^ ]*') /bin/sleep 2>/dev/null | docker import - task:1"#;
+
+#[test]
+fn mesos_and_net_modules() {
+    let mut lab = Lab::up("contract-mesos", 1, 1);
+    lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
+    lab.apply().exit(0);
+    lab.on("agent-1", PLUGIN);
+
+    the_leader_publishes_its_master_info(&lab);
+    a_docker_task_has_the_address_in_its_network(&lab);
+    the_module_releases_addresses_and_then_cleans_up(&lab);
+    the_module_forgets_containers_when_the_agent_restarts(&lab);
+    only_old_logs_of_mesos_are_deleted(&lab);
+}
+
+fn the_leader_publishes_its_master_info(lab: &Lab) {
+    lab.install_zookeeper_client("master-1");
+    let address = lab.address(101);
+    let script = format!(
+        r#"python3 -c 'from kazoo.client import KazooClient
+client = KazooClient(hosts="{address}:2181"); client.start(60)
+print(client.get("/mesos/" + min(name for name in client.get_children("/mesos") if name.startswith("json.info_")))[0].decode())'"#
+    );
+    let info: Value = serde_json::from_str(&lab.on("master-1", &script)).unwrap();
+    assert_eq!(info["address"], json!({"hostname": "master-1", "ip": address, "port": 5050}));
+    assert_eq!(info["pid"], format!("master@{address}:5050"));
+    assert_eq!(info["ip"], u32::from_le_bytes(address.parse::<std::net::Ipv4Addr>().unwrap().octets()));
+}
+
+/// Mesos names a network of its own before that of the task, which Docker would refuse.
+fn a_docker_task_has_the_address_in_its_network(lab: &Lab) {
+    lab.on("agent-1", DOCKER);
+    let docker = json!({"image": "task:1", "parameters": [{"key": "net", "value": "databases"}]});
+    let address = launch(lab, "docker", json!({"container": {"type": "DOCKER", "docker": docker}}));
+    let calls = lab.on("agent-1", "cat /run/docker-calls");
+    assert!(calls.contains(" --net host --net=databases --entrypoint /bin/sh --name mesos-"), "{calls}");
+    let inspect =
+        "docker inspect -f '{{.NetworkSettings.Networks.databases.IPAddress}}' $(docker ps -qf name=mesos-)";
+    assert_eq!(lab.on("agent-1", inspect), address);
+    remove(lab, "docker");
+}
+
+fn the_module_releases_addresses_and_then_cleans_up(lab: &Lab) {
+    let address = launch(lab, "released", json!({"ipAddress": {"groups": ["one"]}}));
+    remove(lab, "released");
+    let calls = calls_until_cleanup(lab);
+    assert_eq!(commands(&calls), ["allocate", "isolate", "release", "cleanup"]);
+    assert_eq!(calls[2]["args"], json!({"ips": [address]}));
+    assert_eq!(
+        calls[3]["args"],
+        json!({"container_id": calls[1]["args"]["container_id"], "hostname": "agent-1"})
+    );
+}
+
+fn the_module_forgets_containers_when_the_agent_restarts(lab: &Lab) {
+    launch(lab, "forgotten", json!({"ipAddress": {"groups": ["one"]}}));
+    lab.on("agent-1", "systemctl restart mesos-slave");
+    let registered =
+        format!("curl -sS http://{}:5051/metrics/snapshot | grep 'registered\":1'", lab.address(102));
+    lab.eventually_on("agent-1", "the agent to register", &registered);
+    remove(lab, "forgotten");
+    // The end of a later task shows that no call for the first one is still to come.
+    let address = launch(lab, "later", json!({"ipAddress": {"groups": ["one"]}}));
+    remove(lab, "later");
+    let calls = calls_until_cleanup(lab);
+    assert_eq!(commands(&calls), ["allocate", "isolate", "allocate", "isolate", "release", "cleanup"]);
+    assert_eq!(calls[4]["args"], json!({"ips": [address]}));
+}
+
+/// The names are those that Mesos gives its log files.
+fn only_old_logs_of_mesos_are_deleted(lab: &Lab) {
+    let script = "cd /var/log/mesos && name=mesos-slave.agent-1.root.log.INFO &&
+        touch -d '15 days ago' $name.20160101-000000.1 other.log && touch -d '13 days ago' $name.20160102-000000.2 &&
+        systemctl start systemd-tmpfiles-clean.service && echo $name.2016* other*";
+    assert_eq!(lab.on("agent-1", script), "mesos-slave.agent-1.root.log.INFO.20160102-000000.2 other.log");
+}
+
+/// Launches a task, and returns the address that the master has for it.
+fn launch(lab: &Lab, name: &str, mut app: Value) -> String {
+    let common =
+        json!({"id": format!("/{name}"), "cmd": "/bin/sleep 3600", "cpus": 0.1, "mem": 32, "ports": []});
+    app.as_object_mut().unwrap().extend(common.as_object().unwrap().clone());
+    let url = format!("http://{}:8080/v2/apps/{name}", lab.address(101));
+    lab.on("master-1", &format!("curl -sSf -X PUT -H 'Content-Type: application/json' -d '{app}' {url}"));
+    eventually(&format!("the task {name} to run"), LIMIT, || {
+        let task = task(lab, name).unwrap_or_default();
+        let running =
+            task["statuses"].as_array().into_iter().flatten().find(|it| it["state"] == "TASK_RUNNING");
+        let address =
+            running.and_then(|it| it.pointer("/container_status/network_infos/0/ip_addresses/0/ip_address"));
+        address.and_then(Value::as_str).map(str::to_owned).ok_or_else(|| task.to_string())
+    })
+}
+
+fn remove(lab: &Lab, name: &str) {
+    lab.on(
+        "master-1",
+        &format!("curl -sSf -X DELETE http://{}:8080/v2/apps/{name}?force=true", lab.address(101)),
+    );
+    eventually(&format!("the task {name} to end"), LIMIT, || task(lab, name).map_or(Ok(()), Err));
+}
+
+fn task(lab: &Lab, name: &str) -> Option<Value> {
+    let state: Value = serde_json::from_str(&lab.http("master-1", 5050, "/state")).unwrap();
+    let mut tasks = state["frameworks"].as_array()?.iter().filter_map(|it| it["tasks"].as_array()).flatten();
+    tasks.find(|task| task["name"] == name).cloned()
+}
+
+/// The calls of the plugin since the last time.
+fn calls_until_cleanup(lab: &Lab) -> Vec<Value> {
+    let script = "grep -q cleanup /run/plugin-calls && cat /run/plugin-calls && rm /run/plugin-calls";
+    let calls = lab.eventually_on("agent-1", "the call `cleanup`", script);
+    calls.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn commands(calls: &[Value]) -> Vec<&str> {
+    calls.iter().map(|call| call["command"].as_str().unwrap()).collect()
+}
