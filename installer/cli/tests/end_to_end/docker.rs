@@ -1,4 +1,4 @@
-//! The Docker containerizer with the stand-ins for Calico, and the change to both containerizers.
+//! The Docker containerizer with Calico, and the change to both containerizers.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,7 @@ fn docker_alone(lab: &Lab) {
         assert!(info.contains(&format!("Cluster Store: etcd://{}:2379", lab.address(101))), "{info}");
         let names = lab.on(agent, "docker ps --format '{{.Names}}' | sort | xargs");
         assert_eq!(names, "calico-libnetwork calico-node");
-        assert!(lab.on(agent, "docker logs calico-node").contains("stand-in"));
+        assert!(lab.on(agent, "docker logs calico-node").contains("Calico node started successfully"));
     }
     assert_eq!(pool(lab), json!({"cidr": "192.168.0.0/16"}));
     lab.on(
@@ -226,10 +226,10 @@ fn another_attribute(lab: &mut Lab, before: &[(String, String)]) {
 fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
     assert_eq!(lab.on("agent-2", "docker info -f '{{.LiveRestoreEnabled}}'"), "true");
     let image = lab.on("agent-2", "docker inspect -f '{{.Config.Image}}' calico-node");
-    let docker = json!({"image": image, "parameters": [{"key": "entrypoint", "value": "/usr/bin/python3"}]});
+    let docker = json!({"image": image, "parameters": [{"key": "entrypoint", "value": "/bin/sleep"}]});
     for (name, container) in [("plain", Value::Null), ("docker", json!({"type": "DOCKER", "docker": docker}))]
     {
-        let args = &["python3", "-c", "import time; time.sleep(3600)"][usize::from(!container.is_null())..];
+        let args = &["sleep", "3600"][usize::from(!container.is_null())..];
         let here = [["hostname", "CLUSTER", "agent-2"]];
         let app = json!({"args": args, "container": container, "cpus": 0.1, "mem": 64, "constraints": here});
         lab.on(

@@ -52,6 +52,8 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
     // other through their firewalls.
     assert_eq!(lab.apply().exit(0).outcome("agent-1"), "changed");
     assert_eq!(lab.run("plan", &["--detailed-exitcode"]).exit(0).totals(), [0, 2, 0, 0, 0]);
+    // firewalld lets the host forward the packets of tasks.
+    lab.run("verify", &["--tasks"]).exit(0);
     // This machine is not a host of the cluster.
     assert_reached(&lab, false);
 

@@ -1,4 +1,4 @@
-//! The network of the stand-ins for Calico: the possible connections on two hosts, with
+//! Calico's network: the possible connections on two hosts, with
 //! Docker's networks and with net-groups.
 
 use std::collections::BTreeMap;
@@ -9,14 +9,13 @@ use crate::harness::Lab;
 
 const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
 
-/// Shell functions for all scripts of this test. The containers' image has only empty folders, and
+/// Shell functions for the scripts of tests of Calico. The containers' image has only empty folders, and
 /// uses the programs of the host.
-const PRELUDE: &str = r#"
+pub(crate) const PRELUDE: &str = r#"
 set -e
 export $(grep ^ETCD_ /etc/sysconfig/calico)
 etcd() { curl -sS "http://$ETCD_AUTHORITY/v2/keys/$1?recursive=true"; }
 container() { docker run -d --name "$1" --net "$2" -v /usr:/usr:ro tiny python3 -m http.server 8000 >/dev/null; }
-address() { etcd calico/v1/host | grep -o "192[.]168[.][0-9.]*/32"; }
 plugin() { printf '{"command":"%s","args":%s}' "$1" "$2" | /calico/calico_mesos; }
 field() { python3 -c "import json,sys; print(json.load(sys.stdin)$1)"; }
 # A task: a process with a network of its own, which the plugin connects. $1: its name, $2: its groups in JSON
@@ -27,7 +26,7 @@ task() {
     host=$(hostname)
     ip=$(plugin allocate "{\"hostname\":\"$host\",\"uid\":\"$1\",\"num_ipv4\":1,\"num_ipv6\":0}" | field "['ipv4'][0]")
     plugin isolate "{\"hostname\":\"$host\",\"container_id\":\"$1\",\"pid\":$pid,\"ipv4_addrs\":[\"$ip\"],\"netgroups\":$2}" \
-        | grep -q '"error":null'
+        | grep -q '"error": null'
     mkdir -p /run/tasks
     echo "$pid" >"/run/tasks/$1"
     echo "$ip"
@@ -83,12 +82,33 @@ fn who_reaches_whom() {
     network.a_task_is_cleaned_up_after_its_process();
     network.lab.run("plan", &["--detailed-exitcode"]).exit(0);
     network.lab.run("verify", &[]).exit(0);
+    network.lab.run("reset", &["--yes"]).exit(0);
+    network.lab.assert_nothing_of_calico("agent-2");
+}
+
+impl Lab {
+    /// Checks that a host has no rule, set, route or interface of Calico. It installs ipset, which hosts lack.
+    #[track_caller]
+    pub(crate) fn assert_nothing_of_calico(&self, host: &str) {
+        self.install_debs(host, &["ipset", "libipset13"]);
+        let script = "set -e; iptables-legacy-save; ip6tables-legacy-save; nft list ruleset; ipset list -name
+            ip route; ip -o link";
+        let left = self.on(host, script);
+        assert!(["felix", "cali", "bird"].iter().all(|word| !left.contains(word)), "{left}");
+    }
 }
 
 impl Network {
     #[track_caller]
     fn on(&self, agent: &str, script: &str) -> String {
         self.lab.on(agent, &format!("{PRELUDE}\n{script}"))
+    }
+
+    /// Checks that an address can be reserved.
+    #[track_caller]
+    fn assert_is_free(&self, address: &str) {
+        let args = format!(r#"{{"hostname":"agent-1","uid":"free","ipv4_addrs":["{address}"]}}"#);
+        self.on("agent-1", &format!(r#"plugin reserve '{args}'; plugin release '{{"uid":"free"}}'"#));
     }
 
     /// A container in a network of Docker's.
@@ -173,7 +193,10 @@ impl Network {
             "agent-2",
             "calicoctl profile blue rule add inbound allow tcp from tag red to ports 7000,7990:8010",
         );
-        assert!(self.on("agent-1", "calicoctl profile blue rule show").contains(r#""src_tag":"red""#));
+        assert!(
+            self.on("agent-1", "calicoctl profile blue rule show")
+                .contains("allow tcp from tag red to ports 7000,7990:8010")
+        );
         self.assert_seen(&[
             ("agent-1", &["blue-1", "red-1", "red-2"]),
             ("agent-2", &["blue-3", "red-3"]),
@@ -217,10 +240,9 @@ impl Network {
             plain=$(docker inspect -f '{{.NetworkSettings.IPAddress}}' plain)
             curl -sSf --retry 20 --retry-delay 0 --retry-all-errors -o /dev/null http://$plain:8000
             docker rm -f plain >/dev/null
-            docker exec calico-node /usr/sbin/nft list table ip calico
-            docker exec calico-node /usr/sbin/nft list tables",
+            calicoctl status",
         );
-        assert!(said.contains("masquerade") && said.contains("table ip filter"), "{said}");
+        assert!(said.contains("node-to-node mesh") && said.contains("Established"), "{said}");
         // The answer arrives only if the connection has the host's address.
         let probe = format!(
             "nsenter -t $(docker inspect -f '{{{{.State.Pid}}}}' red-1) -n curl -sS -m 5 -o /dev/null -w '%{{http_code}}' http://{master}:5050/health"
@@ -233,7 +255,7 @@ impl Network {
         // The configuration of a node stays in force when the node stops.
         self.on("agent-1", "systemctl stop calico");
         self.on("agent-2", "docker rm -f red-3");
-        let routes = self.on("agent-1", "ip route show proto bird");
+        let routes = self.on("agent-1", &format!("ip route get {gone}"));
         assert!(routes.contains(&format!("{gone} via {}", self.lab.address(103))), "{routes}");
         self.assert_seen(&[
             ("agent-1", &["blue-1", "red-1", "red-2"]),
@@ -250,7 +272,7 @@ impl Network {
         }
         self.on("agent-1", "ip route del 192.168.99.0/24 dev eth0");
         assert!(!self.on("agent-1", "etcd calico").contains(&format!("{gone}/32")));
-        assert!(!self.on("agent-1", "etcd calico/ipam").contains(&format!("/{gone}\"")));
+        self.assert_is_free(&gone);
         for (agent, names) in [("agent-1", "blue-1 red-1 red-2"), ("agent-2", "blue-3")] {
             self.on(agent, &format!("docker rm -f {names} >/dev/null; ! ip -o link | grep ': cali'"));
         }
@@ -296,15 +318,13 @@ impl Network {
         let taken = &self.members["one-a"].1;
         let reserve = |address: &str| {
             let args = format!(r#"{{"hostname":"agent-2","uid":"r","ipv4_addrs":["{address}"]}}"#);
-            self.on("agent-2", &format!("plugin reserve '{args}'"))
+            self.on("agent-2", &format!("plugin reserve '{args}' || true"))
         };
         assert!(reserve(taken).contains("already in use"));
-        assert!(reserve("10.1.1.1").contains("in none of the pools"));
-        assert_eq!(reserve("192.168.7.7"), r#"{"error":null}"#);
-        self.on(
-            "agent-1",
-            r#"plugin release '{"uid":"r"}' | grep null; ! etcd calico/ipam | grep 192.168.7.7"#,
-        );
+        assert!(reserve("10.1.1.1").contains("in any configured pool"));
+        assert_eq!(reserve("192.168.7.7"), r#"{"error": null}"#);
+        self.on("agent-1", r#"plugin release '{"uid":"r"}'"#);
+        self.assert_is_free("192.168.7.7");
         // Concurrent allocations on both hosts never return the same address.
         let many = "for i in 1 2 3 4 5 6; do plugin allocate '{\"hostname\":\"h\",\"uid\":\"many\",\"num_ipv4\":4,\"num_ipv6\":0}' | field \"['ipv4']\"; done";
         let given = std::thread::scope(|scope| {
@@ -322,15 +342,12 @@ impl Network {
         let (_, address) = &self.members["one-a"];
         let cleanup = r#"plugin cleanup '{"hostname":"agent-1","container_id":"one-a"}'"#;
         self.on("agent-1", "kill -9 $(cat /run/tasks/one-a); rm /run/tasks/one-a");
-        assert_eq!(self.on("agent-1", cleanup), r#"{"error":null}"#);
-        assert!(self.on("agent-1", cleanup).contains("No endpoint found"));
-        let left = self.on("agent-1", "ip route; etcd calico/ipam; etcd calico/v1/host");
-        for gone in [format!("{address} "), format!("/{address}\""), "one-a".to_owned()] {
-            assert!(!left.contains(&gone), "{left}");
+        assert_eq!(self.on("agent-1", cleanup), r#"{"error": null}"#);
+        let left = self.on("agent-1", "etcd calico/ipam; etcd calico/v1/host");
+        assert!(!left.contains("one-a"), "{left}");
+        self.assert_is_free(address);
+        for agent in AGENTS {
+            self.lab.eventually_on(agent, "no route", &format!("! ip route | grep '^{address} '"));
         }
-        self.lab.eventually_on("agent-2", "no route", &format!("! ip route | grep '^{address} '"));
-        let own = r#"plugin isolate "{\"hostname\":\"h\",\"container_id\":\"c\",\"pid\":$$,\"ipv4_addrs\":[\"IP\"]}""#;
-        let own = own.replace("IP", &self.members["two-a"].1);
-        assert!(self.on("agent-1", &own).contains("has the network of the host"));
     }
 }

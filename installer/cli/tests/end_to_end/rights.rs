@@ -1,6 +1,7 @@
 //! What the certificate of a host allows in etcd: the host's own part of the data, and nothing once the host left.
 
 use crate::harness::Lab;
+use crate::network::PRELUDE;
 
 #[test]
 fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
@@ -47,6 +48,7 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     lab.on("agent-2", "docker network create --driver calico --ipam-driver calico databases");
     assert!(lab.on("agent-1", "docker network ls").contains("databases"));
     lab.run("verify", &["--tasks"]).exit(0);
+    only_root_may_use_the_relay(&lab);
 
     // One host leaves, and members come: they need rights before they can join.
     lab.set_hosts(with(&["master-1", "master-2", "master-3", "agent-1"]));
@@ -58,6 +60,7 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     assert!(users.contains("master-3") && !users.contains("agent-2"), "{users}");
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.apply().exit(0).totals(), [0, 4, 0, 0, 0]);
+    calico_outlives_the_member_that_it_uses(&lab);
 
     // Members that leave lose their rights, too.
     lab.set_hosts(with(&["master-1", "agent-1"]));
@@ -80,6 +83,39 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     lab.run("verify", &[]).exit(1).assert_check("foreign-keys-refused", "agent-1", &[]);
     lab.apply().exit(0);
     lab.run("verify", &[]).exit(0);
+}
+
+/// The relay adds the host's certificate to requests, and with it the host's rights and no more.
+fn only_root_may_use_the_relay(lab: &Lab) {
+    for (user, owner, expected) in
+        [("root", "agent-2", "201"), ("root", "agent-1", "401"), ("nobody", "agent-2", "403")]
+    {
+        let script = format!(
+            "runuser -u {user} -- curl -s -o /dev/null -w '%{{http_code}}' -X PUT -d value=1 \
+             http://127.0.0.1:379/v2/keys/calico/v1/host/{owner}/by-{user}"
+        );
+        assert_eq!(lab.on("agent-2", &script), expected, "{user} writes a key of {owner}");
+    }
+}
+
+/// A member that is stopped by a signal keeps its connections open, like one whose host has lost power.
+fn calico_outlives_the_member_that_it_uses(lab: &Lab) {
+    let asked = "curl -sSf http://127.0.0.1:379/v2/stats/self | grep -o 'master-[0-9]' | head -n 1";
+    let member = lab.on("agent-1", asked);
+    lab.on(&member, "systemctl kill -s STOP etcd");
+    let write = format!(
+        "{PRELUDE}\ncurl -sSf -m 5 -X PUT -d value=1 http://$ETCD_AUTHORITY/v2/keys/calico/v1/host/agent-1/own"
+    );
+    lab.eventually_on("agent-1", "another member", &write);
+    // The plugin writes, Felix makes the route to the task, and confd the one of its block.
+    let script = "calicoctl pool add 10.77.0.0/24; task late '[]'";
+    let address = lab.on("agent-1", &format!("{PRELUDE}\n{script}"));
+    let args = r#"{"hostname":"agent-1","uid":"block","ipv4_addrs":["10.77.0.1"]}"#;
+    lab.on("agent-1", &format!("{PRELUDE}\nplugin reserve '{args}'"));
+    lab.eventually_on("agent-1", "Felix's route", &format!("ip route | grep '^{address} dev cali'"));
+    lab.eventually_on("agent-1", "BIRD's route", "ip route | grep '^blackhole 10.77.0.0/26'");
+    lab.on(&member, "systemctl kill -s CONT etcd");
+    lab.eventually_on(&member, "the member's return", "cd /etc/etcd/tls; curl -sSf -m 5 --cacert ca.pem --cert cert.pem --key key.pem https://$(hostname):2379/health");
 }
 
 impl Lab {

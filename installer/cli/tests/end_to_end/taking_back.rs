@@ -8,6 +8,7 @@ const BY_HAND: &str = "/etc/mesos-slave/isolation";
 const FLAG: &str = "/etc/mesos-slave/gc_delay";
 /// Everything of a host that a run may change.
 const LISTING: &str = "{ rpm -qa; systemctl list-unit-files --no-legend; nft -s list ruleset
+iptables-legacy-save | grep felix; ip6tables-legacy-save | grep felix
 systemctl list-units --no-legend 'mesos*' '*docker*'; ip route; ls /sys/class/net
 find /etc -xdev ! -name '*-' -printf '%p %M %u %g %l\n'; find /etc -xdev -type f ! -name '*-' -exec sha256sum {} +
 sysctl -a --pattern '^net.ipv4.(conf|ip_forward)'; } 2>&1 | sort";

@@ -64,6 +64,17 @@ fn tasks_run_on_agents_until_they_are_removed() {
             "[ -z \"$(grep -lsaz ^MESOS_TASK_ID= /proc/[0-9]*/environ)\" ]",
         );
     }
+    the_address_of_a_task_that_outlived_its_agent_is_released(&lab, own);
+}
+
+fn the_address_of_a_task_that_outlived_its_agent_is_released(lab: &Lab, address: &str) {
+    for agent in ["agent-1", "agent-2"] {
+        lab.eventually_on(agent, "the end of the tasks' interfaces", "! ip -o link | grep ': cali'");
+    }
+    let found = lab.run("verify", &[]).exit(1).to_string();
+    assert!(found.contains("leaked-addresses") && found.contains(address), "{found}");
+    lab.apply().exit(0);
+    lab.run("verify", &[]).exit(0);
 }
 
 /// Opens a connection from the task's own address to the host's sshd, which answers only after the services have restarted.

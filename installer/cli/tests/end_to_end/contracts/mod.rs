@@ -2,4 +2,5 @@
 //!
 //! The same tests pass with the stand-ins and with the real programs, so a stand-in cannot agree with the product alone.
 
+mod calico;
 mod mesos;
