@@ -2,6 +2,7 @@
 
 import dataclasses
 import ipaddress
+import json
 import re
 
 from etcd import Failed, below
@@ -101,10 +102,11 @@ class Endpoint:
 def endpoints(tree, **wanted):
     """Returns the endpoints whose fields have these values."""
     found = []
-    for key, value in below(tree, ENDPOINTS).items():
+    for key in sorted(tree):
         # The pattern is strict because the id becomes part of an interface name.
-        fits = re.fullmatch("([^/]+)/workload/([^/]+)/([^/]+)/endpoint/([0-9a-z]+)", key)
+        fits = re.fullmatch(ENDPOINTS + "([^/]+)/workload/([^/]+)/([^/]+)/endpoint/([0-9a-z]+)", key)
         if fits:
+            value = json.loads(tree[key])
             addresses = [net.partition("/")[0] for net in value["ipv4_nets"]]
             found.append(Endpoint(*fits.groups(), value["profile_ids"], addresses, value["mac"]))
     return [one for one in found if all(getattr(one, name) == value for name, value in wanted.items())]
