@@ -46,7 +46,7 @@ fn label(question: &Question) -> String {
         Question::Line { send, .. } => send.clone(),
         Question::Datagram { .. } => "dns".to_owned(),
         Question::Script(script) => {
-            let words = ["docker info", "calicoctl status", "/maps", "member list"];
+            let words = ["docker info", "calicoctl status", "/maps", "member list", "/v2/info"];
             words.into_iter().find(|word| script.contains(word)).unwrap_or(script).to_owned()
         }
         other => panic!("{other:?} is not asked"),
@@ -81,7 +81,7 @@ impl World {
             let agents = if leads { vec![&agent] } else { vec![] };
             world.says(master, "/health", http(&json!({"health": "true"})));
             world.says(master, "/v2/leader", http(&json!({"leader": "m2:8080"})));
-            world.says(master, "/v2/info", http(&json!({"version": "1.1.2"})));
+            world.says(master, "/v2/info", text(&format!("working as: {mode}\nversion: 1.1.2\n")));
             world.says(master, "member list", text("cluster 7 m1 m2 m3"));
             world.says(master, "dns", dns([10, 0, 0, 2]));
             world.says(master, "srvr", text(&format!("Zookeeper version: 3\nMode: {mode}\n")));
@@ -179,6 +179,7 @@ fn a_healthy_cluster_passes_every_check() {
         ("etcd-leader", 1),
         ("etcd-member", 3),
         ("marathon-leader", 1),
+        ("marathon-registered", 3),
         ("mesos-agent-containerizers", 1),
         ("mesos-agent-registered", 1),
         ("mesos-followers", 1),
@@ -338,6 +339,8 @@ fn names_and_leaders_must_be_those_of_the_cluster() {
     assert_eq!(with("m1", "dns", Answer::Nothing), ["dns-leader: leader.mesos: no answer over UDP"]);
     let two = with("m1", "/v2/leader", http(&json!({"leader": "m1:8080"})));
     assert_eq!(two, ["marathon-leader: m1: m1:8080, m2: m2:8080, m3: m2:8080"]);
+    let alone = with("m2", "/v2/info", text("it leads, and is not registered with Mesos\nversion: 1.1.2\n"));
+    assert!(alone.len() == 1 && alone[0].contains("not registered with Mesos"), "{alone:?}");
     let sick = with("m3", "/health", http(&json!({"health": "false"})));
     assert_eq!(sick, ["etcd-member: /health: false, and not true"]);
 }
@@ -385,9 +388,10 @@ fn a_service_that_runs_in_another_version_than_its_package_is_found() {
     let state = |version: &str| http(&json!({"version": version, "flags": agent_state()["flags"]}));
     let old = with("a1", "/state", state("0.28.1"));
     assert_eq!(old, ["running-version: /state: it runs as 0.28.1, and the package mesos is 0.28.2"]);
-    let old = with("m3", "/v2/info", http(&json!({"version": "1.1.1"})));
-    assert_eq!(old, ["running-version: /v2/info: it runs as 1.1.1, and the package marathon is 1.1.2"]);
-    assert_eq!(with("m3", "/v2/info", Answer::Nothing), ["running-version: /v2/info: no answer"]);
+    let old = with("m3", "/v2/info", text("working as: leader\nversion: 1.1.1\n"));
+    assert_eq!(old, ["running-version: `Marathon`: it runs as 1.1.1, and the package marathon is 1.1.2"]);
+    let silent = with("m3", "/v2/info", Answer::Nothing);
+    assert!(silent.contains(&"running-version: `Marathon`: no answer".to_owned()), "{silent:?}");
     let mut bare = World::healthy();
     bare.packages.clear();
     assert_eq!(bare.broken().len(), 7, "{:?}", bare.broken());

@@ -34,7 +34,7 @@ const PACKAGES: [&str; 21] = [
 /// The cluster's internal ports on each host.
 const INNER: [(&str, u8, &[u16]); 2] = [
     ("agent-1", 102, &[179, 5051]),
-    ("master-1", 101, &[53, 2181, 2379, 2380, 2888, 3888, 5050, 8080, 8123]),
+    ("master-1", 101, &[53, 2181, 2379, 2380, 2888, 3888, 5050, 5055, 8080, 8123]),
 ];
 
 #[test]

@@ -21,7 +21,7 @@ class Master:
         # Agents report more often than required, so that a single lost message has no effect.
         self.interval, self.patience = min(2.0, ping / 3), ping * int(flags["max_slave_ping_timeouts"])
         self.leader, self.elected_time, self.recovered = None, None, False
-        self.lock, self.agents = threading.RLock(), {}
+        self.lock, self.agents, self.schedulers = threading.RLock(), {}, {}
         self.credentials = read_json(flags["credentials"])["credentials"] if flags["credentials"] else []
         # The MasterInfo that this master publishes in ZooKeeper; its own `ip` is the four bytes as a number.
         address = {"hostname": identity.hostname, "ip": identity.ip, "port": identity.address[1]}
@@ -55,6 +55,15 @@ class Master:
             asked = self.proven(body, "authenticate")
             address = self.agents[asked["agent"]]["pid"].rpartition("@")[2].split(":")
             return web.ask(method, address, path, asked)
+        if path == "/stand-in/framework" and self.leads():
+            told = self.proven(body, "authenticate")
+            # Like the real master, it answers a scheduler on a connection of its own.
+            socket.create_connection(tuple(told["address"]), 5).close()
+            self.schedulers[told["id"]] = time.monotonic()
+            return {}
+        if path == "/state-summary":
+            heard = self.schedulers.copy().items()
+            return {"frameworks": [{"id": name, "active": time.monotonic() - at < 10} for name, at in heard]}
         with self.lock:
             late = time.monotonic() - self.patience
             self.agents = {name: agent for name, agent in self.agents.items() if agent["heard"] > late}
