@@ -239,6 +239,12 @@ fn many_hosts_that_fail_alike_are_one_entry() {
         let said = stdout(&output) + &stderr(&output);
         assert_eq!(said.matches("(127.0.0.1 port").count(), 1, "{command}: {said}");
         assert!(said.lines().count() < 20 && said.contains("..60}"), "{command}: {said}");
+        let ending = match command {
+            "status" => "status: 0 services healthy, 0 unhealthy, 60 hosts unreachable in ",
+            "verify" => "verify: 0 checks passed, 60 failed (reachable), 0 skipped in ",
+            _ => continue,
+        };
+        assert!(stdout(&output).lines().last().unwrap().starts_with(ending), "{said}");
     }
 }
 
@@ -259,7 +265,9 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
             .unwrap()
     };
     assert!(stderr(&tool(&["report"])).contains("no run was recorded"));
-    assert_eq!(tool(&["apply", "inventory.toml", "--yes"]).status.code(), Some(1));
+    let failed = tool(&["apply", "inventory.toml", "--yes"]);
+    assert_eq!(failed.status.code(), Some(1));
+    assert!(!stdout(&failed).contains("Next:"), "only a successful run suggests the next command");
     assert_eq!(
         tool(&["plan", "inventory.toml", "--limit", "m", "--log-file", "run.jsonl"]).status.code(),
         Some(1)

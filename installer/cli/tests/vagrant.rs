@@ -142,7 +142,7 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     assert!(said.contains("apply: 2 unchanged") && !said.contains("uploading"), "{said}");
     let status = "cd cluster && calico-mesos-install status inventory.toml";
     let said = vagrant.ok(&["ssh", "master-1", "-c", status], &[]);
-    assert!(said.contains("mesos-slave") && said.contains("status: 2 unchanged"), "{said}");
+    assert!(said.contains("mesos-slave") && said.contains("services healthy, 0 unhealthy in"), "{said}");
 
     vagrant.ok(&["destroy", "--force"], &[]);
     assert_eq!(traces(&subnet), before);

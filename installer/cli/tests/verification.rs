@@ -4,6 +4,8 @@
 
 #[path = "../../cluster/tests/common/mod.rs"]
 mod common;
+#[path = "verification/ending.rs"]
+mod ending;
 #[path = "verification/tasks.rs"]
 mod tasks;
 

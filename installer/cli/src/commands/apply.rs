@@ -9,7 +9,8 @@ use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
 use super::{Common, Exit, Failure, journals, saved_plan};
 use crate::line::Answer;
-use crate::report::{json_line, println};
+use crate::report::{json_line, println, show_addresses};
+use deploy::run::{HostRun, Run};
 use model::diagnostic::{few, quantity};
 
 /// Arguments of `apply`.
@@ -42,7 +43,37 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
     let saved = args.plan.as_deref().map(saved_plan::read).transpose()?;
     let how = Change { command: "apply", yes: args.yes, saved, skip };
-    change(common, &prepared, &how, |_| Ok(prepared.converge()))
+    let mut is_first = false;
+    let exit = change(common, &prepared, &how, |run| {
+        is_first = !is_installed(run);
+        Ok(prepared.converge())
+    })?;
+    if is_first && exit == Exit::Done && !common.json {
+        let addresses = show_addresses(&prepared.cluster, prepared.desired.iter().map(AsRef::as_ref));
+        println!("\n{addresses}Next: {}", args.next_command(common));
+    }
+    Ok(exit)
+}
+
+/// Whether an earlier run has completed one of the hosts.
+fn is_installed(run: &Run<'_>) -> bool {
+    let mut receipts = run.hosts.iter().filter_map(HostRun::facts).filter_map(|facts| facts.receipt.as_ref());
+    receipts.any(|receipt| !receipt.unconfirmed)
+}
+
+impl Args {
+    /// The command line that verifies what this one has installed.
+    pub fn next_command(&self, common: &Common) -> String {
+        let hosts = &self.hosts;
+        let mut words = vec![env!("CARGO_PKG_NAME"), "verify", hosts.inventory.as_str()];
+        words.extend(common.data.iter().flat_map(|folder| ["--data", folder.as_str()]));
+        words.extend(common.roles.iter().flat_map(|folder| ["--roles", folder.as_str()]));
+        words.extend(hosts.limit.iter().flat_map(|limit| ["--limit", limit.as_str()]));
+        words.extend(hosts.ask_password.then_some("-k"));
+        words.extend(hosts.ask_become_password.then_some("-K"));
+        // Only a NUL byte cannot be quoted, and arguments have none.
+        shlex::try_join(words).unwrap_or_default()
+    }
 }
 
 /// Shows what the last run did not complete. The new run does not depend on it: it plans from the hosts themselves.

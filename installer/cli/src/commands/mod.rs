@@ -180,7 +180,7 @@ pub enum Command {
     /// Create local hosts for development and tests.
     #[command(after_long_help = examples::LAB)]
     Lab(lab::Args),
-    /// Print the JSON schema of the inventory or of role files.
+    /// Print the JSON schema of inventories, roles, releases, distributions or events.
     Schema(schema::Args),
     /// Print the completion script of a shell.
     #[command(after_long_help = examples::COMPLETIONS)]

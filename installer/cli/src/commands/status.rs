@@ -6,7 +6,7 @@ use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish};
 use crate::line::Summary;
-use crate::report::{Format, HostStatus, json_line, print, show_services, show_summary};
+use crate::report::{Format, HostStatus, count_services, json_line, print, show_services, show_summary_as};
 use cluster::facts::problems;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::run::HostRun;
@@ -38,7 +38,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let totals = Totals::count(hosts.iter().map(|(_, status)| outcome(status)));
     let drift = |status: &Result<HostStatus, String>| status.as_ref().ok()?.drift.as_ref().ok().copied();
     let changes = hosts.iter().filter_map(|(_, status)| drift(status)).sum();
-    show_summary(format, &Summary::new("status", totals, changes, begun));
+    let summary = Summary::new("status", totals, changes, begun);
+    show_summary_as(format, &summary, &count_services(&hosts, changes));
     Ok(finish::exit(&prepared, totals.all_well()))
 }
 

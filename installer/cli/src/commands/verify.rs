@@ -7,7 +7,7 @@ use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish};
 use crate::line::Summary;
-use crate::report::{Format, junit, print, show_checks, show_summary};
+use crate::report::{Format, count_checks, junit, print, show_checks, show_summary_as};
 use cluster::finding::Finding;
 use deploy::event::{Event, Outcome, Totals};
 use deploy::run::{Run, outcome_of};
@@ -42,9 +42,19 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     super::apps::tasks::refuse_second_run(&run)?;
     let mission = prepared.converge();
     run.plan(&mission);
-    let mut checks = run.verify(&mission)?;
+    let format = reporter.format();
+    let mut checks = Vec::new();
+    let mut show = |found: Vec<Finding>| {
+        found.iter().for_each(|check| reporter.send(Event::Check(check.clone())));
+        reporter.flush();
+        if format != Format::Json {
+            print!("{}", show_checks(&found, &|host| prepared.address_of(host)));
+        }
+        checks.extend(found);
+    };
+    show(run.verify(&mission)?);
     if args.tasks {
-        checks.extend(super::apps::tasks::run(common, &prepared, &mut run, args.timeout)?);
+        super::apps::tasks::run(common, &prepared, &mut run, args.timeout, &mut show)?;
     }
     if let Some(file) = &args.junit {
         let text = junit("verify", &checks, begun.elapsed()).map_err(Failure::usage)?;
@@ -52,14 +62,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
     let summary = Summary::new("verify", totals(&run, &checks), 0, begun);
     drop(run);
-    checks.iter().for_each(|check| reporter.send(Event::Check(check.clone())));
     reporter.record(&summary);
-    let format = reporter.format();
     reporter.finish();
-    if format != Format::Json {
-        print!("{}", show_checks(&checks, &|host| prepared.address_of(host)));
-    }
-    show_summary(format, &summary);
+    show_summary_as(format, &summary, &count_checks(&checks));
     Ok(finish::exit(&prepared, checks.iter().all(|check| check.ok)))
 }
 

@@ -1,6 +1,7 @@
 //! The output of events: progress bars, lines or JSON. Only this module and its children use the terminal library.
 
 mod bars;
+mod ending;
 mod findings;
 mod json;
 mod junit;
@@ -13,6 +14,7 @@ mod table;
 mod transfers;
 
 pub use bars::Bars;
+pub use ending::{count_checks, count_services, show_addresses};
 pub use findings::show_findings;
 pub use junit::junit;
 pub use log::Log;
@@ -164,10 +166,6 @@ pub fn json_line<'a>(line: impl Into<Line<'a>>) {
 
 /// Shows the totals of a run.
 pub fn show_summary(format: Format, summary: &Summary) {
-    if format == Format::Json {
-        json_line(summary);
-        return;
-    }
     let t = summary.hosts;
     let parts = [
         (t.changed, "changed"),
@@ -178,6 +176,14 @@ pub fn show_summary(format: Format, summary: &Summary) {
     ];
     let hosts: Vec<String> =
         parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
-    let took = elapsed(Duration::from_millis(summary.duration_ms));
-    println!("{}: {} in {took}", summary.command, hosts.join(", "));
+    show_summary_as(format, summary, &hosts.join(", "));
+}
+
+/// Shows the end of a run, with `result` in place of the hosts' outcomes unless the format is JSON.
+pub fn show_summary_as(format: Format, summary: &Summary, result: &str) {
+    if format == Format::Json {
+        json_line(summary);
+    } else {
+        println!("{}: {result} in {}", summary.command, elapsed(Duration::from_millis(summary.duration_ms)));
+    }
 }

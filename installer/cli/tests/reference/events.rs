@@ -13,9 +13,7 @@ pub(crate) fn page() -> String {
         "With `--json` standard output has one JSON object on each line, with a `type`; the last one is the `summary`.\n\
          `--log-file` and the journals that `report` reads have the same lines, with the `time` in front. Each `type` has\n\
          one format. Keys are added, never renamed: ignore unknown ones. `calico-mesos-install schema events` prints the\n\
-         schema.\n\n\
-         Changed since these lines were first described: `sources verify` prints `source-verified`, no longer `source`; `lab` prints `lab-host`, no longer\n\
-         `host`; `status` reports the number of pending changes in `changes`, no longer in `drift`.",
+         schema.",
     );
     for part in line::schema()["anyOf"].as_array().unwrap() {
         write!(page, "\n## {}\n", part["description"].as_str().unwrap()).unwrap();

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-use calico_mesos_install::report::{screen, show_checks};
+use calico_mesos_install::report::{count_checks, screen, show_checks};
 use cluster::apps::api::Call;
-use cluster::apps::tasks::{Access, AccessError, Setup, Task, plan, run};
+use cluster::apps::tasks::{Access, AccessError, Setup, Task, plan};
 use cluster::data::Data;
 use cluster::facts::{Answer, Question};
 use cluster::finding::{Finding, Level};
@@ -53,6 +53,9 @@ struct Fake {
     /// The number of requests before the operator presses Ctrl-C.
     patience: usize,
     requests: Vec<String>,
+    /// The reported findings, each with the number of requests and probes before it.
+    reported: Vec<(usize, Finding)>,
+    probes: usize,
     elapsed: Duration,
 }
 
@@ -83,6 +86,8 @@ impl Fake {
             sticky: false,
             patience: usize::MAX,
             requests: Vec::new(),
+            reported: Vec::new(),
+            probes: 0,
             elapsed: Duration::ZERO,
         }
     }
@@ -171,6 +176,7 @@ impl Access for Fake {
 
     fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer> {
         self.elapsed += pause;
+        self.probes += 1;
         let answer = |question: &Question| match question {
             Question::Http(request) => self.probe(host, request.address.parse().unwrap(), &request.path),
             Question::Datagram { bytes, .. } => self.dns(bytes),
@@ -190,6 +196,11 @@ impl Access for Fake {
         questions.iter().map(answer).collect()
     }
 
+    fn report(&mut self, findings: Vec<Finding>) {
+        let work = self.requests.len() + self.probes;
+        self.reported.extend(findings.into_iter().map(|finding| (work, finding)));
+    }
+
     fn elapsed(&self) -> Duration {
         self.elapsed
     }
@@ -197,6 +208,11 @@ impl Access for Fake {
     fn is_cancelled(&self) -> bool {
         self.requests.len() > self.patience
     }
+}
+
+fn run(setup: &Setup<'_>, fake: &mut Fake) -> Vec<Finding> {
+    cluster::apps::tasks::run(setup, fake);
+    fake.reported.iter().map(|(_, finding)| finding.clone()).collect()
 }
 
 fn setup(cluster: &Cluster) -> Setup<'_> {
@@ -288,6 +304,21 @@ fn a_stand_in_is_asked_like_the_real_one() {
     let (checks, _) = outcome(Fake { info: json!({"version": "1.1.2", "build": "stand-in"}), ..Fake::new() });
     assert_eq!(broken(&checks), Vec::<String>::new());
     assert!(checks.iter().any(|check| check.name == "task-reach" && check.level == Level::Passed));
+}
+
+#[test]
+fn each_stage_is_reported_before_the_next_one_begins() {
+    let (_, fake) = outcome(Fake::new());
+    let at = |name: &str| fake.reported.iter().find(|(_, finding)| finding.name == name).unwrap().0;
+    let stages = ["task-runs", "task-reach", "dns-task", "tasks-removed"].map(at);
+    assert!(stages.is_sorted_by(|earlier, later| earlier < later), "{stages:?}");
+}
+
+#[test]
+fn the_last_line_counts_the_checks_and_names_those_that_failed() {
+    assert_eq!(count_checks(&outcome(Fake::new()).0), "66 checks passed, 0 failed, 2 skipped");
+    let (checks, _) = outcome(Fake { broken: "one-b", ..Fake::new() });
+    assert_eq!(count_checks(&checks), "51 checks passed, 15 failed (task-reach, task-runs), 2 skipped");
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Planning: from the desired state and the facts of a host to steps with reasons. Pure; execution makes no further
-//! decisions.
+//! Planning: from the desired state and the facts of a host to steps with reasons. Pure; execution adds no steps, and
+//! decides only when each one runs or that it is skipped.
 //!
 //! A dry run shows the same plan that `apply` executes. A second plan after the execution must be empty.
 

@@ -345,7 +345,7 @@ impl ClusterHost {
     }
 
     /// The port or range of a role's service on this host.
-    pub(crate) fn ports(&self, port: &PortRef) -> Option<PortRange> {
+    pub fn ports(&self, port: &PortRef) -> Option<PortRange> {
         match port {
             PortRef::Number(number) => PortRange::one(*number),
             PortRef::Range(range) => Some(*range),

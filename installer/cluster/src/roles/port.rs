@@ -20,6 +20,10 @@ pub struct RolePort {
     /// The purpose, in a few words.
     #[schemars(extend("examples" = ["clients"]))]
     pub description: String,
+    /// The name of the web interface on this port. The first `apply` of a cluster ends with its addresses.
+    #[serde(default)]
+    #[schemars(extend("examples" = ["Dashboard"]))]
+    pub web: Option<String>,
     /// The clients that firewalld accepts, if it is running.
     #[serde(default)]
     pub audience: Audience,

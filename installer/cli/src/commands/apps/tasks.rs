@@ -35,13 +35,14 @@ pub(in crate::commands) fn refuse_second_run(run: &Run<'_>) -> Result<(), Failur
     }
 }
 
-/// Launches the tasks, runs the checks, and removes the tasks.
+/// Launches the tasks, passes each stage's findings to `show`, and removes the tasks.
 pub(in crate::commands) fn run(
     common: &Common,
     prepared: &Prepared,
     run: &mut Run<'_>,
     patience: Duration,
-) -> Result<Vec<Finding>, Failure> {
+    show: &mut dyn FnMut(Vec<Finding>),
+) -> Result<(), Failure> {
     let data = common.data()?;
     let catalogue = Catalogue::load(&data).map_err(Failure::usage)?;
     let cluster = &prepared.cluster;
@@ -51,14 +52,18 @@ pub(in crate::commands) fn run(
     let (on, port) = {
         let marathon = match Marathon::find(run) {
             Ok(marathon) => marathon,
-            Err(failure) => return Ok(vec![Finding::proof("task-runs", None, false, failure.message())]),
+            Err(failure) => {
+                show(vec![Finding::proof("task-runs", None, false, failure.message())]);
+                return Ok(());
+            }
         };
         (marathon.name().clone(), marathon.port())
     };
     let cancel = &prepared.interrupts.cancel;
     let hosts = run.hosts.iter_mut().map(|host| (host.name().clone(), host)).collect();
-    let mut access = OnHosts { hosts, on, port, cancel, begun: Instant::now() };
-    Ok(tasks::run(&setup, &mut access))
+    let mut access = OnHosts { hosts, on, port, cancel, begun: Instant::now(), show };
+    tasks::run(&setup, &mut access);
+    Ok(())
 }
 
 /// The hosts of the run, one of which provides access to the framework.
@@ -68,6 +73,7 @@ struct OnHosts<'x, 'f> {
     port: u16,
     cancel: &'x Cancel,
     begun: Instant,
+    show: &'x mut dyn FnMut(Vec<Finding>),
 }
 
 impl<'f> OnHosts<'_, 'f> {
@@ -92,6 +98,10 @@ impl Access for OnHosts<'_, '_> {
         let answers = self.host(host).and_then(|(_, host)| host.ask(questions, pause).ok());
         // A host that cannot be asked has no answers, which the checks report.
         answers.unwrap_or_else(|| vec![Answer::Nothing; questions.len()])
+    }
+
+    fn report(&mut self, findings: Vec<Finding>) {
+        (self.show)(findings);
     }
 
     fn elapsed(&self) -> Duration {

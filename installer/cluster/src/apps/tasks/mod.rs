@@ -21,7 +21,7 @@ use serde_json::Value;
 
 use super::api::{ApiError, Call};
 use crate::facts::{Answer, Question};
-use crate::finding::NamedCheck;
+use crate::finding::{Finding, NamedCheck};
 use crate::resolve::Cluster;
 use model::HostName;
 
@@ -44,6 +44,9 @@ pub trait Access {
 
     /// Asks a question on a host after a pause; a host that cannot be reached gives no answer.
     fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer>;
+
+    /// Takes the findings of one stage of the test, as soon as they are known.
+    fn report(&mut self, findings: Vec<Finding>);
 
     /// The elapsed time of the run.
     fn elapsed(&self) -> Duration;

@@ -25,26 +25,30 @@ const REMOVAL: Duration = Duration::from_secs(90);
 /// The observed connections by the names of both tasks.
 type Seen<'a> = BTreeMap<(&'a str, &'a str), bool>;
 
-/// Launches the tasks, runs the checks, and removes the tasks in any case.
-pub fn run(setup: &Setup<'_>, access: &mut dyn Access) -> Vec<Finding> {
+/// Launches the tasks, reports the checks to `access`, and removes the tasks in any case.
+pub fn run(setup: &Setup<'_>, access: &mut dyn Access) {
     let agents: Vec<&HostName> =
         setup.hosts.iter().copied().filter(|name| has_net_groups(setup, name)).collect();
     let tasks = plan(&agents);
     match obstacle(setup, access, &tasks) {
         Ok(None) => {}
-        Ok(Some(why)) => return skipped(setup, &tasks, &why),
-        Err(error) => return vec![Finding::proof("task-runs", None, false, error.to_string())],
+        Ok(Some(why)) => return access.report(skipped(setup, &tasks, &why)),
+        Err(error) => return not_launched(access, error.to_string()),
     }
     // Tasks left by an interrupted run would conflict with the new ones.
-    let mut checks = match clear(access) {
-        Err(error) => vec![Finding::proof("task-runs", None, false, error)],
+    match clear(access) {
+        Err(error) => not_launched(access, error),
         Ok(()) => launch(setup, access, &tasks),
-    };
-    checks.push(match clear(access) {
+    }
+    let removed = match clear(access) {
         Ok(()) => Finding::proof("tasks-removed", None, true, format!("Marathon has removed {GROUP}")),
         Err(error) => Finding::proof("tasks-removed", None, false, error),
-    });
-    checks
+    };
+    access.report(vec![removed]);
+}
+
+fn not_launched(access: &mut dyn Access, why: String) {
+    access.report(vec![Finding::proof("task-runs", None, false, why)]);
 }
 
 /// Whether it is an agent that can put tasks into net-groups.
@@ -101,18 +105,18 @@ fn one_address_only() -> [Finding; 2] {
     )
 }
 
-fn launch(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[Task]) -> Vec<Finding> {
+fn launch(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[Task]) {
     let apps: Vec<Value> = tasks.iter().filter_map(|task| task.app(&setup.probe)).collect();
     if let Err(error) = access.marathon(&Call::put_group(GROUP, &apps), Duration::ZERO) {
-        return vec![Finding::proof("task-runs", None, false, error.to_string())];
+        return not_launched(access, error.to_string());
     }
     let running = wait(setup, access, tasks);
+    access.report(tasks.iter().map(|task| runs(setup, task, &running)).collect());
     let seen = ask(access, tasks, &running);
-    let mut checks: Vec<Finding> = tasks.iter().map(|task| runs(setup, task, &running)).collect();
-    checks.extend(pairs(tasks).map(|(from, to)| reach(from, to, &running, &seen)));
-    checks.extend(one_address_only());
-    checks.extend(names::checks(setup, access, tasks, &running));
-    checks
+    let reached = pairs(tasks).map(|(from, to)| reach(from, to, &running, &seen));
+    access.report(reached.chain(one_address_only()).collect());
+    let named = names::checks(setup, access, tasks, &running);
+    access.report(named);
 }
 
 /// Waits until all tasks are running and have addresses.

@@ -1,0 +1,59 @@
+//! The last lines of `verify`, `status` and a first `apply`.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::net::SocketAddr;
+
+use super::HostStatus;
+use cluster::desired::{DesiredHost, Probe};
+use cluster::finding::{Finding, Level};
+use cluster::resolve::Cluster;
+use model::HostName;
+use model::diagnostic::{few, quantity};
+
+/// The numbers of passed, failed and skipped checks. It names the failed ones, which may have scrolled out of sight.
+pub fn count_checks(checks: &[Finding]) -> String {
+    let count = |level: Level| checks.iter().filter(|check| check.level == level).count();
+    let (passed, skipped) = (count(Level::Passed), count(Level::Skipped));
+    let failed: Vec<&str> =
+        checks.iter().filter(|check| !check.ok).map(|check| check.name.as_str()).collect();
+    let names: Vec<&str> = failed.iter().copied().collect::<BTreeSet<_>>().into_iter().collect();
+    let names = if names.is_empty() { String::new() } else { format!(" ({})", few(&names)) };
+    format!("{} passed, {} failed{names}, {skipped} skipped", quantity(passed, "check"), failed.len())
+}
+
+/// The numbers of healthy and unhealthy services, and of unreachable hosts and `pending` changes if there are any.
+pub fn count_services(hosts: &[(HostName, Result<HostStatus, String>)], pending: usize) -> String {
+    let services = hosts.iter().flat_map(|(_, status)| status).flat_map(|status| &status.services);
+    let healthy = services.clone().filter(|service| service.healthy).count();
+    let mut text =
+        format!("{} healthy, {} unhealthy", quantity(healthy, "service"), services.count() - healthy);
+    let unreachable = hosts.iter().filter(|(_, status)| status.is_err()).count();
+    for (count, what, state) in [(unreachable, "host", "unreachable"), (pending, "change", "pending")] {
+        if count > 0 {
+            let _ = write!(text, ", {} {state}", quantity(count, what));
+        }
+    }
+    text
+}
+
+/// The addresses of the web interfaces on `hosts`, a line for each port with `web` in a role.
+pub fn show_addresses<'a>(cluster: &Cluster, hosts: impl IntoIterator<Item = &'a DesiredHost>) -> String {
+    let mut found: Vec<(&str, Vec<String>)> = Vec::new();
+    for desired in hosts {
+        let Some(host) = cluster.host(desired.host.as_str()) else { continue };
+        let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
+        let ports = roles.flat_map(|role| &role.ports);
+        for (name, port) in ports.filter_map(|it| Some((it.web.as_deref()?, host.ports(&it.port)?.only()?))) {
+            // Only the rendered health checks say whether this service uses TLS.
+            let mut checks = desired.units.iter().flat_map(|unit| &unit.health);
+            let tls = checks.any(|check| check.port == port && matches!(check.probe, Probe::Https { .. }));
+            let url = format!("http{}://{}", if tls { "s" } else { "" }, SocketAddr::new(host.address, port));
+            match found.iter_mut().find(|(known, _)| *known == name) {
+                Some((_, urls)) => urls.push(url),
+                None => found.push((name, vec![url])),
+            }
+        }
+    }
+    found.iter().fold(String::new(), |text, (name, urls)| format!("{text}{name}: {}\n", few(urls)))
+}
