@@ -67,7 +67,7 @@ def candidates(tree: Tree, pools: list[Network]) -> Iterator[str]:
 
 def take(etcd: Etcd, tree: Tree, pools: list[Network], count: int, handle: str | None) -> list[str]:
     """Allocates addresses from these pools; fewer if they have no more."""
-    owner = {"handle_id": handle, "secondary": {}}
+    owner: dict[str, Any] = {"handle_id": handle, "secondary": {}}
     return [*itertools.islice((one for one in candidates(tree, pools) if assign(etcd, one, owner, False)), count)]
 
 
@@ -88,5 +88,6 @@ def release(etcd: Etcd, addresses: Iterable[str]) -> None:
 def of_handle(tree: Tree, handle: str) -> list[str]:
     if HANDLES + handle not in tree:
         raise Failed(f"Unhandled error '{handle}'")
-    given = (pair for block in below(tree, BLOCKS).values() for pair in zip(Network(block["cidr"]), owners(block)))
+    blocks = below(tree, BLOCKS).values()
+    given = (pair for block in blocks for pair in zip(Network(block["cidr"]), owners(block), strict=True))
     return [str(address) for address, owner in given if owner and owner["handle_id"] == handle]
