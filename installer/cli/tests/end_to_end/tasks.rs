@@ -72,7 +72,9 @@ fn the_address_of_a_task_that_outlived_its_agent_is_released(lab: &Lab, address:
         lab.eventually_on(agent, "the end of the tasks' interfaces", "! ip -o link | grep ': cali'");
     }
     let found = lab.run("verify", &[]).exit(1).to_string();
-    assert!(found.contains("leaked-addresses") && found.contains(address), "{found}");
+    assert!(found.contains("leaked-addresses"), "{found}");
+    let plan = Value::from(lab.run("plan", &[]).exit(0).events).to_string();
+    assert!(plan.contains(address), "{plan}");
     lab.apply().exit(0);
     lab.run("verify", &[]).exit(0);
 }

@@ -222,8 +222,9 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
     let leaked = on(lab, "agent-1", "task ended '[]'; kill -9 $(cat /run/tasks/ended)");
     lab.eventually_on("agent-1", "the end of its interface", "[ $(ip -o link | grep -c ': cali') = 1 ]");
     assert_eq!(value(lab, "ipam/v2/handle/ended")["id"], "ended");
-    let found = lab.run("verify", &[]).exit(1).to_string();
-    assert!(found.contains(&format!("`{leaked}`")), "{found}");
+    lab.run("verify", &[]).exit(1).assert_check("no-drift", "agent-1", &["leaked-addresses"]);
+    let plan = Value::from(lab.run("plan", &[]).exit(0).events).to_string();
+    assert!(plan.contains(&format!("it is `{leaked}`")), "{plan}");
 
     assert_eq!(lab.apply().exit(0).totals(), [1, 2, 0, 0, 0]);
     for key in ["ipam/v2/handle/ended", "v1/host/agent-1/workload/mesos/ended/endpoint"] {
