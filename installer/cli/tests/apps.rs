@@ -125,6 +125,9 @@ fn groups_and_exported_apps_are_read() {
         assert_eq!(read(file), std::slice::from_ref(&plain));
     }
 
+    let empty = json!({"id": "a", "cmd": "x", "fetch": [], "uris": []});
+    assert_eq!(read(empty), [json!({"id": "a", "cmd": "x", "fetch": []})]);
+
     let bad = definitions(json!({"id": "g", "dependencies": ["/h"], "cmd": "x", "apps": [{"id": "a"}]}));
     let bad: Vec<String> = bad.unwrap_err().iter().map(ToString::to_string).collect();
     assert!(bad[0].starts_with("the app g/a has 1") && bad[1].starts_with("the group /g has 2"), "{bad:?}");

@@ -51,8 +51,8 @@ fn collect(value: Value, parent: &str, found: &mut Found) {
     if fields.contains_key("apps") || fields.contains_key("groups") {
         return group(fields, parent, found);
     }
-    // Marathon shows both, and accepts only one.
-    if fields.get("fetch").is_some_and(|fetch| !is_empty(fetch)) && has_same_uris(&fields) {
+    // Marathon shows both, and accepts only one, even if they are empty.
+    if fields.get("fetch").is_some_and(Value::is_array) && has_same_uris(&fields) {
         fields.retain(|key, _| key != "uris");
     }
     found.push(Value::Object(fields).try_into());
