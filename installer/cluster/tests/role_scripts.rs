@@ -4,6 +4,8 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
 
 mod common;
+#[path = "role_scripts/programs.rs"]
+mod programs;
 
 use std::fs::Permissions;
 use std::io::{BufRead as _, BufReader, Write as _};
