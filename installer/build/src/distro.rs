@@ -10,7 +10,7 @@ use super::{BuildError, definition};
 use cluster::data::Data;
 use cluster::repository::HostMatch;
 use model::diagnostic::{Mistake, suggestion};
-use model::{OsRelease, PackageName};
+use model::{OsRelease, PackageName, Version};
 
 /// The build requirement for systemd's rpm macros. Profiles that have it get scriptlets made of these macros.
 pub(super) const SYSTEMD_MACROS: &str = "systemd-macros";
@@ -54,6 +54,13 @@ pub struct Distro {
     pub compiler: Compiler,
     /// The hosts that can install packages built with this profile.
     pub matches: HostMatch,
+    /// Whether the profile also serves build machines with other versions of the distribution. Packages that are built on
+    /// such a machine itself are for its version.
+    #[serde(default)]
+    pub any_version: bool,
+    /// The versions of programs and libraries on the hosts.
+    #[serde(default)]
+    pub versions: HostVersions,
     /// Macros that the distribution's rpm lacks.
     #[serde(default)]
     pub macros: BTreeMap<String, String>,
@@ -61,6 +68,18 @@ pub struct Distro {
     pub requires: Requires,
     /// Build requirements by the names that releases use, with their distribution packages.
     pub build_requires: BTreeMap<String, BuildRequire>,
+}
+
+/// The versions of programs and libraries on the hosts. What is left out is not checked.
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HostVersions {
+    /// rpm, which must be able to use the signing key.
+    pub rpm: Option<Version>,
+    /// glibc, with which the program in the tool's own package must start.
+    pub glibc: Option<Version>,
+    /// The number after `libssl.so.`, for the same program.
+    pub libssl: Option<String>,
 }
 
 /// A package manager that knows the installed packages of a build machine.
@@ -170,12 +189,22 @@ impl Distro {
         let known: Vec<_> = data.stems("specs/distros", ".toml").collect();
         for name in &known {
             let distro = Self::load(data, name)?;
-            if distro.matches.accepts(os) {
+            if distro.matches.accepts(os) || distro.any_version && distro.matches.id == os.id {
                 return Ok(distro);
             }
         }
         let (id, version_id) = (os.id.to_owned(), os.version_id.to_owned());
         Err(BuildError::UnknownMachine { id, version_id, known: known.join(", ") })
+    }
+
+    /// The profile for packages that are built on the machine with this `/etc/os-release` itself.
+    #[must_use]
+    pub fn built_on(mut self, os_release: &str) -> Self {
+        let os = OsRelease::read(os_release);
+        if self.any_version && self.matches.id == os.id {
+            self.matches.version_id = vec![os.version_id.to_owned()];
+        }
+        self
     }
 }
 
@@ -193,6 +222,18 @@ mod tests {
         no distribution profile matches this machine (ID `slackware`, VERSION_ID `15.0` in /etc/os-release)
         Give --distro with one of: debian12, el7, el8, el9, fedora.
         ");
+    }
+
+    #[test]
+    fn packages_for_fedora_fit_only_the_version_that_they_are_built_on() {
+        let machine = "ID=fedora\nVERSION_ID=42\n";
+        let fits = |distro: &Distro| {
+            ["42", "43"]
+                .map(|version_id| distro.matches.accepts(OsRelease { id: "fedora", id_like: "", version_id }))
+        };
+        let in_container = Distro::recognise(&Data::built_in(), machine).unwrap();
+        assert_eq!(fits(&in_container), [false, true]);
+        assert_eq!(fits(&in_container.built_on(machine)), [true, false]);
     }
 
     #[test]

@@ -22,6 +22,7 @@ mod header;
 mod job;
 mod lint;
 mod metadata;
+mod own_package;
 mod patch;
 #[cfg(test)]
 mod profiles;
@@ -46,7 +47,7 @@ mod watch;
 
 pub use backend::Backend;
 pub use compatibility::Compatibility;
-pub use distro::{BuildRequire, Container, Distro, PackageManager, Requires};
+pub use distro::{BuildRequire, Container, Distro, HostVersions, PackageManager, Requires};
 pub use error::{BuildError, FailedPackage};
 pub use event::{BuildEvent, Reason, Summary};
 pub use explain::Difference;
@@ -109,15 +110,21 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
         Some(name) => Distro::load(request.data, name)?,
         None => Distro::recognise(request.data, &os_release()?)?,
     };
+    let distro = if request.backend == Backend::Host {
+        distro.built_on(&os_release().unwrap_or_default())
+    } else {
+        distro
+    };
     let release = release.on(&distro);
     release.check_overrides(request.sources)?;
     let named = if request.explain.is_empty() { request.packages } else { request.explain };
-    let (requested, left_out) = release.requested(named, request.sources);
+    let (mut requested, mut left_out) = release.requested(named, request.sources);
+    left_out.extend(own_package::leave_out(&mut requested, !named.is_empty(), &release, &distro)?);
     left_out.into_iter().for_each(|message| observe(BuildEvent::Note { message }));
     let wanted = release.select(&requested)?;
     let recipes = wanted.iter().filter_map(|name| release.packages.get(*name));
     tools::check(&distro, request.backend, request.sign.is_some(), recipes)?;
-    let signer = request.sign.map(Signer::find).transpose()?;
+    let signer = request.sign.map(|key| Signer::find(key, &distro)).transpose()?;
     let place = OutputFolder::lock(request.out, &release.name, &distro.id, std::env::consts::ARCH)?;
     let old = PackageSet::open(&place.folder).ok();
     let selected = release.with_dependents(&wanted, |name| {

@@ -76,14 +76,18 @@ fn json(file: &Utf8Path, value: &Value) -> std::io::Result<()> {
 }
 
 fn createrepo(folder: &Utf8Path, epoch: u64, more: &[&str]) -> Result<(), BuildError> {
+    const DOING: &str = "writing the repository's metadata";
+    let help = program::capture(program::command("createrepo_c").arg("--help"), DOING)?;
     let mut createrepo = program::command("createrepo_c");
     createrepo
-        .args(["--quiet", "--no-database", "--set-timestamp-to-revision", "--revision", &epoch.to_string()])
+        .args(["--quiet", "--no-database", "--revision", &epoch.to_string()])
+        // It came with 0.12.1, and Enterprise Linux 7 has 0.10.
+        .args(Some("--set-timestamp-to-revision").filter(|option| help.contains(option)))
         // Since 1.0 the default is zstd, which yum cannot read.
         .arg("--general-compress-type=gz")
         .args(more)
         .arg(folder);
-    program::capture(&mut createrepo, "writing the repository's metadata")?;
+    program::capture(&mut createrepo, DOING)?;
     Ok(())
 }
 

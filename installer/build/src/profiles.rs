@@ -193,3 +193,47 @@ fn what_a_distribution_lacks_comes_from_the_source_of_mesos() {
         }
     }
 }
+
+/// Since 4.19, rpm requires `user(NAME)` and `group(NAME)` for the owners of files, which `useradd` does not provide.
+#[test]
+fn packages_provide_the_owners_of_their_files() {
+    let data = Data::built_in();
+    let distro = Distro::load(&data, "fedora").unwrap();
+    let mut owners = 0;
+    for (package, spec) in releases(&data).iter().flat_map(|release| specs(&data, release, &distro)) {
+        let provides: String = spec.text.lines().filter(|line| line.starts_with("Provides:")).collect();
+        for attributes in spec.text.split("%attr(").skip(1).filter_map(|rest| rest.split(')').next()) {
+            let names = ["user", "group"].into_iter().zip(attributes.split(',').skip(1).map(str::trim));
+            for (kind, name) in names.filter(|(_, name)| !["root", "-"].contains(name)) {
+                assert!(provides.contains(&format!("{kind}({name})")), "{package} lacks {kind}({name})");
+                owners += 1;
+            }
+        }
+    }
+    assert!(owners > 0);
+}
+
+#[test]
+fn an_update_of_the_distribution_does_not_replace_packages_with_its_own() {
+    let data = Data::built_in();
+    let release = Release::load(&data, "0.28").unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let epoch = |profile: &str, package: &str| {
+        let distro = Distro::load(&data, profile).unwrap();
+        let file = folder.path().join("package.spec");
+        fs_err::write(&file, &specs(&data, &release, &distro)[package].text).unwrap();
+        let mut command = program::command("rpmspec");
+        for (name, value) in macros(&distro, 2) {
+            command.arg("--define").arg(format!("{name} {value}"));
+        }
+        command.args(["--query", "--qf", "%{EPOCHNUM}"]).arg(file);
+        program::capture(&mut command, "parsing a spec").unwrap().trim().parse::<u32>().unwrap()
+    };
+    assert!(epoch("el7", "docker") > 2, "CentOS 7 has 2:docker-1.13.1");
+    assert!(epoch("fedora", "etcd") > 0);
+    assert_eq!(
+        epoch(FIRST, "docker"),
+        0,
+        "an epoch can never be taken back, so it is only where it is needed"
+    );
+}

@@ -177,6 +177,8 @@ pub(super) fn macros(distro: &Distro, make_jobs: usize) -> Vec<(String, String)>
         // Supported by every rpm since EL 5; other algorithms hardly compress programs better.
         ("_binary_payload", "w6.gzdio".to_owned()),
         ("_source_payload", "w6.gzdio".to_owned()),
+        // rpm 6 would write its own format, without the SHA1HEADER that identifies a build.
+        ("_rpmformat", "4".to_owned()),
         ("_build_id_links", "none".to_owned()),
         ("debug_package", "%{nil}".to_owned()),
     ];

@@ -3,8 +3,9 @@
 use camino::{Utf8Path, Utf8PathBuf};
 use std::process::Command;
 
-use super::BuildError;
+use super::{BuildError, Distro};
 use local::program::{self, ProgramError};
+use model::KeyKind;
 
 /// The public key's file name in a repository.
 pub(super) const PUBLIC_KEY: &str = "RPM-GPG-KEY-calico-mesos-install";
@@ -20,8 +21,8 @@ impl Signer {
     /// Finds the secret key for `key`: a fingerprint, key id, name or address.
     ///
     /// # Errors
-    /// No key or several keys match, or the key cannot sign.
-    pub(super) fn find(key: &str) -> Result<Self, BuildError> {
+    /// No key or several keys match, the key cannot sign, or the distribution's rpm cannot use it.
+    pub(super) fn find(key: &str, distro: &Distro) -> Result<Self, BuildError> {
         let fail = |problem: String| BuildError::Key { key: key.to_owned(), problem };
         let mut gpg = program("gpg");
         gpg.args(["--batch", "--with-colons", "--list-secret-keys", "--", key]);
@@ -36,8 +37,12 @@ impl Signer {
             }
             Err(other) => return Err(other.into()),
         };
+        let unusable = distro.versions.rpm.as_ref().and_then(|rpm| {
+            let why = KeyKind::of_listing(&listing).unusable_by(rpm)?;
+            Some(fail(format!("{} has rpm {rpm}, and {why}\n{}", distro.name, KeyKind::REMEDY)))
+        });
         match usable(&listing).as_slice() {
-            [fingerprint] => Ok(Self { fingerprint: fingerprint.clone() }),
+            [fingerprint] => unusable.map_or_else(|| Ok(Self { fingerprint: fingerprint.clone() }), Err),
             [] => Err(fail("it has expired, was revoked, or is not for signing".to_owned())),
             several => Err(fail(format!("several keys fit; give one fingerprint: {}", several.join(", ")))),
         }

@@ -102,8 +102,8 @@ pub(super) fn warn(builder: &Builder, observe: &(dyn Fn(BuildEvent) + Sync)) {
     }
     if *isolation == Isolation::None {
         warn(
-            "the kernel allows no namespaces here, so builds can reach the network, and their processes may outlive \
-             an interrupted run: build with --backend mock or container",
+            "the kernel allows no namespaces here, or util-linux is too old for `setpriv --pdeathsig`, so builds can reach \
+             the network, and their processes may outlive an interrupted run: build with --backend mock or container",
         );
     }
 }

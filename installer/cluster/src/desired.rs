@@ -79,6 +79,9 @@ pub struct PackageKey {
     /// The content of its file.
     #[serde(serialize_with = "as_text", deserialize_with = "from_text")]
     pub text: Arc<str>,
+    /// What the keys in its file demand of rpm. It is checked before they are imported, so records leave it out.
+    #[serde(skip)]
+    pub kind: model::KeyKind,
 }
 
 /// A folder in which a program reads every file as an option.

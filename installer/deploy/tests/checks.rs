@@ -391,7 +391,9 @@ fn settings_of_others_on_a_host_are_found() {
     assert!(found.starts_with("exclude kernel-modules a1: ") && found.contains("xt_set"), "{found}");
 
     let mut bench = Bench::new();
+    bench.fact("a1", "mesos_agent_systemd", "252");
     for (fact, value, expected) in [
+        ("host_missing_programs", "ss", "exclude programs a1: it lacks these programs: ss"),
         (
             "docker_config_clashes",
             "hosts bip",
@@ -410,6 +412,10 @@ fn settings_of_others_on_a_host_are_found() {
         let found = bench.findings();
         assert!(found.contains(expected), "{found}");
     }
+    assert!(bench.findings().contains("grubby"));
+    bench.fact("a1", "mesos_agent_systemd", "256");
+    let found = bench.findings();
+    assert!(found.contains("Use Enterprise Linux 7 to 9") && !found.contains("grubby"), "{found}");
 }
 
 #[test]

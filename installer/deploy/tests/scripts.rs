@@ -22,6 +22,9 @@ const ON_DISK: &str = include_str!("../../cluster/src/plan/actions/on_disk.sh");
 const FILES: &str = include_str!("../../cluster/src/plan/actions/files.sh");
 const PACKAGES: &str = include_str!("../../cluster/src/plan/actions/packages.sh");
 const SYSTEM: &str = include_str!("../../cluster/src/plan/actions/system.sh");
+const TRIAL: &str = include_str!("../../cluster/src/facts/trial.sh");
+const RECORDS: &str = include_str!("../../cluster/src/facts/records.sh");
+const FACTS: &str = include_str!("../../cluster/src/facts/system.sh");
 const ARM: &str = include_str!("../../cluster/src/plan/actions/arm.sh");
 const UNDO: &str = include_str!("../../cluster/src/plan/actions/undo.sh");
 const WORK: &str = include_str!("../src/host/work.sh");
@@ -528,6 +531,96 @@ fn a_transaction_is_whole_or_an_error() {
     assert!(two.contains("these are not what was asked for: a"), "{two}");
     packages(&place, "abc\n", &format!("signed\n{records}end\n")).unwrap();
     assert!(place.read("log").ends_with("dnf -y --setopt=localpkg_gpgcheck=1 reinstall /a.rpm\n"));
+}
+
+/// Puts yum in the place of dnf. Its shell ends with 0 whatever happens. rpm has a newer version of what is in `old.rpm`, and has
+/// `old-1` once the file `downgraded` exists.
+fn with_yum(place: &Place, script: &str) -> String {
+    let (log, done) = (place.path("log"), place.path("downgraded"));
+    place.write("log", "");
+    place.program(
+        "yum",
+        &format!(
+            "for last; do :; done; case $* in *shell*) cat \"$last\" ;; *) echo \"$*\"; false ;; esac >>{log}"
+        ),
+    );
+    let answers = format!(
+        "*--oldpackage*) ;; -U*old.rpm) echo 'package old-2 (which is newer than old-1) is already installed' ;; \
+         -qp*) echo old-1 ;; '-q old-1') [ -e {done} ] ;;"
+    );
+    place.program("rpm", &format!("case $* in {answers} esac"));
+    script.replace("command -v dnf", "false")
+}
+
+#[test]
+fn yum_upgrades_and_downgrades_in_one_transaction_whose_failure_is_seen() {
+    let place = Place::new();
+    let script = with_yum(&place, &format!("{ENTER}\n{PACKAGES}"));
+    let run = |records: &str| judged(&place.run(&script, &[place.path("state").as_str()], records));
+    let both = "install\t/new.rpm\ninstall\t/old.rpm\nend\n";
+    assert!(run(both).unwrap_err().contains("yum's transaction failed"));
+    assert_eq!(place.read("log"), "install /new.rpm /old.rpm\ndowngrade /old.rpm\nrun\n");
+    place.write("downgraded", "");
+    run(both).unwrap();
+    place.write("log", "");
+    assert!(run("install\t/new.rpm\nend\n").is_err(), "the status of `install` counts");
+    assert_eq!(place.read("log"), "-y install /new.rpm\n");
+}
+
+#[test]
+fn a_trial_asks_yum_for_the_same_transaction_and_leaves_no_files() {
+    let place = Place::new();
+    fs_err::create_dir(place.path("tmp")).unwrap();
+    // As in bash 4.2, the trap does not run.
+    let script = with_yum(&place, &TRIAL.replace("trap ", ": "));
+    let script =
+        format!("{script}\nexport TMPDIR={}\nwould_install new:1,old:1,tar:- YWI=", place.path("tmp"));
+    judged(&place.run(&script, &[], "")).unwrap();
+    assert_eq!(place.read("log"), "install ./new.rpm ./old.rpm tar\ndowngrade ./old.rpm\nrun\n");
+    place.program("yum", "mktemp");
+    judged(&place.run(&script, &[], "")).unwrap();
+    assert_eq!(place.path("tmp").read_dir_utf8().unwrap().count(), 0);
+}
+
+#[test]
+fn the_version_locks_of_dnf5_count() {
+    let place = Place::new();
+    let lock = |name: &str, comparator: &str, value: &str| {
+        format!(
+            "[[packages]]\nname = \"{name}\"\ncomment = \"Added by 'versionlock add'\"\n\n\
+             [[packages.conditions]]\nkey = \"evr\"\ncomparator = \"{comparator}\"\nvalue = \"{value}\"\n"
+        )
+    };
+    let locks = [lock("a", "=", "0:1.0-1"), lock("b", "!=", "0:2.0-1"), lock("c", "<", "9")];
+    place.write("locks", &format!("version = \"1.0\"\n{}", locks.concat()));
+    let script = TRIAL.replace("/etc/dnf/versionlock.toml", place.path("locks").as_str()) + "\nlocked x.rpm";
+    for (package, is_refused) in
+        [("a 0 1.0", false), ("a 0 2.0", true), ("b 0 1.0", false), ("b 0 2.0", true), ("c 0 2.0", false)]
+    {
+        place.program("rpm", &format!("echo {package}-1.noarch"));
+        let said = text(&place.run(&script, &[], "").stdout);
+        assert_eq!(said.contains("contradicts the version lock"), is_refused, "{package}: {said}");
+    }
+}
+
+#[test]
+fn labels_are_read_with_the_primary_names_of_types_and_of_missing_paths_only_with_semanage() {
+    let place = Place::new();
+    place.program("stat", "[ \"$3\" = / ] && echo u:r:root_t:s0");
+    place.program("matchpathcon", "echo u:r:etc_t:s0");
+    // What the kernel answers is read from where the question ends.
+    let read = |semanage: &str| {
+        place.write("root/context", "u:r:alias_t:s0u:r:primary_t:s0\0");
+        let script = FACTS
+            .replace("/sys/fs/selinux", place.path("root").as_str())
+            .replace("command -v semanage", semanage);
+        let script =
+            format!("{RECORDS}\n{script}\nIFS=$newline; labels 'alias_t /missing'; printf %s \"$records\"");
+        text(&place.run(&script, &[], "").stdout)
+    };
+    let without = read("false");
+    assert!(without.ends_with("\nprimary-type\talias_t\tu:r:primary_t:s0\n"), "{without}");
+    assert_eq!(read("true"), without + "label\t/missing\tu:r:etc_t:s0\n");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use bench::{Bench, common};
 use cluster::data::Data;
-use cluster::desired::{DesiredHost, PackageKey};
+use cluster::desired::{DesiredHost, DesiredPackage, PackageKey, SystemSetting};
 use cluster::facts::{FactsQuery, Firewall, SeLinux, Sysctl, System, UnitFacts};
 use cluster::plan::{Action, HostPlan, plan};
 use deploy::host::memory::MemoryHost;
@@ -75,7 +75,13 @@ fn full() -> MemoryHost {
         container: false,
         modules: BTreeSet::from(["ip6_tables".to_owned()]),
         sysctls: [("net.ipv4.ip_forward".to_owned(), sysctl)].into(),
-        labels: [("/calico".parse().unwrap(), "default_t".to_owned())].into(),
+        labels: [
+            ("/calico".parse().unwrap(), "default_t".to_owned()),
+            ("/etc/calico".parse().unwrap(), "etc_t".to_owned()),
+        ]
+        .into(),
+        // As in Red Hat's policy.
+        primary_types: [("svirt_sandbox_file_t".to_owned(), "container_file_t".to_owned())].into(),
         unknown_types: BTreeSet::new(),
         selinux: Some(SeLinux { enforcing: true, enforcing_at_boot: true }),
         firewall: Some(Firewall {
@@ -102,7 +108,7 @@ fn everything_is_set_with_its_reason_and_then_nothing_is_left() {
     set port 179/tcp for the cluster (firewalld runs and does not let it through)
     set port 5051/tcp for the cluster (firewalld runs and does not let it through)
     set port 5051/tcp for 192.168.0.0/16 (firewalld runs and does not let it through)
-    set label svirt_sandbox_file_t of /etc/calico (it is new, and SELinux goes by it)
+    set label svirt_sandbox_file_t of /etc/calico (it is etc_t, and SELinux goes by it)
     set protocol 4 for the cluster (firewalld runs and does not let it through)
     set label bin_t of /calico (it is default_t, and SELinux goes by it)
     ");
@@ -277,6 +283,24 @@ fn a_type_that_the_policy_does_not_have_is_left_out() {
     assert_eq!(apply(&host, &desired).steps, vec![]);
 }
 
+/// Without `semanage`, such a label could never be set, and no run would succeed.
+#[test]
+fn a_missing_path_is_labelled_only_if_the_run_may_bring_it() {
+    let labels = |desired: &DesiredHost| {
+        let mut host = full();
+        host.system.labels.clear();
+        let steps = plan(desired, &host.facts(&FactsQuery::about(desired)), None).unwrap().steps;
+        steps.iter().any(|step| step.action.to_string() == "set label bin_t of /calico")
+    };
+    let mut desired = desired("");
+    assert!(labels(&desired), "a file is written there");
+    desired.files.retain(|path, _| !path.as_str().starts_with("/calico/"));
+    assert!(!labels(&desired));
+    let name = "calico-mesos".parse().unwrap();
+    desired.packages.push(DesiredPackage { name, roles: Vec::new(), provided: true, optional: false });
+    assert!(labels(&desired), "a package is installed");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
@@ -311,7 +335,11 @@ proptest! {
         apply(&host, desired);
         prop_assert_eq!(apply(&host, desired).steps, vec![]);
         let host = host.hosts.host("a");
-        for setting in &desired.system {
+        let is_there = |setting: &&SystemSetting| match setting {
+            SystemSetting::Label { path, .. } => desired.files.keys().any(|file| file.as_str().starts_with(&format!("{path}/"))),
+            _ => true,
+        };
+        for setting in desired.system.iter().filter(is_there) {
             prop_assert_ne!(
                 std::mem::discriminant(&host.system.effect(setting)),
                 std::mem::discriminant(&cluster::facts::Effect::Missing(String::new()))
@@ -329,6 +357,7 @@ fn the_keyring_follows_the_keys_of_the_inventory() {
         fingerprint: digit.repeat(40).parse().unwrap(),
         owner: "packager".to_owned(),
         text: "-----BEGIN PGP PUBLIC KEY BLOCK-----".into(),
+        kind: model::KeyKind::Plain,
     };
     let (old, new, foreign) = (key("a"), key("b"), key("c"));
     let bench = with(MemoryHost { keys: [foreign.fingerprint.clone()].into(), ..MemoryHost::default() });

@@ -7,6 +7,7 @@
 pub mod diagnostic;
 mod digest;
 mod format;
+mod key_kind;
 mod name;
 mod os_release;
 mod package;
@@ -16,6 +17,7 @@ mod version;
 
 pub use digest::{Digest, DigestWriter, ParseDigestError};
 pub use format::{Format, LaterFormat};
+pub use key_kind::KeyKind;
 pub use name::{
     AccountName, AttributeName, CheckName, ClusterName, ContainerizerName, FactName, GroupName, HostName,
     KeyFingerprint, KeyPattern, NameError, PackageName, RoleName, RunName, SettingName, SystemWord, UnitName,

@@ -244,3 +244,31 @@ fn a_junit_file_says_what_became_of_every_package() {
         assert!(text.contains(said), "{said}: {text}");
     }
 }
+
+/// The programs of Enterprise Linux 7 lack options, and its rpm knows no Ed25519.
+#[test]
+fn old_programs_get_neither_options_nor_keys_that_they_do_not_know() {
+    let data = Data::new();
+    let tool = Tool::with_data(&data);
+    let profile = concat!(env!("CARGO_MANIFEST_DIR"), "/../../specs/distros/debian12.toml");
+    let profile = fs_err::read_to_string(profile).unwrap();
+    data.write("distros/debian12.toml", &format!("versions.rpm = \"4.11\"\n{profile}"));
+    let keys = Keys { home: tempfile::tempdir().unwrap() };
+    let made = keys.gpg(&["--passphrase", "", "--quick-gen-key", "curve", "ed25519", "sign", "never"]);
+    assert_eq!(made.status, 0, "{}", made.stderr);
+    let refused = tool.build_with(&[("GNUPGHOME", keys.home.path().to_str().unwrap())], &["--sign", "curve"]);
+    assert_eq!(refused.status, 2, "{}", refused.stderr);
+    assert!(
+        refused.stderr.contains("rpm before 4.16") && refused.stderr.contains("rsa4096"),
+        "{}",
+        refused.stderr
+    );
+
+    let bin = tool.folder.join("bin");
+    let old = "#!/bin/sh\ncase $* in --help) exit ;; *--set-timestamp*) exit 1 ;; esac\nexec /usr/bin/createrepo_c \"$@\"\n";
+    tool::write(&bin.join("createrepo_c"), old);
+    assert_eq!(tool::run("chmod", &["0755", "createrepo_c"], &bin).status, 0);
+    let built = tool.build_with(&[("PATH", &format!("{bin}:{}", std::env::var("PATH").unwrap()))], &[]);
+    assert_eq!(built.status, 0, "{}", built.stderr);
+    assert!(tool.set().join("repodata/repomd.xml").exists());
+}

@@ -51,10 +51,10 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "package-manager",
-        about: "rpm and either dnf or yum are installed, and rpm's database is readable",
+        about: "rpm and either dnf or yum are installed, rpm's database is readable, and rpm can use `[packages] keys`",
         looks_at: "`rpm`, `dnf` and `yum` on the host",
         why: "packages cannot be installed otherwise, and a damaged database looks like an empty one",
-        remedy: "install dnf and rpm, or run `rpm --rebuilddb`",
+        remedy: "install dnf and rpm, run `rpm --rebuilddb`, or sign with a plain RSA key",
         level: Level::Excluded,
         judge: Judge::Facts(host::package_manager),
     },

@@ -8,7 +8,7 @@ use super::{Input, Problem, Subject};
 use crate::desired::SystemSetting;
 use crate::facts::{CACHE_DIR, ModuleState, STATE_DIR};
 use crate::plan::{Action, PackageChange, PlanError};
-use model::Digest;
+use model::{Digest, KeyKind};
 
 /// The space in bytes that must remain free after an installation, for rpm's database and the services' first files.
 const RESERVE: u64 = 64 << 20;
@@ -40,9 +40,19 @@ pub(super) fn systemd(input: &Input<'_>) -> Vec<Problem> {
 }
 
 pub(super) fn package_manager(input: &Input<'_>) -> Vec<Problem> {
-    cannot_plan(input, |error| {
+    let mut problems = cannot_plan(input, |error| {
         matches!(error, PlanError::NoPackageManager { .. } | PlanError::BrokenDatabase { .. })
-    })
+    });
+    for subject in &input.hosts {
+        let Some(rpm) = subject.facts.rpm_version() else { continue };
+        problems.extend(subject.desired.keys.iter().filter_map(|key| {
+            let why = key.kind.unusable_by(&rpm)?;
+            let seen =
+                format!("its rpm {rpm} cannot use the key {} of `[packages] keys`: {why}", key.fingerprint);
+            Some(subject.exclude(seen, KeyKind::REMEDY))
+        }));
+    }
+    problems
 }
 
 pub(super) fn paths(input: &Input<'_>) -> Vec<Problem> {

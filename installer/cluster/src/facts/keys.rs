@@ -2,21 +2,32 @@
 
 use crate::desired::{FactKind, HostFact};
 use crate::facts::Facts;
-use model::KeyFingerprint;
+use model::{KeyFingerprint, Version};
 
 const NAME: &str = "package_keys";
+const RPM: &str = "package_keys_rpm";
 
 /// Prints the names of the keys: the last eight digits of the fingerprint, or all digits in later versions of rpm,
 /// which also have their own store.
 const SCRIPT: &str = "\
 { rpm -q --qf '%{VERSION}\\n' gpg-pubkey; rpmkeys --list 2>/dev/null | cut -d' ' -f1; } | sort -u | tr '\\n' ' '";
 
-/// The fact, in the form of a role's.
-pub(super) fn fact() -> Option<HostFact> {
-    Some(HostFact { name: NAME.parse().ok()?, script: SCRIPT.into(), kind: FactKind::Text })
+/// Prints rpm's version, on which it depends which keys it can use.
+const RPM_SCRIPT: &str = "rpm --version | sed 's/.* //'";
+
+/// The facts, in the form of a role's.
+pub(super) fn facts() -> impl Iterator<Item = HostFact> {
+    [(NAME, SCRIPT), (RPM, RPM_SCRIPT)].into_iter().filter_map(|(name, script)| {
+        Some(HostFact { name: name.parse().ok()?, script: script.into(), kind: FactKind::Text })
+    })
 }
 
 impl Facts {
+    /// The version of rpm. Hosts without desired keys are not asked.
+    pub fn rpm_version(&self) -> Option<Version> {
+        self.values.get(RPM)?.parse().ok()
+    }
+
     /// Whether rpm's keyring contains the key. Hosts without desired keys are not asked.
     pub fn has_key(&self, key: &KeyFingerprint) -> bool {
         let known = self.values.get(NAME).map(String::as_str).unwrap_or_default();

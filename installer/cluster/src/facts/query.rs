@@ -69,7 +69,7 @@ impl FactsQuery {
             desired.packages.iter().map(|package| package.name.clone()).collect();
         let others = desired.looked_at.iter().filter(|name| !packages.contains(name)).cloned();
         packages.extend(others.collect::<Vec<_>>());
-        let keys = if desired.keys.is_empty() { None } else { super::keys::fact() };
+        let keys = super::keys::facts().filter(|_| !desired.keys.is_empty());
         let mirror = if desired.mirrored.is_empty() { None } else { super::mirror::fact() };
         let own = desired.units.iter().map(|unit| &unit.name);
         let units = own.chain(desired.files.values().filter_map(|file| file.only_with.as_ref()));

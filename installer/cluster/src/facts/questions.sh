@@ -75,6 +75,9 @@ ask() {
     esac
 }
 
+# heed_limit: lets TERM end a subshell whose parent ignores it. bash 4.2 resets only a signal that has a handler.
+heed_limit() { trap : TERM && trap - TERM; }
+
 # answer KIND ID FIELD…: asks one question and prints its record. The time limit ends only what is asked: a service may answer and
 # keep the connection open.
 answer() {
@@ -85,15 +88,15 @@ answer() {
     trap '' TERM
     case $kind in
     value)
-        IFS= read -r -n 1024 said < <(trap - TERM; ask value "$@" </dev/null 2>/dev/null)
+        IFS= read -r -n 1024 said < <(heed_limit; ask value "$@" </dev/null 2>/dev/null)
         record value "$id" "$said"
         ;;
     setting)
-        said=$(trap - TERM; ask setting "$@" </dev/null 2>/dev/null)
+        said=$(heed_limit; ask setting "$@" </dev/null 2>/dev/null)
         record setting "$id" "$?" "$said"
         ;;
     *)
-        said=$({ trap - TERM; ask "$kind" "$@"; } </dev/null 2>/dev/null | head -c 16777216 | base64 -w0; exit "${PIPESTATUS[0]}")
+        said=$({ heed_limit; ask "$kind" "$@"; } </dev/null 2>/dev/null | head -c 16777216 | base64 -w0; exit "${PIPESTATUS[0]}")
         records="answer$tab$id$tab$?$tab=$said$newline"
         ;;
     esac

@@ -20,8 +20,11 @@ pub struct System {
     pub modules: BTreeSet<String>,
     /// The requested kernel parameters that exist.
     pub sysctls: BTreeMap<String, Sysctl>,
-    /// The SELinux types of the requested paths that exist.
+    /// The SELinux types of the requested paths that exist, or that can get a type before they do.
     pub labels: BTreeMap<HostPath, String>,
+    /// The primary names of the requested SELinux types, which may be aliases.
+    #[serde(default)]
+    pub primary_types: BTreeMap<String, String>,
     /// The requested SELinux types that the policy lacks.
     pub unknown_types: BTreeSet<String>,
     /// SELinux, unless disabled.
@@ -75,8 +78,17 @@ pub enum Effect {
 
 impl System {
     /// The kinds of records that `system.sh` prints.
-    pub(super) const KINDS: &[&str] =
-        &["container", "sysctl", "label", "unknown-type", "enforcing", "firewall", "now", "permanent"];
+    pub(super) const KINDS: &[&str] = &[
+        "container",
+        "sysctl",
+        "label",
+        "primary-type",
+        "unknown-type",
+        "enforcing",
+        "firewall",
+        "now",
+        "permanent",
+    ];
 
     /// Reads one record of `system.sh`.
     ///
@@ -85,17 +97,16 @@ impl System {
     pub(super) fn record(&mut self, record: &mut Record<'_>) -> Result<(), ParseFactsError> {
         let (a, b, c) = (record.text()?, record.text()?, record.text()?);
         let words = |text: &str| text.split_whitespace().map(ToOwned::to_owned).collect::<Vec<_>>();
+        // user:role:type:level
+        let type_in = |context: &str| context.split(':').nth(2).unwrap_or_default().to_owned();
         match record.kind {
             "container" => self.container = true,
             "sysctl" => {
                 let sysctl = Sysctl { value: c.trim().to_owned(), writable: b == "yes" };
                 self.sysctls.insert(a, sysctl);
             }
-            // user:role:type:level
-            "label" => {
-                let kind = b.split(':').nth(2).unwrap_or_default().to_owned();
-                self.labels.insert(a.parse().map_err(|error| record.wrong(error))?, kind);
-            }
+            "label" => drop(self.labels.insert(a.parse().map_err(|error| record.wrong(error))?, type_in(&b))),
+            "primary-type" => drop(self.primary_types.insert(a, type_in(&b))),
             "unknown-type" => drop(self.unknown_types.insert(a)),
             "enforcing" => {
                 self.selinux = Some(SeLinux { enforcing: a == "1", enforcing_at_boot: b == "enforcing" });
@@ -134,7 +145,9 @@ impl System {
             SystemSetting::Label { kind, .. } if self.unknown_types.contains(kind) => Effect::NotHere,
             SystemSetting::Label { path, kind } => match (self.selinux, self.labels.get(path)) {
                 (None, _) => Effect::NotHere,
-                (Some(_), Some(now)) if now == kind => Effect::InEffect,
+                (Some(_), Some(now)) if now == kind || self.primary_types.get(kind) == Some(now) => {
+                    Effect::InEffect
+                }
                 (Some(_), Some(now)) => missing(format!("it is {now}, and SELinux goes by it")),
                 (Some(_), None) => missing("it is new, and SELinux goes by it".to_owned()),
             },
@@ -174,7 +187,9 @@ impl System {
             SystemSetting::Sysctl { key, value } => {
                 self.sysctls.insert(key.clone(), Sysctl { value: value.clone(), writable: true });
             }
-            SystemSetting::Label { path, kind } => drop(self.labels.insert(path.clone(), kind.clone())),
+            SystemSetting::Label { path, kind } => {
+                self.labels.insert(path.clone(), self.primary_types.get(kind).unwrap_or(kind).clone());
+            }
             SystemSetting::Permissive => {
                 self.selinux = self.selinux.map(|_| SeLinux { enforcing: false, enforcing_at_boot: false });
             }

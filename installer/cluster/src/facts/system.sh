@@ -66,11 +66,17 @@ labels() {
     any=$(stat -c %C /)
     for pair in $1; do
         type=${pair%% *} path=${pair#* }
-        # The kernel knows whether its policy has a type; no other tool for this question is installed everywhere.
+        # The kernel knows whether its policy has a type, and answers with the type's primary name, which labels are read with.
+        # No other tool for this question is installed everywhere.
         wanted=$(printf '%s' "$any" | sed "s/^\([^:]*:[^:]*:\)[^:]*/\1$type/")
-        printf '%s' "$wanted" | cat 2>/dev/null >/sys/fs/selinux/context || record unknown-type "$type"
-        # A missing path will get the label that the policy assigns to it.
-        context=$(stat -c %C -- "$path" 2>/dev/null || matchpathcon -n "$path" 2>/dev/null) && record label "$path" "$context"
+        if primary=$({ printf '%s' "$wanted" | cat >&3 && tr -d '\0' <&3; } 2>/dev/null 3<>/sys/fs/selinux/context); then
+            record primary-type "$type" "$primary"
+        else
+            record unknown-type "$type"
+        fi
+        # A missing path will get the label that the policy assigns to it, which only semanage can change.
+        context=$(stat -c %C -- "$path" 2>/dev/null || { command -v semanage >/dev/null && matchpathcon -n "$path" 2>/dev/null; }) &&
+            record label "$path" "$context"
     done
 }
 

@@ -101,6 +101,8 @@ pub(super) fn read(text: &str) -> Trial {
             r#"(?:Failed to download metadata|Cannot retrieve|Cannot find a valid baseurl).* repo(?:sitory)?:? ['"]?([\w.:/-]+?)['"]?(?:[.:] (.*))?$"#,
         )
     });
+    static DEAD: LazyLock<Option<Regex>> =
+        LazyLock::new(|| pattern(r"^failure: \S+ from ([\w.:/-]+): (.*)$"));
     let found = |pattern: &LazyLock<Option<Regex>>, line: &str| {
         let found = pattern.as_ref()?.captures(line)?;
         Some([1, 2, 3].map(|at| found.get(at).map_or(String::new(), |part| part.as_str().to_owned())))
@@ -119,7 +121,7 @@ pub(super) fn read(text: &str) -> Trial {
             if trial.taken.len() < MOST {
                 trial.taken.push((package, file, other));
             }
-        } else if let Some([name, why, _]) = found(&SILENT, line) {
+        } else if let Some([name, why, _]) = found(&SILENT, line).or_else(|| found(&DEAD, line)) {
             if trial.silent.len() < MOST && trial.silent.iter().all(|(known, _)| *known != name) {
                 trial.silent.push((name, why));
             }
@@ -135,7 +137,11 @@ pub(super) fn read(text: &str) -> Trial {
             trial.refuse(RefusalKind::Module, line);
         } else if has("nothing provides ") || has("Requires: ") || has("There are no enabled repo") {
             trial.refuse(RefusalKind::Missing, line);
-        } else if has(" conflicts with ") || has(" conflicts between ") || has(" obsoletes ") {
+        } else if has(" conflicts with ")
+            || has(" conflicts between ")
+            || has(" obsoletes ")
+            || has(" obsoleted by installed ")
+        {
             trial.refuse(RefusalKind::Conflict, line);
         } else if has("installing package ") && has("filesystem") {
             trial.refuse(RefusalKind::Space, line);
@@ -145,6 +151,15 @@ pub(super) fn read(text: &str) -> Trial {
         }
         agreed |=
             ["Operation aborted", "Exiting on user command", "Nothing to do"].iter().any(|words| has(words));
+    }
+    // yum says what it does with each file that it has examined, except with an excluded one.
+    let examined = text.lines().filter_map(|line| line.strip_prefix("Examining ")?.split_once(": "));
+    for (file, package) in examined.take(MOST) {
+        let verdicts =
+            [format!("Marking {file} "), format!("{file}: does not update"), format!("package {package}")];
+        if !verdicts.iter().any(|verdict| text.contains(verdict)) {
+            trial.refuse(RefusalKind::Excluded, &format!("{package} is excluded"));
+        }
     }
     let Trial { silent, unknown, refused, .. } = &trial;
     if !agreed && silent.is_empty() && unknown.is_empty() && refused.is_empty() {
@@ -228,10 +243,31 @@ mod tests {
     }
 
     #[test]
+    fn a_file_that_yum_drops_in_silence_is_excluded() {
+        let said = "Examining ./a.rpm: a-1-1.noarch\nMarking ./a.rpm to be installed\n\
+                    Examining ./b.rpm: b-1-1.noarch\n./b.rpm: does not update installed package.\n\
+                    Examining ./c.rpm: c-1-1.noarch\n\
+                    Examining ./d.rpm: d-1-1.noarch\n\
+                    Cannot install package d-1-1.noarch. It is obsoleted by installed package e-1-1.noarch\n\
+                    Exiting on user command\n";
+        let [(RefusalKind::Conflict, obsoleted), (RefusalKind::Excluded, excluded)] = &refused(said)[..]
+        else {
+            panic!("{:?}", refused(said))
+        };
+        assert!(obsoleted.contains("d-1-1.noarch"), "{obsoleted}");
+        assert_eq!(excluded, "c-1-1.noarch is excluded");
+    }
+
+    #[test]
     fn repositories_that_do_not_answer_are_named() {
         for (said, name) in [
             (
                 "Error: Failed to download metadata for repo 'site': Cannot download repomd.xml: All mirrors were tried",
+                "site",
+            ),
+            (
+                " One of the configured repositories failed (The site),\n\
+                 failure: repodata/repomd.xml from site: [Errno 256] No more mirrors to try.",
                 "site",
             ),
             ("Cannot find a valid baseurl for repo: base/7/x86_64", "base/7/x86_64"),

@@ -1,8 +1,20 @@
 # shellcheck shell=sh
+# dnf5_locks: prints the locks that `dnf5 versionlock add` and `exclude` write, in the notation of dnf 4. Ranges are left out.
+dnf5_locks() {
+    [ ! -f /etc/dnf/versionlock.toml ] || awk -F '"' '
+        function flush() {
+            if (is["key"] == "evr" && is["comparator"] ~ /^!?=$/) print (is["comparator"] == "=" ? "" : "!") is["name"] "-" is["value"]
+            is["key"] = ""
+        }
+        /^ *\[\[/ { flush() }
+        { gsub(/[ =]/, "", $1); is[$1] = $2 }
+        END { flush() }' /etc/dnf/versionlock.toml
+}
+
 # locked FILE: reports if the plug-in versionlock has the package of an RPM at another version, or forbids this one with `!`. The
 # plug-in itself filters only the packages of repositories, and would let an uploaded one replace the locked version.
 locked() (
-    locks=$(grep -hs '^[^#]' /etc/dnf/plugins/versionlock.list /etc/yum/pluginconf.d/versionlock.list)
+    locks=$(grep -hs '^[^#]' /etc/dnf/plugins/versionlock.list /etc/yum/pluginconf.d/versionlock.list; dnf5_locks)
     [ -n "$locks" ] || exit 0
     set -f
     # shellcheck disable=SC2046 # three words
@@ -42,5 +54,20 @@ would_install() {
     case $packages in
     *:[0-9]*) rpm -U --test --nodeps --nodigest --nosignature --oldpackage --replacepkgs -- *.rpm 2>&1 ;;
     esac
-    "$manager" --assumeno --setopt=timeout=15 --setopt=retries=2 install "$@" </dev/null 2>&1
+    older=$([ "${manager##*/}" != yum ] || for file; do
+        case $file in ./*) rpm -U --test --nodeps --nodigest --nosignature "$file" 2>&1 | grep -q 'is newer than' && printf ' %s' "$file" ;; esac
+    done)
+    # As in packages.sh: only its shell lets yum upgrade and downgrade at once.
+    if [ -z "$older" ]; then
+        set -- install "$@"
+    else
+        printf 'install %s\ndowngrade%s\nrun\n' "$*" "$older" >commands
+        set -- shell commands
+    fi
+    # yum saves a refused transaction in a temporary file.
+    TMPDIR=$folder "$manager" --assumeno --setopt=timeout=15 --setopt=retries=2 "$@" </dev/null 2>&1
+    status=$?
+    # bash 4.2 does not run the trap here.
+    rm -rf -- "$folder"
+    return "$status"
 }

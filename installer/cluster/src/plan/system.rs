@@ -1,9 +1,11 @@
 //! Plans the settings of the operating system to apply and to revert.
 
+use camino::Utf8Path;
+
 use super::{Action, Payload, Reload, SetSystem, Step, UnsetSystem};
 use crate::desired::{DesiredHost, MODULES_FILE, SystemSetting};
 use crate::facts::{Effect, Facts, UnitFacts};
-use model::UnitName;
+use model::{HostPath, UnitName};
 
 /// The desired state without files that do not apply to this kind of host. The file for a unit that was stopped stays,
 /// because the unit needs it at its next start.
@@ -43,7 +45,8 @@ pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> V
 
 /// The steps that apply missing settings, and revert settings of earlier runs that are no longer required.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
-    let set = desired.system.iter().filter_map(|setting| match facts.system.effect(setting) {
+    let possible = desired.system.iter().filter(|setting| !labels_nothing(setting, desired, facts));
+    let set = possible.filter_map(|setting| match facts.system.effect(setting) {
         Effect::Missing(reason) => {
             let (setting, address) = (setting.clone(), Payload::new(desired.address));
             Some(Step::new(Action::SetSystem(SetSystem { setting, address }), reason))
@@ -56,6 +59,15 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
         Step::new(action, "no role of this host requires it any more")
     });
     set.chain(unset).collect()
+}
+
+/// Whether the setting is the label of a missing path that neither a file nor a new package can bring.
+fn labels_nothing(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts) -> bool {
+    let SystemSetting::Label { path, .. } = setting else { return false };
+    let is_below = |file: &HostPath| Utf8Path::new(file.as_str()).starts_with(path.as_str());
+    !facts.system.labels.contains_key(path)
+        && !desired.files.keys().any(is_below)
+        && desired.packages.iter().all(|wanted| wanted.optional || facts.packages.contains_key(&wanted.name))
 }
 
 /// Settings of an earlier run that are no longer required and still at least partly in effect.

@@ -1,7 +1,10 @@
 //! Verifies the signatures of a repository with gpg and rpm, which get only the keys of the inventory.
 
+use std::sync::LazyLock;
+
 use camino::{Utf8Path, Utf8PathBuf};
 use local::program;
+use model::KeyKind;
 use tempfile::TempDir;
 
 use super::{Fault, RepositoryError};
@@ -20,7 +23,13 @@ pub fn read_keys<'a>(
         let text = fs_err::read_to_string(file).map_err(read)?;
         let home = TempDir::new().map_err(read)?;
         let mut gpg = gpg(&home);
-        gpg.args(["--with-colons", "--show-keys", file.as_str()]);
+        // Without a command, older versions list the keys in a file.
+        let show: &[&str] = if knows("--show-keys") {
+            &["--show-keys"]
+        } else {
+            &["--with-fingerprint", "--fixed-list-mode"]
+        };
+        gpg.arg("--with-colons").args(show).arg(file);
         let listing = program::run(&mut gpg, "reading keys").map_err(RepositoryError::Verifier)?;
         let found = listed(&String::from_utf8_lossy(&listing.stdout), &text);
         if found.is_empty() {
@@ -35,13 +44,15 @@ pub fn read_keys<'a>(
 fn listed(listing: &str, text: &str) -> Vec<PackageKey> {
     let mut keys: Vec<PackageKey> = Vec::new();
     let mut is_primary = false;
+    let kind = KeyKind::of_listing(listing);
     for line in listing.lines() {
         let fields: Vec<&str> = line.split(':').collect();
         let field = fields.get(9).copied().unwrap_or_default();
         match fields.first().copied().unwrap_or_default() {
             "pub" => is_primary = true,
             "fpr" if std::mem::take(&mut is_primary) => {
-                let key = |fingerprint| PackageKey { fingerprint, owner: String::new(), text: text.into() };
+                let key =
+                    |fingerprint| PackageKey { fingerprint, owner: String::new(), text: text.into(), kind };
                 keys.extend(field.to_lowercase().parse().ok().map(key));
             }
             "uid" => {
@@ -160,8 +171,17 @@ impl Keyring {
 
 fn gpg(home: &TempDir) -> std::process::Command {
     let mut gpg = program::command("gpg");
-    gpg.arg("--homedir").arg(home.path()).args(["--batch", "--no-autostart"]);
+    gpg.arg("--homedir").arg(home.path()).arg("--batch");
+    gpg.args(Some("--no-autostart").filter(|option| knows(option)));
     gpg
+}
+
+/// Whether gpg has an option. Enterprise Linux 7 has GnuPG 2.0.
+fn knows(option: &str) -> bool {
+    static OPTIONS: LazyLock<String> = LazyLock::new(|| {
+        program::capture(program::command("gpg").arg("--dump-options"), "reading keys").unwrap_or_default()
+    });
+    OPTIONS.lines().any(|known| known == option)
 }
 
 fn names(keys: &[PackageKey]) -> String {

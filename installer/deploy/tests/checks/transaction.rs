@@ -126,3 +126,25 @@ fn signed_packages_need_a_known_key() {
     );
     assert_eq!(findings(&mut bench, "a1", "localpkg_gpgcheck=0\nOperation aborted."), "");
 }
+
+#[test]
+fn a_key_that_the_hosts_rpm_cannot_use_excludes_it() {
+    let mut bench = Bench::new();
+    let key = cluster::desired::PackageKey {
+        fingerprint: "a".repeat(40).parse().unwrap(),
+        owner: "packager".to_owned(),
+        text: "".into(),
+        kind: model::KeyKind::EllipticCurve,
+    };
+    bench.desired.iter_mut().for_each(|desired| desired.set_keys(std::slice::from_ref(&key)));
+    let asked = FactsQuery::about(&bench.desired[0]).facts;
+    assert!(asked.iter().any(|fact| fact.name.as_str() == "package_keys_rpm"));
+    bench.fact("a1", "package_keys_rpm", "4.14.3");
+    bench.fact("a2", "package_keys_rpm", "4.16.1.3");
+    let found = bench.findings();
+    assert!(
+        found.starts_with("exclude package-manager a1: its rpm 4.14.3 cannot use the key aaaa"),
+        "{found}"
+    );
+    assert!(found.contains("rsa4096") && found.lines().count() == 1, "{found}");
+}

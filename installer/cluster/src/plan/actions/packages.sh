@@ -104,18 +104,30 @@ remove_unneeded() {
     [ -z "$all" ] || rpm -e --allmatches $all
 }
 
-# Names and paths of uploads contain no blanks. dnf's `install` also downgrades packages; yum fails if all are
-# older, and has the separate command `downgrade`.
+# install_all OPTION…: one transaction for $installs. dnf's `install` also downgrades packages; yum has a separate command, and
+# only its shell combines both. That ends with 0 whatever happens, so rpm is asked.
+# shellcheck disable=SC2086
+install_all() {
+    older=$([ "${manager##*/}" != yum ] || for file in $uploads; do
+        LC_ALL=C rpm -U --test --nodeps --nodigest --nosignature "$file" 2>&1 | grep -q 'is newer than' && printf ' %s' "$file"
+    done)
+    [ -n "$older" ] || { "$manager" -y "$@" install $installs; return; }
+    printf 'install%s\ndowngrade%s\nrun\n' "$installs" "$older" >"$state/yum-commands" || return
+    "$manager" -y "$@" shell "$state/yum-commands"
+    rm -f -- "$state/yum-commands"
+    # shellcheck disable=SC2046 # a word for each package
+    rpm -q $(rpm -qp --nodigest --nosignature $older) >/dev/null || { echo "yum's transaction failed" >&2 && return 1; }
+}
+
+# Names and paths of uploads contain no blanks.
 # shellcheck disable=SC2086
 (
     if [ -n "$drops" ]; then rpm -e --nodeps $drops </dev/null || exit; fi
     if [ -n "$installs" ]; then
         since=$(date +%s) before=$(rpm -qa --nodigest --nosignature --qf '%{NAME}\n') || exit
-        "$manager" -y "$@" install $installs </dev/null
+        install_all "$@" </dev/null
         status=$?
         note_requirements "$since" "$before" || exit
-        # A name instead of a file would give the version before the newest one.
-        [ "${manager##*/}" = yum ] && [ -n "$uploads" ] && "$manager" -y "$@" downgrade $uploads </dev/null >/dev/null 2>&1 && status=0
         [ "$status" = 0 ] || exit "$status"
     fi
     # The package manager would also remove packages that others have installed.

@@ -132,6 +132,21 @@ fn only_what_one_of_the_keys_has_signed_is_accepted() {
 }
 
 #[test]
+fn what_a_key_demands_of_rpm_is_read_from_its_file() {
+    let signed = Signed::new();
+    let plain = signed.key("ours").remove(0);
+    assert_eq!(plain.kind, KeyKind::Plain);
+    for (algorithm, kind) in [("rsa2048", KeyKind::Subkey), ("ed25519", KeyKind::EllipticCurve)] {
+        signed.run(
+            "gpg",
+            &["--passphrase", "", "--quick-add-key", plain.fingerprint.as_str(), algorithm, "sign"],
+        );
+        signed.run("gpg", &["--armor", "--output", signed.path("ours.asc").as_str(), "--export", "ours"]);
+        assert_eq!(signed.key("ours")[0].kind, kind);
+    }
+}
+
+#[test]
 fn a_file_without_a_key_is_refused() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = Utf8Path::from_path(file.path()).unwrap().to_owned();

@@ -1,0 +1,95 @@
+//! Finds out whether the running program starts on a distribution. Its package is built by running it there.
+
+use super::Distro;
+use super::sources::Source;
+use super::{BuildError, Release};
+use local::program;
+use model::Version;
+
+/// Removes the packages of the running program from `requested` if it cannot start on the distribution, and says why.
+///
+/// # Errors
+/// The operator has named such a package.
+pub(super) fn leave_out(
+    requested: &mut Vec<String>,
+    is_named: bool,
+    release: &Release,
+    distro: &Distro,
+) -> Result<Option<String>, BuildError> {
+    let is_own = |name: &String| {
+        let mut sources =
+            release.packages.get(name.as_str()).into_iter().flat_map(|recipe| recipe.sources.values());
+        sources.any(|source| matches!(source, Source::Itself {}))
+    };
+    let Some(name) = requested.iter().find(|name| is_own(name)) else { return Ok(None) };
+    let Some(lacked) = lacked(&requirements().unwrap_or_default(), distro) else { return Ok(None) };
+    let problem = format!(
+        "{name} is not built, since this program needs {lacked}, which {} does not have; to have it: \
+         build with a program that was compiled there",
+        distro.name
+    );
+    // An empty request would mean all packages.
+    if is_named || requested.iter().all(is_own) {
+        return Err(BuildError::File { file: distro.file.clone(), problem });
+    }
+    requested.retain(|name| !is_own(name));
+    Ok(Some(problem))
+}
+
+/// The libraries and versions of symbols that the running program needs, as rpm would require them.
+fn requirements() -> Option<String> {
+    let mut elfdeps = program::command("/usr/lib/rpm/elfdeps");
+    elfdeps.arg("--requires").arg(std::env::current_exe().ok()?);
+    program::capture(&mut elfdeps, "reading which libraries this program needs").ok()
+}
+
+/// The requirement that the distribution does not meet: the newest glibc, or else libssl.
+fn lacked(requirements: &str, distro: &Distro) -> Option<String> {
+    let version = |line: &str| line.split_once("(GLIBC_")?.1.split(')').next()?.parse::<Version>().ok();
+    let glibc = requirements.lines().filter_map(version).max();
+    if let Some((needed, _)) = glibc.zip(distro.versions.glibc.as_ref()).filter(|(needed, has)| needed > *has)
+    {
+        return Some(format!("glibc {needed}"));
+    }
+    let needed = requirements.lines().find_map(|line| line.strip_prefix("libssl.so.")?.split('(').next())?;
+    (needed != distro.versions.libssl.as_ref()?.as_str()).then(|| format!("libssl.so.{needed}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cluster::data::Data;
+
+    #[test]
+    fn a_program_starts_with_a_later_glibc_and_the_same_libssl() {
+        let lacks = |requirements: &str| {
+            ["el7", "el8", "el9"].map(|id| {
+                lacked(requirements, &Distro::load(&Data::built_in(), id).unwrap()).unwrap_or_default()
+            })
+        };
+        let old =
+            "libc.so.6(GLIBC_2.2.5)(64bit)\nlibc.so.6(GLIBC_2.17)(64bit)\nlibc.so.6(GLIBC_2.9)(64bit)\n";
+        assert_eq!(lacks(old), ["", "", ""]);
+        let of_el8 = format!("{old}libc.so.6(GLIBC_2.28)(64bit)\nlibssl.so.1.1()(64bit)\n");
+        assert_eq!(lacks(&of_el8), ["glibc 2.28", "", "libssl.so.1.1"]);
+        let of_debian = format!("{old}libm.so.6(GLIBC_2.34)(64bit)\nlibssl.so.3(OPENSSL_3.0.0)(64bit)\n");
+        assert_eq!(lacks(&of_debian), ["glibc 2.34", "glibc 2.34", ""]);
+    }
+
+    /// The test program has the libraries of the tool.
+    #[test]
+    fn the_package_is_left_out_where_the_program_cannot_start_and_refused_if_it_is_named() {
+        let data = Data::built_in();
+        let release = Release::load(&data, "0.28").unwrap();
+        let all = vec!["calico-mesos-install".to_owned(), "etcd".to_owned()];
+        let mut requested = all.clone();
+        let here = Distro::load(&data, "debian12").unwrap();
+        assert_eq!(leave_out(&mut requested, false, &release, &here).unwrap(), None);
+        assert_eq!(requested, all);
+        let old = Distro::load(&data, "el7").unwrap();
+        assert!(leave_out(&mut requested, true, &release, &old).is_err());
+        let note = leave_out(&mut requested, false, &release, &old).unwrap().unwrap();
+        assert!(note.contains("needs glibc 2.") && note.contains("Enterprise Linux 7"), "{note}");
+        assert_eq!(requested, ["etcd"]);
+    }
+}
