@@ -4,6 +4,9 @@ require "json"
 class Cluster
   Machine = Struct.new(:name, :role, :address, :memory)
 
+  # The tool's default pool contains the networks of VirtualBox (192.168.56.0/21) and libvirt (192.168.121.0/24 and the next).
+  POOL_BESIDE_HYPERVISORS = "192.168.128.0/17".freeze
+
   attr_reader :settings, :machines
 
   def initialize(settings)
@@ -16,14 +19,15 @@ class Cluster
   end
 
   # The text of the inventory. The block returns the private key of a machine.
-  def inventory(release:, packages:, user:)
+  def inventory(provider:, packages:, user:)
     containerizers = settings.containerizers.split(",").map { |name| quote(name.strip) }.join(", ")
-    <<~HEAD + machines.map { |machine| host(machine, yield(machine)) }.join
+    vars = provider == :lxc ? "" : "\n[vars]\nip_pool = #{quote(POOL_BESIDE_HYPERVISORS)}\n"
+    <<~HEAD + vars + machines.map { |machine| host(machine, yield(machine)) }.join
       # Written by `vagrant up` and `vagrant provision`, anew each time.
 
       [cluster]
       name = "vagrant"
-      release = #{quote(release)}
+      release = #{quote(settings.release_of(provider).first)}
       containerizers = [#{containerizers}]
 
       [packages]

@@ -20,6 +20,7 @@ module CalicoMesosInstall
         bring_tool
       else
         bring_tool
+        tool("sources lock --release #{@provisioner.release.shellescape}")
         tool("build --release #{@provisioner.release.shellescape} --out dist")
       end
       bring_inventory
@@ -86,7 +87,7 @@ module CalicoMesosInstall
       @provisioner.machines.each { |node, made| upload(@provisioner.private_key(made), "keys/#{node.name}") }
       on("chmod 0600 keys/*")
       write("known_hosts", @provisioner.known_hosts)
-      write("inventory.toml", @provisioner.cluster.inventory(release: @provisioner.release, packages: "dist", user: user) { |node| "keys/#{node.name}" })
+      write("inventory.toml", @provisioner.cluster.inventory(provider: @machine.provider_name, packages: "dist", user: user) { |node| "keys/#{node.name}" })
     end
 
     def tool(arguments)

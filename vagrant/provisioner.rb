@@ -70,7 +70,10 @@ module CalicoMesosInstall
 
     # Builds the packages, unless the settings name existing ones.
     def build_packages
-      run(tool, "build", "--release", release, "--out", packages.to_s, *for_box) unless own_packages?
+      return if own_packages?
+
+      run(tool, "sources", "lock", "--release", release, "--distro", settings.distro) unless lxc?
+      run(tool, "build", "--release", release, "--out", packages.to_s, *for_box)
     end
 
     # The path of the tool in the settings, if given.
@@ -98,7 +101,7 @@ module CalicoMesosInstall
       cluster.known_hosts.write(known_hosts)
       keys = machines.to_h { |node, made| [node.name, private_key(made)] }
       cluster.file.write(
-        cluster.inventory(release: release, packages: packages, user: machine.ssh_info[:username]) { |node| keys[node.name] }
+        cluster.inventory(provider: machine.provider_name, packages: packages, user: machine.ssh_info[:username]) { |node| keys[node.name] }
       )
       run(tool, "apply", cluster.file.to_s, "--yes")
       run(tool, "verify", cluster.file.to_s)

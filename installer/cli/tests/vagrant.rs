@@ -4,6 +4,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+#[path = "vagrant/defaults.rs"]
+mod defaults;
 #[path = "common/packages.rs"]
 mod packages;
 #[path = "common/subnet.rs"]
