@@ -259,7 +259,7 @@ mod tests {
         insta::assert_snapshot!(Distro::load(&data, "x").unwrap_err(), @"
         specs/distros/x.toml:19:80: `[build_requires]` does not say what `portoc` is
           help: did you mean `protoc`?
-        specs/distros/x.toml:22:30: `tar` is in `[build_requires]`, too
+        specs/distros/x.toml:23:69: `tar` is in `[build_requires]`, too
           help: remove it from one of them
         ");
     }
