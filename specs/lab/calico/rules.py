@@ -13,7 +13,7 @@ KEYS = {"action", "protocol"} | {f"{side}_{part}" for side in SIDES.values() for
 
 
 def from_words(words):
-    """Parses a rule such as `allow tcp from tag web to ports 80,8000:8010`."""
+    """Parses a rule such as `allow tcp from tag web to ports 80,8000`. calicoctl fails on ranges of ports."""
     words, rule, side = list(words), {}, None
     while words:
         word = words.pop(0)
@@ -25,7 +25,7 @@ def from_words(words):
             side = SIDES[word]
         elif side and word in PARTS and words:
             value = words.pop(0)
-            rule[f"{side}_{PARTS[word]}"] = [port_of(one) for one in value.split(",")] if word == "ports" else value
+            rule[f"{side}_{PARTS[word]}"] = [int(one) for one in value.split(",")] if word == "ports" else value
         else:
             raise Failed(f"unknown part of a rule: {word}")
     return rule

@@ -191,11 +191,11 @@ impl Network {
         // The names of a profile and of its tag are those of its network.
         self.on(
             "agent-2",
-            "calicoctl profile blue rule add inbound allow tcp from tag red to ports 7000,7990:8010",
+            "calicoctl profile blue rule add inbound allow tcp from tag red to ports 7000,8000",
         );
         assert!(
             self.on("agent-1", "calicoctl profile blue rule show")
-                .contains("allow tcp from tag red to ports 7000,7990:8010")
+                .contains("allow tcp from tag red to ports 7000,8000")
         );
         self.assert_seen(&[
             ("agent-1", &["blue-1", "red-1", "red-2"]),
