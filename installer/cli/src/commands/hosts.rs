@@ -1,6 +1,6 @@
 //! The common part of all commands that contact hosts: the preparation of a run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -199,12 +199,19 @@ fn open_repository(
     }
     let repo = &inventory.packages.repo;
     let repository = Repository::open_signed(repo, &inventory.release.value, keys).map_err(Failure::usage)?;
-    match wanted.find(|package| repository.sets().iter().all(|set| set.find(&package.name).is_none())) {
-        None => Ok(Some(repository)),
-        Some(package) => Err(Failure::usage(PlanError::NoPackage {
-            package: package.name.clone(),
-            required_by: package.required_by(),
-            repository: repo.to_string(),
-        })),
+    let mut missing: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for package in
+        wanted.filter(|package| repository.sets().iter().all(|set| set.find(&package.name).is_none()))
+    {
+        missing
+            .entry(package.name.clone())
+            .or_default()
+            .extend(package.roles.iter().map(|role| format!("role `{role}`")));
     }
+    let errors = missing.into_iter().map(|(package, roles)| {
+        let required_by = Vec::from_iter(roles).join(" as well as ");
+        PlanError::NoPackage { package, required_by, repository: repo.to_string() }.to_string()
+    });
+    let errors: Vec<_> = errors.collect();
+    if errors.is_empty() { Ok(Some(repository)) } else { Err(Failure::usage(errors.join("\n"))) }
 }

@@ -121,4 +121,19 @@ fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it()
     {
         assert!(again.stderr.contains(said), "{said}: {}", again.stderr);
     }
+
+    for (role, package) in [("one", "gone"), ("two", "gone"), ("three", "top")] {
+        let text = format!("description = \"d\"\npackages = [\"{package}\"]\n");
+        tool::write(&data.folder.join(format!("roles/{role}.toml")), &text);
+    }
+    let inventory = "[cluster]\nname = \"c\"\nrelease = \"tiny\"\ncontainerizers = [\"mesos\"]\n[packages]\nrepo = \"dist\"\n\
+                     [[hosts]]\nname = \"h\"\naddress = \"192.0.2.1\"\nssh = { address = \"127.0.0.1\", port = 1 }\n\
+                     roles = [\"one\", \"two\", \"three\"]\n";
+    tool::write(&tool.folder.join("inventory.toml"), inventory);
+    let arguments = ["--data", data.folder.as_str(), "plan", "inventory.toml"];
+    let plan = tool::run(env!("CARGO_BIN_EXE_calico-mesos-install"), &arguments, &tool.folder);
+    assert_eq!(plan.status, 2, "{}", plan.stderr);
+    for said in ["`gone`, which role `one` as well as role `two` needs", "`top`, which role `three` needs"] {
+        assert!(plan.stderr.contains(said), "{said}: {}", plan.stderr);
+    }
 }

@@ -1,7 +1,9 @@
-//! marathon-lb on a separate host: a task is reached through it, and `verify` checks it.
+//! marathon-lb on a separate host: a task is reached through it, and `verify` checks it. The contracts of
+//! marathon-lb and Mesos-DNS share its cluster.
 
 use serde_json::Value;
 
+use crate::contracts;
 use crate::harness::{Lab, Run};
 
 const CONFIG: &str = "curl -sSf http://$(hostname -I | cut -d ' ' -f 1):9090/_haproxy_getconfig";
@@ -11,14 +13,14 @@ const ANSWER: &str = "a task on agent-1";
 #[test]
 fn marathon_lb_on_a_host_of_its_own() {
     let mut lab = Lab::up("balancer", 1, 2);
-    let host = |name: &str, place: u8, role: &str| {
+    let host = |name: &str, place: u8, roles: &[&str]| {
         let mut host = toml::Table::new();
         host.insert("name".to_owned(), name.into());
         host.insert("address".to_owned(), lab.address(place).into());
-        host.insert("roles".to_owned(), vec![role].into());
+        host.insert("roles".to_owned(), roles.to_vec().into());
         host.into()
     };
-    let new = [host("agent-1", 102, "agent"), host("agent-2", 103, "marathon-lb")];
+    let new = [host("agent-1", 102, &["agent", "marathon"]), host("agent-2", 103, &["marathon-lb"])];
     let hosts = lab.inventory["hosts"].as_array_mut().unwrap();
     hosts.retain(|host| host["roles"][0].as_str() != Some("agent"));
     hosts.extend(new);
@@ -55,12 +57,16 @@ fn marathon_lb_on_a_host_of_its_own() {
         assert_eq!(versions.iter().copied().find(seen).unwrap()["level"], "passed", "{versions:?}");
     }
     proofs_by_tasks_wait_for_no_other_run(&lab);
+    contracts::mesos_dns::holds(&lab);
 
     // Without Marathon the load balancer keeps its configuration.
-    lab.on("master-1", "systemctl stop marathon");
+    let marathons =
+        |verb: &str| ["master-1", "agent-1"].map(|host| lab.on(host, &format!("systemctl {verb} marathon")));
+    marathons("stop");
     let front = format!("http://{}:20005", lab.address(103));
     assert_eq!(lab.on("master-1", &format!("curl -sSf {front}")), ANSWER);
-    lab.on("master-1", "systemctl start marathon");
+    contracts::marathon_lb::holds(&lab);
+    marathons("start");
     lab.run("plan", &["--detailed-exitcode"]).exit(0);
 }
 
