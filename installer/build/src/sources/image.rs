@@ -9,39 +9,14 @@ use super::context::Context;
 use super::event::SourceLocation;
 use super::file::digest_of;
 use super::files::WantedFile;
+use super::given::{self, given_key, given_path};
+use super::image_name::Image;
 use super::layers::ImageArchive;
-use super::obtain::{given_key, given_path};
 use super::store::{Store, StoredFile, describe};
-use super::{Obtained, Options, Source, SourceError, SourceRequest, registry};
+use super::{Obtained, Options, SourceError, SourceRequest, registry};
 use model::Digest;
 
-/// A source of the kind `image`.
-pub(super) struct Image<'a> {
-    name: &'a str,
-    /// The wanted file inside the image.
-    path: Option<&'a str>,
-    /// The local file name.
-    pub(super) file: String,
-    /// The key in the lock.
-    pub(super) key: String,
-}
-
-impl<'a> Image<'a> {
-    /// `None` for other kinds of sources.
-    pub(super) fn of(source: &'a Source) -> Option<Self> {
-        let Source::Image { image, path, file } = source else { return None };
-        Some(Self::new(image, path.as_deref(), file.as_deref()))
-    }
-
-    pub(super) fn new(image: &'a str, path: Option<&'a str>, file: Option<&str>) -> Self {
-        let last = |text: &str| text.rsplit('/').next().unwrap_or_default().to_owned();
-        let (key, default) = match path {
-            Some(path) => (format!("docker://{image}#{path}"), last(path)),
-            None => (format!("docker://{image}"), format!("{}.tar", last(image).replace(':', "-"))),
-        };
-        Self { name: image, path, file: file.map_or(default, str::to_owned), key }
-    }
-
+impl Image<'_> {
     /// The operator's own archive of a whole image. That of a mirror cannot replace an image that is locked.
     pub(super) fn given(&self, wanted: &SourceRequest<'_>, options: &Options) -> Option<Utf8PathBuf> {
         let path = given_path(wanted, &self.file, options).filter(|_| self.path.is_none())?;
@@ -60,16 +35,10 @@ impl<'a> Image<'a> {
         [locked.map(|locked| locked.sha256), own].into_iter().flatten()
     }
 
-    /// The file's address with the digest of the manifest.
-    fn uri(&self, manifest: Digest) -> String {
-        let path = self.path.map(|path| format!("#{path}")).unwrap_or_default();
-        format!("docker://{}@sha256:{manifest}{path}", self.name)
-    }
-
     pub(super) fn obtain(&self, context: &Context<'_>) -> Result<Obtained, SourceError> {
         let Context { wanted, options, .. } = context;
         if self.given(wanted, options).is_some() {
-            return context.given(&self.file, "");
+            return given::obtain(context, &self.file, "");
         }
         let pinned = options.lock.get(&self.key).and_then(|locked| locked.manifest);
         let file = WantedFile::new(context, &self.key, None, &self.file);

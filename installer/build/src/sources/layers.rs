@@ -15,7 +15,7 @@ use local::program;
 /// The maximum number of symbolic links in a path, as in Linux.
 const LINKS: usize = 40;
 
-/// An archive as `docker save` writes it.
+/// An archive of an image: its layers, and their list in `manifest.json`.
 pub(super) struct ImageArchive<'a> {
     path: &'a Utf8Path,
     /// The offset and length of each layer in the archive, the lowest first.
@@ -87,7 +87,7 @@ impl<'a> ImageArchive<'a> {
         })
     }
 
-    /// Calls `work` with the entries of a layer. Docker keeps layers compressed if containerd stores its images.
+    /// Calls `work` with the entries of a layer. Archives from containerd's store have them compressed.
     fn read(
         &self,
         (offset, length): (u64, u64),

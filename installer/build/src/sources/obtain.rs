@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use camino::{Utf8Path, Utf8PathBuf};
+use camino::Utf8Path;
 
 use super::context::Context;
 use super::event::SourceLocation;
 use super::file::{Content, digest_of};
-use super::image::Image;
+use super::given::{self, given_key, given_path, in_a_folder};
+use super::image_name::Image;
 use super::store::Store;
 use super::{
-    LockOrigin, Locked, Mirror, Obtained, Options, Origin, Source, SourceError, SourceFile, SourceRequest,
-    apt, commit, files, own_program, tree,
+    LockOrigin, Locked, Obtained, Options, Origin, Source, SourceError, SourceFile, SourceRequest, apt,
+    commit, files, own_program, tree,
 };
 use cluster::data::Data;
 
@@ -43,7 +44,7 @@ pub fn is_here(wanted: &SourceRequest<'_>, options: &Options) -> bool {
             files::stored_path(url, *sha256, options).is_some_and(|path| path.exists())
         }
         Source::Given { file, .. } => in_a_folder(file, options).is_some(),
-        Source::Image { .. } => Image::of(wanted.source).is_some_and(|image| {
+        Source::Image { .. } => wanted.source.image().is_some_and(|image| {
             let store = Store::new(&options.store);
             image.stored(options).any(|digest| store.path(digest).exists())
                 || image.given(wanted, options).is_some()
@@ -66,7 +67,7 @@ pub fn given_file(
 ) -> Result<Option<(String, Locked)>, SourceError> {
     let path = match wanted.source {
         Source::Given { file, .. } => given_path(wanted, file, options),
-        source => Image::of(source).and_then(|image| image.given(wanted, options)),
+        source => source.image().and_then(|image| image.given(wanted, options)),
     };
     let (Some(path), Some(file)) = (path, wanted.source.file()) else { return Ok(None) };
     let metadata =
@@ -76,25 +77,6 @@ pub fn given_file(
         given_key(&file),
         Locked { sha256: digest_of(&path)?, size: metadata.len(), from, manifest: None },
     )))
-}
-
-/// The lock file's key of a given file.
-pub(super) fn given_key(file: &str) -> String {
-    format!("given:{file}")
-}
-
-/// The path of a given file, from `--source` or a local mirror.
-pub(super) fn given_path(wanted: &SourceRequest<'_>, file: &str, options: &Options) -> Option<Utf8PathBuf> {
-    let path = options.overrides.get(wanted.name).cloned().or_else(|| in_a_folder(file, options));
-    path.filter(|path| path.is_file())
-}
-
-/// The path of a file in a local mirror.
-fn in_a_folder(file: &str, options: &Options) -> Option<Utf8PathBuf> {
-    options.mirrors.iter().find_map(|mirror| match mirror {
-        Mirror::Folder(folder) => Some(folder.join(file)).filter(|path| path.is_file()),
-        Mirror::Url(_) => None,
-    })
 }
 
 /// Verifies a local source against its pinned digest, without network access.
@@ -117,37 +99,11 @@ impl Context<'_> {
             Source::Itself {} => own_program::obtain(self, data),
             Source::Git { url, commit, exclude, .. } => commit::obtain(self, url, commit, exclude),
             Source::Download { url, sha256, file } => files::obtain(self, url, *sha256, file.as_deref()),
-            Source::Given { file, how } => self.given(file, how),
+            Source::Given { file, how } => given::obtain(self, file, how),
             Source::Image { image, path, file } => {
                 Image::new(image, path.as_deref(), file.as_deref()).obtain(self)
             }
         }
-    }
-
-    pub(super) fn given(&self, file: &str, how: &str) -> Result<Obtained, SourceError> {
-        let (wanted, options) = (self.wanted, self.options);
-        let path = given_path(wanted, file, options).ok_or_else(|| {
-            wanted.unavailable(format!(
-                "upstream offers no such file, so it has to be given. Make it and name it:\n  {how}\n  \
-                 --source {}={file}",
-                wanted.name
-            ))
-        })?;
-        let digest = digest_of(&path)?;
-        let key = given_key(file);
-        if let Some(before) = options.lock.get(&key).filter(|before| before.sha256 != digest) {
-            return Err(wanted.unavailable(format!(
-                "{path} differs from the file that was used first\n  expected SHA-256 {}\n  found    SHA-256 {digest}\n\
-                 If you trust the new file, delete [\"{key}\"] from the lock file.",
-                before.sha256
-            )));
-        }
-        let origin = Origin { uri: format!("file:{file}") };
-        let content = Content::File(path);
-        Ok(Obtained::one(
-            SourceLocation::Local,
-            SourceFile { name: file.to_owned(), digest, origin, content },
-        ))
     }
 
     fn debs(&self, packages: &BTreeSet<String>, version_of: Option<&str>) -> Result<Obtained, SourceError> {

@@ -1,10 +1,11 @@
-//! Images in registries, read with skopeo: unlike Docker it needs no daemon, and reads manifests of schema 1.
+//! Images in registries, read with skopeo: it needs no daemon, and reads manifests of schema 1.
 
 use std::process::Command;
 
 use camino::Utf8Path;
 
 use super::files::is_authentic;
+use super::image_name::split;
 use super::limits::LARGEST;
 use super::{SourceError, SourceRequest};
 use local::program::{self, ProgramError};
@@ -13,19 +14,7 @@ use model::Digest;
 /// The settings by which skopeo finds the user's logins, certificates and temporary folder.
 const KEPT: [&str; 5] = ["HOME", "REGISTRY_AUTH_FILE", "SSL_CERT_FILE", "TMPDIR", "XDG_RUNTIME_DIR"];
 
-/// The repository and the tag of `REGISTRY/NAME:TAG`; `None` for any other text.
-pub(super) fn split(image: &str) -> Option<(&str, &str)> {
-    let (repository, tag) = image.rsplit_once(':')?;
-    let (registry, name) = repository.split_once('/')?;
-    let is_word = |text: &str, signs: &str| {
-        text.starts_with(|c: char| c.is_ascii_alphanumeric())
-            && text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c))
-    };
-    let is_registry = is_word(registry, ".-:") && registry.contains(['.', ':']);
-    (is_registry && is_word(name, "._-/") && is_word(tag, "._-")).then_some((repository, tag))
-}
-
-/// Writes `image` to the file `archive` as `docker save` would, and returns the digest of its manifest. With `pinned`,
+/// Writes `image` to the file `archive`, and returns the digest of its manifest. With `pinned`,
 /// that manifest is taken wherever the tag points.
 pub(super) fn pull(
     wanted: &SourceRequest<'_>,

@@ -6,8 +6,8 @@ use camino::Utf8PathBuf;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::image::Image;
-use super::{SourceError, registry};
+use super::SourceError;
+use super::image_name::{self, Image};
 use model::{Digest, PackageName};
 
 /// The source of a component.
@@ -59,9 +59,9 @@ pub enum Source {
     },
     /// An image in a registry, or one file inside it. The lock file records the digest of its manifest.
     Image {
-        /// Its name with registry and tag, such as `docker.io/calico/node:v0.20.0`.
+        /// Its name with registry and tag, such as `registry.example.org/site/web:v1`.
         image: String,
-        /// The absolute path of a file in the image. Without it, the spec gets an archive as `docker save` writes it.
+        /// The absolute path of a file in the image. Without it, the spec gets an archive of the image that hosts can load.
         path: Option<String>,
         /// The local file name; by default the end of `path`, otherwise `NAME-TAG.tar`.
         file: Option<String>,
@@ -82,11 +82,17 @@ impl Source {
         matches!(self, Self::Git { .. } | Self::Download { .. } | Self::Image { .. } | Self::Given { .. })
     }
 
+    /// Its names, if it is an image.
+    pub(super) fn image(&self) -> Option<Image<'_>> {
+        let Self::Image { image, path, file } = self else { return None };
+        Some(Image::new(image, path.as_deref(), file.as_deref()))
+    }
+
     /// Its key in the lock file, if that is what pins it.
     pub fn lock_key(&self) -> Option<String> {
         match self {
             Self::Download { url, sha256: None, .. } => Some(url.clone()),
-            _ => Image::of(self).map(|image| image.key),
+            _ => self.image().map(|image| image.key),
         }
     }
 
@@ -95,7 +101,7 @@ impl Source {
         match self {
             Self::Download { url, file, .. } => Some(file_name(url, file.as_deref()).to_owned()),
             Self::Given { file, .. } => Some(file.clone()),
-            _ => Image::of(self).map(|image| image.file),
+            _ => self.image().map(|image| image.file),
         }
     }
 
@@ -160,8 +166,9 @@ impl Source {
                 let message = format!("{file:?} cannot be the name of a file here");
                 wrong("file", message, "use letters, digits and `-._+~`, beginning with a letter or digit");
             }
-            Self::Image { image, .. } if registry::split(image).is_none() => {
-                let help = "give registry, name and tag, as in `docker.io/calico/node:v0.20.0`; the lock has the digest";
+            Self::Image { image, .. } if image_name::split(image).is_none() => {
+                let help =
+                    "give registry, name and tag, as in `example.org/site/web:v1`; the lock has the digest";
                 wrong("image", format!("{image:?} is not the full name of an image"), help);
             }
             Self::Image { path: Some(path), .. }

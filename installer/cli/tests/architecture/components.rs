@@ -15,6 +15,9 @@ const TOOL: [&str; 4] = [
     "calico__mesos__install",
 ];
 
+/// skopeo's names for any registry and for the format of image archives.
+const TRANSPORTS: [&str; 2] = ["docker://", "docker-archive:"];
+
 /// The folders that may name components: their algorithms, and applications.
 const FOLDERS: [&str; 2] = ["components", "apps"];
 
@@ -25,7 +28,8 @@ fn mentions() -> BTreeMap<PathBuf, Vec<(usize, String)>> {
         tests.entry(module.file.clone()).or_default().extend(&module.test_lines);
     }
     let names = |line: &str| {
-        let line = TOOL.iter().fold(line.to_lowercase(), |line, tool| line.replace(tool, ""));
+        let line =
+            TOOL.iter().chain(&TRANSPORTS).fold(line.to_lowercase(), |line, tool| line.replace(tool, ""));
         COMPONENTS.iter().any(|component| line.contains(component))
     };
     let files = tests.into_iter().filter(|(file, _)| {

@@ -1,0 +1,51 @@
+//! Files that the operator provides, pinned at their first use.
+
+use camino::Utf8PathBuf;
+
+use super::context::Context;
+use super::event::SourceLocation;
+use super::file::{Content, digest_of};
+use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile, SourceRequest};
+
+/// Obtains the given `file`; `how` is the command that creates it.
+pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obtained, SourceError> {
+    let (wanted, options) = (context.wanted, context.options);
+    let path = given_path(wanted, file, options).ok_or_else(|| {
+        wanted.unavailable(format!(
+            "upstream offers no such file, so it has to be given. Make it and name it:\n  {how}\n  \
+                 --source {}={file}",
+            wanted.name
+        ))
+    })?;
+    let digest = digest_of(&path)?;
+    let key = given_key(file);
+    if let Some(before) = options.lock.get(&key).filter(|before| before.sha256 != digest) {
+        return Err(wanted.unavailable(format!(
+                "{path} differs from the file that was used first\n  expected SHA-256 {}\n  found    SHA-256 {digest}\n\
+                 If you trust the new file, delete [\"{key}\"] from the lock file.",
+                before.sha256
+            )));
+    }
+    let origin = Origin { uri: format!("file:{file}") };
+    let content = Content::File(path);
+    Ok(Obtained::one(SourceLocation::Local, SourceFile { name: file.to_owned(), digest, origin, content }))
+}
+
+/// The lock file's key of a given file.
+pub(super) fn given_key(file: &str) -> String {
+    format!("given:{file}")
+}
+
+/// The path of a given file, from `--source` or a local mirror.
+pub(super) fn given_path(wanted: &SourceRequest<'_>, file: &str, options: &Options) -> Option<Utf8PathBuf> {
+    let path = options.overrides.get(wanted.name).cloned().or_else(|| in_a_folder(file, options));
+    path.filter(|path| path.is_file())
+}
+
+/// The path of a file in a local mirror.
+pub(super) fn in_a_folder(file: &str, options: &Options) -> Option<Utf8PathBuf> {
+    options.mirrors.iter().find_map(|mirror| match mirror {
+        Mirror::Folder(folder) => Some(folder.join(file)).filter(|path| path.is_file()),
+        Mirror::Url(_) => None,
+    })
+}
