@@ -12,6 +12,15 @@ from standin.flags import SLAVE, Flags
 from standin.tasks import Tasks, read_json, run, write_json
 
 
+def measured(work_dir):
+    """Returns the resources that an agent offers unless `--resources` names them (Containerizer::resources)."""
+    os.makedirs(work_dir, exist_ok=True)
+    volume = os.statvfs(work_dir)
+    mem, disk = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20, volume.f_blocks * volume.f_frsize >> 20
+    mem, disk = mem - 1024 if mem >= 2048 else mem // 2, disk - 5120 if disk >= 10240 else disk // 2
+    return {"cpus": os.cpu_count(), "mem": mem, "disk": disk, "ports": "[31000-32000]"}
+
+
 def pairs(flag, text):
     """Parses key:value;key:value, with numbers as numbers."""
     values = {}
@@ -30,7 +39,7 @@ class Agent:
         self.flags, self.meta = flags, f"{flags['work_dir']}/meta/slaves"
         self.info = {"hostname": identity.hostname, "pid": identity.pid, "version": VERSION}
         self.info["attributes"] = pairs("attributes", flags["attributes"])
-        self.info["resources"] = {"ports": "[31000-32000]"} | pairs("resources", flags["resources"])
+        self.info["resources"] = measured(flags["work_dir"]) | pairs("resources", flags["resources"])
         self.leader, self.registered, self.news = None, False, threading.Event()
         self.tasks = Tasks(flags, commands, identity, self.news.set)
         # After a reboot the agent is a new one.
