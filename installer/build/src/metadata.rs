@@ -55,7 +55,8 @@ pub(super) fn write(
     let id = format!("calico-mesos-install-{}", manifest.release);
     let text = repo_file(manifest, &id, base_url, signer.is_some());
     fs::write(stage.join(format!("{id}.repo")), text).map_err(io)?;
-    let build = serde_json::to_value(manifest).map_err(|error| io(error.into()))?;
+    let mut build = serde_json::to_value(manifest).map_err(|error| io(error.into()))?;
+    build["format"] = Manifest::FORMAT.0.into();
     json(&stage.join("build.json"), &build).map_err(io)?;
     // The format of `sha256sum --check`.
     let sums =

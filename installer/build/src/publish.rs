@@ -58,6 +58,12 @@ impl OutputFolder {
             work: parent.join(format!(".work-{arch}")),
             _lock: lock,
         };
+        // A build replaces a set that it cannot read, as a damaged one.
+        if let Err(cluster::repository::RepositoryError::Later { file, later }) =
+            PackageSet::open(&place.folder)
+        {
+            return Err(BuildError::File { file: file.into(), problem: format!("it {later}") });
+        }
         fs::create_dir_all(&place.logs).map_err(io)?;
         Ok(place)
     }

@@ -29,6 +29,9 @@ pub struct Release {
     pub compatibility: Compatibility,
     /// The packages, by the name of their spec template.
     pub packages: BTreeMap<PackageName, Recipe>,
+    /// The uses of former names, each with its successor.
+    #[serde(skip)]
+    pub notes: Mistakes,
 }
 
 /// The input of one spec template: version, sources and requirements.
@@ -43,6 +46,9 @@ pub struct Recipe {
     /// A suffix of RPM's `Release`, for builds that must be told apart: `site` makes `1.site`. Spec templates know it as
     /// `package.tag`.
     pub tag: Option<String>,
+    /// The former name of `tag = "standin"`.
+    #[serde(default)]
+    stand_in: bool,
     /// What this package can do that the usual build of its version cannot, in words that roles ask for: `tls` and `cgroup-v2`
     /// for Mesos, `noexec-tmp` for calico-mesos, `zk-credentials` for Marathon.
     #[serde(default)]
@@ -77,6 +83,9 @@ pub struct Variant {
     pub sources: Option<BTreeMap<String, Source>>,
 }
 
+/// The tag of stand-ins, which `stand_in` stands for.
+pub(super) const STAND_IN: &str = "standin";
+
 fn first_revision() -> String {
     "1".to_owned()
 }
@@ -87,7 +96,34 @@ impl Release {
     /// # Errors
     /// The release does not exist (the error lists those that do), or its file is invalid.
     pub fn load(data: &Data, name: &str) -> Result<Self, BuildError> {
-        let (release, mut document) = definition::read::<Self>(data, "releases", "release", name)?;
+        let check = |data: &Data| match Self::read(data, name) {
+            Err(BuildError::Mistakes(found)) => found,
+            _ => Mistakes::new(),
+        };
+        Self::read(data, name).map_err(|error| match error {
+            BuildError::Mistakes(found) => data.blame_copies(found, check).into(),
+            other => other,
+        })
+    }
+
+    /// Gives stand-ins their tag, and notes the uses of `stand_in` in the release and in spec templates.
+    fn take_former_names(&mut self, data: &Data, file: &Document) {
+        for (name, recipe) in self.packages.iter_mut().filter(|(_, recipe)| recipe.stand_in) {
+            recipe.tag.get_or_insert_with(|| STAND_IN.to_owned());
+            let note = format!("`stand_in = true` is a former name of `tag = \"{STAND_IN}\"`");
+            self.notes.push(Mistake::new(file.place(&["packages", name.as_str(), "stand_in"]), note));
+        }
+        let templates = data.below("specs").filter(|path| path.extension() == Some("tera"));
+        for template in templates.filter_map(|path| data.text(path).ok()) {
+            let Some((at, name)) = template.text().match_indices("package.stand_in").next() else { continue };
+            let note = format!("`{name}` is a former name of `package.tag == \"{STAND_IN}\"`");
+            self.notes.push(Mistake::new(&template.place(at..at + name.len()), note));
+        }
+    }
+
+    fn read(data: &Data, name: &str) -> Result<Self, BuildError> {
+        let (mut release, mut document) = definition::read::<Self>(data, "releases", "release", name)?;
+        release.take_former_names(data, &document);
         let mut mistakes = release.mistakes(&document);
         if release.compatibility == Compatibility::Checked {
             let versions =

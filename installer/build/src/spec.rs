@@ -39,6 +39,8 @@ struct PackageContext<'a> {
     release: String,
     /// The tag; empty without one.
     tag: &'a str,
+    /// The former name of `tag == "standin"`.
+    stand_in: bool,
     /// The preferred build requirements that the distribution has.
     prefers: &'a BTreeSet<String>,
     /// The file names of the downloaded sources, in order.
@@ -91,6 +93,7 @@ pub fn render(
             version: &recipe.version,
             release: format!("{}{suffix}", recipe.revision),
             tag: recipe.tag.as_deref().unwrap_or_default(),
+            stand_in: recipe.tag.as_deref() == Some(crate::release::STAND_IN),
             prefers: &recipe.prefers,
             sources,
             patches: patches.iter().map(|patch| &*patch.name).collect(),

@@ -10,7 +10,7 @@ use serde_json::{Map, Value as Json};
 
 use cluster::apps::AppDefinition;
 use cluster::apps::api::Task;
-use deploy::event::Totals;
+use deploy::event::{Outcome, Totals};
 use deploy::mission::EarlierRun;
 
 /// A line of `--json`.
@@ -132,6 +132,12 @@ pub enum Answer<'a> {
         systemd: Option<&'a str>,
         /// The failed units of the host.
         failed_units: &'a [String],
+        /// `changed` under an earlier name: `changed` or `unchanged`.
+        outcome: Outcome,
+        /// `changed` under an earlier name: 1 or 0.
+        changes: usize,
+        /// Always null: a failure has a line of its own.
+        error: Option<&'a str>,
     },
     /// `lab image`: the base image of local hosts.
     Image {

@@ -189,9 +189,9 @@ fn records_and_receipts() {
     receipt.files = host.files.iter().map(|(path, file)| (path.clone(), file.digest())).collect();
     receipt.system.clone_from(&host.system);
     let run = "2026-01-01T00-00-00Z";
-    let record = StoredRecord::new(run, &cluster, host, Some(&set)).text;
+    let record = StoredRecord::new(run, &cluster, &cluster.origin, host, Some(&set)).text;
     let units = host.units.iter().map(|unit| (unit.name.clone(), unit.clone())).collect();
-    fuzz::feed("records", &[record.as_bytes()], |input| {
+    fuzz::feed("records", &[record.as_bytes(), include_bytes!("stored/3458756/record.json")], |input| {
         let stored = StoredRecord { run: run.to_owned(), text: String::from_utf8_lossy(input).into_owned() };
         let records: Vec<_> = stored.read(host, &units, &cluster).into_iter().collect();
         let histories = [(host.host.clone(), records)].into();
@@ -200,7 +200,7 @@ fn records_and_receipts() {
     });
     let receipt = receipt.to_text();
     fuzz::feed("receipts", &[receipt.as_bytes()], |input| {
-        let Some(receipt) = Receipt::from_text(input) else { return };
+        let Ok(Some(receipt)) = Receipt::from_text(input) else { return };
         let facts = Facts { receipt: Some(receipt), ..Facts::of_bare_host() };
         plan::reset(host, &facts, &[]);
     });

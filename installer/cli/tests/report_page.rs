@@ -57,6 +57,7 @@ fn journal_of(inventory: &str) -> String {
     event(
         0,
         Event::Run(RunBegun {
+            format: 1,
             id: "20260601T120000".to_owned(),
             command: "apply".to_owned(),
             version: "0.1.0".to_owned(),
@@ -87,6 +88,7 @@ fn journal_of(inventory: &str) -> String {
             changes,
             error: error.map(ToOwned::to_owned),
             services: None,
+            drift: None,
         };
         if name.as_str() == "agent-4" {
             let error = "10.0.0.14:22 does not answer within 10 s\nSee that the host is up and that nothing between keeps port 22 closed.";

@@ -2,6 +2,8 @@
 //!
 //! This module does not interpret their content.
 
+mod copies;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io;
@@ -9,6 +11,7 @@ use std::io;
 use camino::{Utf8Path, Utf8PathBuf};
 use include_dir::{Dir, include_dir};
 
+use model::Digest;
 use model::diagnostic::Source;
 
 static ROLES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../roles");
@@ -133,6 +136,13 @@ impl Data {
             }
         }
         if found { Ok(()) } else { Err(DataError::NoRoles(folder.to_owned())) }
+    }
+
+    /// The digest of an inventory together with the files that are not the embedded ones.
+    pub fn digest_with(&self, inventory: &str) -> Digest {
+        let own =
+            self.own().into_iter().map(|(path, file, _)| format!("{} {path}\n", Digest::of(&file.bytes)));
+        Digest::of(own.collect::<String>() + inventory)
     }
 
     /// Adds or replaces a file.

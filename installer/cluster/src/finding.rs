@@ -48,10 +48,12 @@ pub enum Level {
     /// The check was skipped; `seen` contains the reason.
     Skipped,
     /// The check failed with a warning; the run continues.
+    #[serde(alias = "warn")]
     Warned,
     /// The check failed; its host is excluded from the run, which goes on with the others.
     Excluded,
     /// The check failed; the run is refused before any change.
+    #[serde(alias = "fail")]
     Failed,
 }
 

@@ -61,6 +61,8 @@ pub struct MemoryHost {
     pub receipt: Option<Receipt>,
     /// Whether the receipt is damaged.
     pub damaged_receipt: bool,
+    /// The format of the receipt, if a later version wrote it.
+    pub later_receipt: Option<model::LaterFormat>,
     /// Units that are marked for a restart.
     pub pending: BTreeSet<UnitName>,
     /// The files and packages at the time when each running unit was started.
@@ -222,7 +224,8 @@ impl MemoryHost {
             cache: self.cache.clone(),
             blocks: self.blocks.iter().map(|(path, text)| (path.clone(), Arc::clone(text).into())).collect(),
             system: self.system.clone(),
-            receipt: self.receipt.clone().filter(|_| !self.damaged_receipt),
+            receipt: self.receipt.clone().filter(|_| !self.damaged_receipt && self.later_receipt.is_none()),
+            later_receipt: self.later_receipt,
             damaged_receipt: self.damaged_receipt,
             environment: self.environment.clone(),
             answers: self.answers(&query.probes),

@@ -10,17 +10,48 @@ use serde::{Deserialize, Serialize};
 
 use crate::desired::SystemSetting;
 use model::{
-    Digest, HostName, HostPath, KeyFingerprint, Nevra, PackageName, RoleName, RunName, SettingName, UnitName,
+    Digest, Format, HostName, HostPath, KeyFingerprint, LaterFormat, Nevra, PackageName, RoleName, RunName,
+    SettingName, UnitName, Version,
 };
 
-/// The format version of receipts.
-const FORMAT: u32 = 1;
+/// The format of receipts. Format 1 has no `origin`; its first ones have no `data`, which `Facts::derive_data` adds.
+const FORMAT: Format = Format(2);
+
+/// What a desired state was made from. It tells the changes of an update from those of the operator.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    /// The version of the tool.
+    pub version: String,
+    /// The digest of the inventory and of the operator's own data files, if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inputs: Option<Digest>,
+}
+
+impl Origin {
+    /// This version, with these inputs.
+    pub fn current(inputs: Option<Digest>) -> Self {
+        Self { version: env!("CARGO_PKG_VERSION").to_owned(), inputs }
+    }
+
+    /// The origin of files that have none: all releases that wrote them have the same version.
+    pub(crate) fn unrecorded() -> Self {
+        Self { version: "0.1.0".to_owned(), inputs: None }
+    }
+
+    /// Whether the version is one, and can be shown.
+    pub(crate) fn is_regular(&self) -> bool {
+        self.version.len() <= 40 && self.version.parse::<Version>().is_ok()
+    }
+}
 
 /// Everything that a run installed on a host. Once confirmed it has no timestamps, so that equal states have equal receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The format version.
     pub format: u32,
+    /// What the host's files were made from.
+    #[serde(default = "Origin::unrecorded")]
+    pub origin: Origin,
     /// The cluster's name in the inventory.
     pub cluster: String,
     /// The host's name in the inventory.
@@ -85,7 +116,8 @@ impl Receipt {
     /// An empty receipt for a host.
     pub fn new(cluster: &str, host: HostName) -> Self {
         Self {
-            format: FORMAT,
+            format: FORMAT.0,
+            origin: Origin::current(None),
             cluster: cluster.to_owned(),
             host,
             machine: None,
@@ -153,10 +185,14 @@ impl Receipt {
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
-    /// Parses a receipt; `None` if it is damaged or of an unknown format version.
-    pub fn from_text(text: &[u8]) -> Option<Self> {
-        let is_ours = |receipt: &Self| receipt.format == FORMAT && receipt.is_regular();
-        serde_json::from_slice(text).ok().filter(is_ours)
+    /// Parses a receipt of this or an earlier format; `None` if it is damaged.
+    ///
+    /// # Errors
+    /// A later version wrote it.
+    pub fn from_text(text: &[u8]) -> Result<Option<Self>, LaterFormat> {
+        FORMAT.of_json(text)?;
+        let receipt = serde_json::from_slice(text).ok().filter(Self::is_regular);
+        Ok(receipt.map(|receipt| Self { format: FORMAT.0, ..receipt }))
     }
 
     /// Whether the lists whose entries become steps are as short as on any host, without repetitions.
@@ -166,7 +202,7 @@ impl Receipt {
         let is_short = units.len() <= MOST_UNITS
             && system.len() <= MOST_SETTINGS
             && lengths.iter().all(|length| *length <= MOST);
-        is_short && is_unique(units) && is_unique(blocks)
+        is_short && is_unique(units) && is_unique(blocks) && self.origin.is_regular()
     }
 }
 
@@ -203,14 +239,14 @@ mod tests {
         assert!(text.contains("\n    \"mesos-slave.service\"\n"), "{text}");
         // Each entry would become a step.
         receipt.units.push("mesos-slave.service".parse().unwrap());
-        assert_eq!(Receipt::from_text(receipt.to_text().as_bytes()), None);
+        assert_eq!(Receipt::from_text(receipt.to_text().as_bytes()), Ok(None));
         receipt.units.pop();
-        assert_eq!(Receipt::from_text(text.as_bytes()), Some(receipt));
+        assert_eq!(Receipt::from_text(text.as_bytes()), Ok(Some(receipt)));
     }
 
     #[test]
     fn a_damaged_receipt_is_no_receipt() {
-        assert_eq!(Receipt::from_text(b"{"), None);
-        assert_eq!(Receipt::from_text(b"{\"format\": 999}"), None);
+        assert_eq!(Receipt::from_text(b"{"), Ok(None));
+        assert_eq!(Receipt::from_text(b"{\"format\": 1}"), Ok(None));
     }
 }

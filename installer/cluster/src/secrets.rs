@@ -17,8 +17,11 @@ use crate::inventory::Inventory;
 use crate::resolve::Cluster;
 use crate::roles::{Catalogue, VarKind, Variable};
 use crate::tls::Access;
-use model::VarName;
 use model::diagnostic::suggestion;
+use model::{Format, LaterFormat, VarName};
+
+/// The format of the file.
+const FORMAT: Format = Format(1);
 
 /// An error while loading secrets. No message contains a secret.
 #[derive(Debug, thiserror::Error)]
@@ -35,6 +38,9 @@ pub enum SecretsError {
     /// Other users can read the file.
     #[error(transparent)]
     Exposed(Exposed),
+    /// A later version wrote the file.
+    #[error("{0} {1}")]
+    Later(Utf8PathBuf, LaterFormat),
     /// The file has invalid lines.
     #[error("{path} has mistakes:\n{}", .mistakes.join("\n"))]
     Mistakes {
@@ -76,7 +82,7 @@ pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Res
     let missing: Vec<(&VarName, &Variable)> = used.collect();
     if access == Access::Issue && !missing.is_empty() {
         let mut lines = match text.as_ref() {
-            "" => HEAD.to_owned(),
+            "" => format!("{HEAD}format = {}\n", FORMAT.0),
             text if text.ends_with('\n') => String::new(),
             _ => "\n".to_owned(),
         };
@@ -110,14 +116,19 @@ fn parse(
         let before = span.and_then(|span| text.get(..span.start)).unwrap_or_default();
         before.matches('\n').count() + 1
     };
-    let table: BTreeMap<String, toml::Spanned<String>> = toml::from_str(text).map_err(|error| {
-        let line = line(error.span());
-        wrong(vec![format!("line {line} is invalid: write `name = \"secret\"`, each name once")])
-    })?;
+    let invalid = |span| {
+        wrong(vec![format!("line {} is invalid: write `name = \"secret\"`, each name once", line(span))])
+    };
+    FORMAT.of_toml(text).map_err(|later| SecretsError::Later(path.to_owned(), later))?;
+    let mut table: BTreeMap<String, toml::Spanned<toml::Value>> =
+        toml::from_str(text).map_err(|error| invalid(error.span()))?;
+    table.retain(|name, value| name != "format" || !value.get_ref().is_integer());
     let known = || roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
     let (mut secrets, mut mistakes) = (BTreeMap::new(), Vec::new());
     for (name, secret) in table {
-        let (line, secret) = (line(Some(secret.span())), secret.into_inner());
+        let span = Some(secret.span());
+        let toml::Value::String(secret) = secret.into_inner() else { return Err(invalid(span)) };
+        let line = line(span);
         let Some((known_name, variable)) = known().find(|(known, _)| known.as_str() == name) else {
             let help = suggestion(&name, "secrets", known().map(|(name, _)| name.as_str()));
             mistakes.push((line, format!("no role has a secret variable `{name}`: {help}")));

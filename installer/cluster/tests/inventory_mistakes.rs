@@ -274,7 +274,7 @@ fn table() -> Vec<(&'static str, String)> {
         ("an option without hyphens", with("[vars]\ndocker_options = [\"log-driver=journald\"]\n")),
         (
             "an option with its value in one word",
-            agent("vars = { docker_options = [\"-Htcp://0.0.0.0:2375\"] }\n")
+            agent("vars = { docker_options = [\"-Htcp://0.0.0.0:2375\"], docker_hosts = [] }\n")
                 .replace("[\"mesos\"]", "[\"docker\"]"),
         ),
         ("a client's name that a shell would read", with("[vars]\netcd_clients = [\"a&b:/*\"]\n")),

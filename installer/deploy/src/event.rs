@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 use cluster::finding::Finding;
 use cluster::plan::{HostPlan, Step};
-use model::{HostName, RoleName, UnitName};
+use model::{Format, HostName, RoleName, UnitName};
 
 /// The sending half of the event channel; every worker has one.
 #[derive(Debug, Clone)]
@@ -135,9 +135,19 @@ pub enum Event {
     Host(HostReport),
 }
 
+/// The format of journals and log files, which their line `run-started` has.
+pub const JOURNAL: Format = Format(1);
+
+fn first_format() -> u32 {
+    1
+}
+
 /// The start of a run, which `report` shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RunBegun {
+    /// The format of the lines of this run.
+    #[serde(default = "first_format")]
+    pub format: u32,
     /// The run's name, as `report` takes it.
     pub id: String,
     /// The command.
@@ -198,6 +208,10 @@ pub struct HostReport {
     /// `status` only: the host's services, in start order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub services: Option<Vec<Service>>,
+    /// `status` only: `changes` under its earlier name; null if they are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<usize>")]
+    pub drift: Option<Json>,
 }
 
 /// A service on a host.

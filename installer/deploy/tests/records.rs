@@ -6,6 +6,7 @@ mod bench;
 
 use bench::{Bench, Packages, packages, path, three};
 use cluster::history::StoredRecord;
+use cluster::receipt::Receipt;
 use deploy::event::Outcome;
 use serde_json::{Value, json};
 
@@ -62,13 +63,40 @@ fn a_record_holds_data_and_no_script() {
         record["units"][0]["settings"] = json!([{"name": "x", "read": "id", "write": "id"}])
     });
     assert!(only_c_fails(&bench).contains("the record is damaged: unknown field `settings`"));
-    // The format of earlier versions, which contained scripts.
-    let (bench, _) = changed();
-    bench.hosts.host("c").records[0].text = json!({"format": 1, "run": "run-0", "desired": {}}).to_string();
-    insta::assert_snapshot!(only_c_fails(&bench), @r"
-    it cannot return to run run-0: the record has format 1, and this version of calico-mesos-install reads format 4
-    Roll back with the version that wrote the record, or apply the inventory of that time.
-    ");
+}
+
+#[test]
+fn what_a_later_version_wrote_is_left_alone() {
+    let (bench, set) = changed();
+    forge(&bench, |record| record["format"] = json!(99));
+    assert!(only_c_fails(&bench).ends_with("update the tool."));
+    bench.hosts.host("a").later_receipt = Receipt::from_text(br#"{"format": 99}"#).err();
+    let (before, desired) = (bench.hosts.host("a").host.clone(), three(&[(1, 8)]));
+    for done in [
+        bench.reset(&desired[..1], true),
+        bench.apply(&desired[..1], &set),
+        bench.rollback(&desired[..1], None),
+    ] {
+        assert!(done.of("a").error.as_deref().unwrap().ends_with("update the tool."), "{done:?}");
+        assert_eq!(bench.hosts.host("a").host, before);
+    }
+}
+
+#[test]
+fn the_receipt_names_the_version_that_the_files_are_from() {
+    let (mut bench, set) = changed();
+    let origin = |bench: &Bench| bench.hosts.host("a").receipt.clone().unwrap().origin;
+    let (first, records) = (origin(&bench), bench.hosts.host("a").records.len());
+    bench.cluster.origin.version = "7.0.0".to_owned();
+    assert!(bench.apply(&three(&[(1, 7)]), &set).is_empty());
+    assert_eq!(
+        (origin(&bench), bench.hosts.host("a").records.len()),
+        (bench.cluster.origin.clone(), records)
+    );
+    bench.rollback(&three(&[(1, 7)]), None);
+    assert_eq!(origin(&bench), first);
+    let done = bench.apply(&three(&[(1, 7)]), &set);
+    assert!(done.plans[0].steps[0].reason.starts_with("the tool's version changed"), "{done:?}");
 }
 
 #[test]

@@ -182,6 +182,14 @@ pub enum Error {
         #[source]
         source: serde_json::Error,
     },
+    /// A later version made the lab.
+    #[error("{path} {later}")]
+    LaterRecord {
+        /// The file.
+        path: Utf8PathBuf,
+        /// Its format.
+        later: model::LaterFormat,
+    },
     /// A path is not UTF-8.
     #[error("the path {0} is not UTF-8\ngive another with --dir")]
     Path(String),
@@ -254,6 +262,7 @@ impl Error {
             | Error::NoHosts
             | Error::ImageGone { .. }
             | Error::Record { .. }
+            | Error::LaterRecord { .. }
             | Error::Path(_) => Kind::Usage,
             Error::Image { .. }
             | Error::Ended { .. }

@@ -9,7 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::Error;
 use super::names::LabId;
 use model::diagnostic::suggestion;
-use model::{Digest, HostName};
+use model::{Digest, Format, HostName};
+
+/// The format of `lab.json`.
+const FORMAT: Format = Format(1);
 
 /// The first host's position in the subnet; the bridge has position 1.
 const FIRST_HOST: u32 = 101;
@@ -51,6 +54,8 @@ pub(super) struct Host {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Record {
+    #[serde(default)]
+    format: u32,
     pub(super) id: LabId,
     pub(super) subnet: Ipv4Net,
     pub(super) hosts: Vec<Host>,
@@ -61,7 +66,7 @@ pub(super) struct Record {
 impl Record {
     /// A new lab without hosts.
     pub(super) fn new(id: LabId, subnet: Ipv4Net) -> Self {
-        Self { id, subnet: subnet.trunc(), hosts: Vec::new(), inventory: None }
+        Self { format: FORMAT.0, id, subnet: subnet.trunc(), hosts: Vec::new(), inventory: None }
     }
 
     /// Loads the record; `None` if there is none.
@@ -71,9 +76,14 @@ impl Record {
     /// The file cannot be read or is invalid.
     pub(super) fn load(path: &Utf8Path) -> Result<Option<Self>, Error> {
         match fs_err::read(path) {
-            Ok(bytes) => serde_json::from_slice(&bytes)
-                .map(Some)
-                .map_err(|source| Error::Record { path: path.to_owned(), source }),
+            Ok(bytes) => {
+                FORMAT
+                    .of_json(&bytes)
+                    .map_err(|later| Error::LaterRecord { path: path.to_owned(), later })?;
+                let record = serde_json::from_slice(&bytes)
+                    .map_err(|source| Error::Record { path: path.to_owned(), source })?;
+                Ok(Some(Self { format: FORMAT.0, ..record }))
+            }
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(Error::io("reading the lab's record")(error)),
         }
@@ -176,6 +186,16 @@ mod tests {
 
     fn table(record: &Record) -> Vec<String> {
         record.hosts.iter().map(|host| format!("{} {}", host.name, host.address)).collect()
+    }
+
+    /// The second release wrote the same shape.
+    #[test]
+    fn the_record_of_the_first_release_opens_whole() {
+        let path =
+            Utf8Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../cli/tests/stored/3458756/lab.json"));
+        let mut written: serde_json::Value = serde_json::from_slice(&fs_err::read(path).unwrap()).unwrap();
+        written["format"] = 1.into();
+        assert_eq!(serde_json::json!(Record::load(path).unwrap()), written);
     }
 
     #[test]

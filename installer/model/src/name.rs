@@ -84,7 +84,7 @@ macro_rules! name {
 }
 
 name!(
-    /// The name of a run, derived from its start time. The names of later runs sort after those of earlier ones.
+    /// The name of a run, derived from its start time.
     RunName,
     "run's name",
     "use letters, digits and `-`, beginning with a letter or digit",
@@ -94,6 +94,13 @@ name!(
             && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
     }
 );
+
+impl RunName {
+    /// The key by which later runs sort after earlier ones. The first release named runs by local time, without `Z`.
+    pub fn order(&self) -> (bool, &str) {
+        (self.as_str().contains('Z'), self.as_str())
+    }
+}
 
 name!(
     /// A host's name in the inventory, also its host name (RFC 1123, dots allowed).

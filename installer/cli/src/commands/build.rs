@@ -84,7 +84,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let data = common.data()?;
     let mut sources = args.sources.options(common, &data)?;
     // The build itself reports mistakes in the release.
-    if let Some(release) = args.release.as_deref().and_then(|name| Release::load(&data, name).ok())
+    let release = args.release.as_deref().and_then(|name| Release::load(&data, name).ok());
+    super::mistakes::show_notes(release.iter().flat_map(|release| release.notes.iter()));
+    if let Some(release) = release
         && let Ok(wanted) = release.sources(&release.requested(&args.packages, &sources).0)
     {
         args.sources.lock_given_files(common, &wanted, &mut sources)?;

@@ -7,6 +7,9 @@ use cluster::checks;
 use cluster::roles::Catalogue;
 use model::diagnostic::suggestion;
 
+/// Checks of earlier releases that are gone. Scripts may still skip them.
+const FORMER: [&str; 1] = ["task-routes"];
+
 /// Options of the commands that run checks.
 #[derive(Debug, clap::Args)]
 pub(super) struct CheckArgs {
@@ -24,12 +27,24 @@ impl CheckArgs {
     pub(super) fn skipped(&self, roles: &Catalogue) -> Result<BTreeSet<&str>, Failure> {
         let checks = checks::all(roles);
         let names = || checks.iter().map(|check| check.name.as_str());
-        match self.skip.iter().find(|name| names().all(|known| known != name.as_str())) {
+        match self.skip.iter().find(|name| names().chain(FORMER).all(|known| known != name.as_str())) {
             None => Ok(self.skip.iter().map(String::as_str).collect()),
             Some(unknown) => {
                 let help = suggestion(unknown, "checks", names());
                 Err(Failure::usage(format!("there is no check `{unknown}`\n{help}")))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_of_an_earlier_release_can_be_skipped() {
+        let roles = Catalogue::load(&cluster::data::Data::built_in()).unwrap();
+        let is_known = |name: &str| CheckArgs { skip: vec![name.to_owned()] }.skipped(&roles).is_ok();
+        assert!(is_known("task-routes") && !is_known("task-route"));
     }
 }

@@ -133,6 +133,7 @@ impl Prepared {
             })
         };
         reporter.send(Event::Run(RunBegun {
+            format: deploy::event::JOURNAL.0,
             id: self.run.clone(),
             command: command.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),

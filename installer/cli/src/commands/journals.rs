@@ -126,9 +126,9 @@ fn names(folder: &Utf8Path) -> Vec<String> {
     };
     let ours = files.iter().filter(|file| file.extension() == Some(EXTENSION));
     let mut names: Vec<String> = ours.filter_map(|file| Some(file.file_stem()?.to_owned())).collect();
-    // `…-2` sorts after the name without a number, and `…-10` after `…-9`.
+    // `…-2` sorts after the name without a number, and `…-10` after `…-9`. Names in local time, without `Z`, are older.
     names.sort_by_key(|name| {
-        (name.split('-').next().unwrap_or_default().to_owned(), name.len(), name.clone())
+        (name.contains('Z'), name.split('-').next().unwrap_or_default().to_owned(), name.len(), name.clone())
     });
     names
 }
@@ -157,7 +157,8 @@ mod tests {
         assert!(begin(&folder, &names(&folder)[0]).is_err(), "a journal is never written over");
         // After the clock was set back by years, the current run's journal is kept.
         drop(begin(&folder, "20060601T000000Z-7").unwrap());
-        assert_eq!(names(&folder)[..2], ["20060601T000000Z-7", "20160601T000004"]);
+        assert_eq!(names(&folder)[KEPT - 1], "20060601T000000Z-7");
+        assert_eq!(names(&folder)[0], "20160601T000004");
         fs_err::remove_file(file(&folder, "20060601T000000Z-7")).unwrap();
         fs_err::write(folder.join("20160601T000004-2.jsonl"), "").unwrap();
         fs_err::write(folder.join("notes.txt"), "").unwrap();

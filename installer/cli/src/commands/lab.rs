@@ -11,7 +11,7 @@ use super::{Common, Exit, Failure, cache, examples};
 use crate::line::{Answer, LabState, Summary};
 use crate::report::{eprintln, json_line, println};
 use cluster::roles::{Catalogue, HostKind};
-use deploy::event::Totals;
+use deploy::event::{Outcome, Totals};
 use lab::{self, Contents, HostStatus, Kind, LabEvent, Systemd};
 use model::diagnostic::suggestion;
 
@@ -267,6 +267,9 @@ fn status(output: &Output, dir: &Utf8Path) -> Result<Counts, lab::Error> {
                 name: &host.name,
                 state: state(host),
                 changed: false,
+                outcome: Outcome::Unchanged,
+                changes: 0,
+                error: None,
                 address: Some(host.address.into()),
                 role: Some(host.role.as_str()),
                 systemd: host.systemd.as_ref().map(|systemd| systemd.state.as_str()),
@@ -350,7 +353,19 @@ impl Output {
     fn json_host(&self, name: &str, state: LabState, changed: bool) {
         if self.json {
             let (address, role, systemd) = (None, None, None);
-            json_line(Answer::LabHost { name, state, changed, address, role, systemd, failed_units: &[] });
+            let outcome = if changed { Outcome::Changed } else { Outcome::Unchanged };
+            json_line(Answer::LabHost {
+                name,
+                state,
+                changed,
+                outcome,
+                changes: changed.into(),
+                error: None,
+                address,
+                role,
+                systemd,
+                failed_units: &[],
+            });
         }
     }
 

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-use super::{Common, Failure};
+use super::{Common, Failure, mistakes};
 use cluster::data::Data;
 use cluster::desired::DesiredHost;
 use cluster::inventory::{self, Inventory};
+use cluster::receipt::Origin;
 use cluster::render::{self, Templates};
 use cluster::resolve::{Cluster, Resolved, check_release};
 use cluster::roles::Catalogue;
@@ -57,14 +58,24 @@ fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loade
     let data = common.data()?;
     let home = std::env::var("HOME").ok().filter(|home| !home.is_empty()).map(Utf8PathBuf::from);
     let parsed = inventory::load(path, home.as_deref()).map_err(Failure::usage)?;
+    let check = |data: &Data| {
+        let resolved = inventory::load(path, home.as_deref()).map(|parsed| resolve(parsed, data));
+        let rendered =
+            resolved.map(|it| it.and_then(|(_, cluster, templates)| render::render(&cluster, &templates)));
+        rendered.ok().and_then(Result::err).unwrap_or_default()
+    };
     let (inventory, mut cluster, templates) = match resolve(parsed, &data) {
         Ok(resolved) => resolved,
-        Err(mistakes) => return Ok(Err(mistakes)),
+        Err(mistakes) => return Ok(Err(data.blame_copies(mistakes, check))),
     };
+    cluster.origin = Origin::current(Some(data.digest_with(inventory.release.place.source().text())));
+    cluster.copies = data.copies();
+    mistakes::show_notes(cluster.notes.iter().chain(templates.notes().iter()));
     let mistakes =
         tls::load(&inventory, &mut cluster, access, jiff::Timestamp::now()).map_err(Failure::usage)?;
     secrets::load(&inventory, &mut cluster, access).map_err(Failure::usage)?;
     let rendered = mistakes.or(()).and_then(|()| render::render(&cluster, &templates));
+    let rendered = rendered.map_err(|mistakes| data.blame_copies(mistakes, check));
     Ok(rendered.map(|hosts| Loaded { inventory, cluster, hosts, templates }))
 }
 

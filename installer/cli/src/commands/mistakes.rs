@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io::IsTerminal as _;
+use std::sync::Once;
 
 use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme, LabeledSpan, NamedSource, SourceCode};
 
@@ -34,6 +35,12 @@ pub(super) fn show(mistakes: &Mistakes) {
         }
     }
     eprintln!("{} {}; nothing was contacted", "error:".red().bold(), quantity(mistakes.len(), "mistake"));
+}
+
+/// Shows on standard error what still works and has a successor. A command that loads its files twice shows it once.
+pub(super) fn show_notes<'a>(notes: impl Iterator<Item = &'a Mistake>) {
+    static SHOWN: Once = Once::new();
+    SHOWN.call_once(|| notes.take(DRAWN).for_each(|note| eprintln!("{} {note}", "note:".cyan())));
 }
 
 /// Prints a JSON object for each mistake.

@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use camino::Utf8PathBuf;
 
 use super::{Exit, Failure, journals};
-use crate::journal::{Run, page};
-use crate::report::{print, println, show_paragraphs, show_runs};
+use crate::journal::{JournalError, Run, page};
+use crate::report::{eprintln, print, println, show_paragraphs, show_runs};
 use model::diagnostic::{elapsed, quantity};
 
 /// Arguments of `report`.
@@ -35,7 +35,14 @@ pub struct Args {
 
 pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
     let Some(name) = &args.run else {
-        let runs: Vec<Run> = journals::all().iter().rev().filter_map(|file| read(file).ok()).collect();
+        let mut runs = Vec::new();
+        for file in journals::all().iter().rev() {
+            match Run::read(&fs_err::read_to_string(file).unwrap_or_default()) {
+                Ok(run) => runs.push(run),
+                Err(later @ JournalError::Later(_)) => eprintln!("{file}: {later}"),
+                Err(JournalError::NoRun) => {}
+            }
+        }
         if runs.is_empty() {
             return journals::find("last").map(|_| Exit::Done);
         }

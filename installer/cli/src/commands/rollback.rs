@@ -53,7 +53,9 @@ fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<R
             NoTarget::Unknown { .. } => Failure::usage(error),
             NoTarget::None => Failure::new(Exit::Refused, error),
         })?;
-    for later in runs.iter().filter(|run| to.is_none() && !run.counts && run.name > rollback.run) {
+    for later in
+        runs.iter().filter(|run| to.is_none() && !run.counts && run.name.order() > rollback.run.order())
+    {
         eprintln!(
             "run {} is ignored: only {} has a record of it, and this machine did not start it\n\
              If it was a regular run, choose the run to return to with `--to`.",

@@ -10,9 +10,10 @@ use super::{Exit, Failure};
 use cluster::inventory::Inventory;
 use cluster::plan::{HostPlan, drift};
 use deploy::event::HostReport;
+use model::Format;
 
 /// The format version of saved plans.
-const FORMAT: u32 = 1;
+const FORMAT: Format = Format(1);
 
 /// A saved plan.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,7 +42,7 @@ pub(super) fn write(
         ));
     }
     let saved = SavedPlan {
-        format: FORMAT,
+        format: FORMAT.0,
         cluster: inventory.name.clone(),
         hosts: plans.iter().map(|plan| (*plan).clone()).collect(),
     };
@@ -56,17 +57,10 @@ pub(super) fn read(file: &Utf8Path) -> Result<SavedPlan, Failure> {
 }
 
 fn parse(file: &Utf8Path, text: &[u8]) -> Result<SavedPlan, Failure> {
-    let saved: SavedPlan = serde_json::from_slice(text).map_err(|error| {
+    FORMAT.of_json(text).map_err(|later| Failure::usage(format!("{file} {later}")))?;
+    serde_json::from_slice(text).map_err(|error| {
         Failure::usage(format!("{file} is not a saved plan: {error}\nName a file that `plan --out` wrote."))
-    })?;
-    if saved.format != FORMAT {
-        return Err(Failure::usage(format!(
-            "{file} was saved by another version of the tool (form {}, this one reads {FORMAT})\n\
-             Make it again with `plan --out {file}`.",
-            saved.format
-        )));
-    }
-    Ok(saved)
+    })
 }
 
 /// Refuses to continue unless the new plans have the same changes as the saved ones.
@@ -130,12 +124,34 @@ mod tests {
         (inventory, plan)
     }
 
+    #[test]
+    fn plans_of_earlier_releases_are_compared_and_later_ones_refused() {
+        let inventory = Inventory { name: "lab".to_owned(), ..planned().0 };
+        let [first, second] = [
+            &include_bytes!("../../tests/stored/3458756/saved-plan.json")[..],
+            include_bytes!("../../tests/stored/d61056f/saved-plan.json"),
+        ]
+        .map(|text| parse("plan.json".into(), text).unwrap());
+        for (saved, other) in [(&first, &second), (&second, &first)] {
+            assert!(same(saved, &inventory, &saved.hosts.iter().collect::<Vec<_>>()).is_ok());
+            let refusal = same(saved, &inventory, &other.hosts.iter().collect::<Vec<_>>()).unwrap_err();
+            assert_eq!(refusal.status(), 4);
+            assert!(refusal.message().contains("needs other content for: replace /etc/motd"));
+        }
+        assert!(
+            parse("plan.json".into(), br#"{"format": 2}"#)
+                .unwrap_err()
+                .message()
+                .ends_with("update the tool.")
+        );
+    }
+
     /// No saved plan makes the tool panic, and none is accepted that contains other changes.
     #[test]
     fn fuzz_saved_plans() {
         let (inventory, plan) = planned();
         let hosts = vec![plan.clone()];
-        let example = SavedPlan { format: FORMAT, cluster: inventory.name.clone(), hosts };
+        let example = SavedPlan { format: FORMAT.0, cluster: inventory.name.clone(), hosts };
         let example = serde_json::to_vec_pretty(&example).unwrap();
         let fits = |text: &[u8]| {
             let saved = parse("plan.json".into(), text).ok()?;

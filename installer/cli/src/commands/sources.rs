@@ -96,6 +96,7 @@ impl Chosen {
     fn load(common: &Common, which: &Which) -> Result<Self, Failure> {
         let data = common.data()?;
         let release = Release::load(&data, &which.release).map_err(Failure::usage)?;
+        super::mistakes::show_notes(release.notes.iter());
         let distro = match &which.distro {
             Some(name) => Distro::load(&data, name),
             None => os_release().and_then(|text| Distro::recognise(&data, &text)),

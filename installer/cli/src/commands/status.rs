@@ -82,5 +82,13 @@ fn report(name: &HostName, status: &Result<HostStatus, String>) -> HostReport {
         Ok(HostStatus { services, drift: Err(error) }) => (services.clone(), 0, Some(error.clone())),
         Err(error) => (Vec::new(), 0, Some(error.clone())),
     };
-    HostReport { name: name.clone(), outcome: outcome(status), changes, error, services: Some(services) }
+    let drift = Some(error.is_none().then_some(changes).into());
+    HostReport {
+        name: name.clone(),
+        outcome: outcome(status),
+        changes,
+        error,
+        drift,
+        services: Some(services),
+    }
 }

@@ -100,7 +100,7 @@ pub struct CheckRun {
     /// The observation.
     #[serde(default)]
     pub seen: String,
-    /// The level of the result; `warned` for a warning.
+    /// The level of the result; `warned` for a warning, in the first release `warn`.
     #[serde(default)]
     pub level: Option<String>,
     /// The remedy.
@@ -111,7 +111,7 @@ pub struct CheckRun {
 impl CheckRun {
     /// Whether the check failed with more than a warning.
     pub fn refuted(&self) -> bool {
-        !self.ok && self.level.as_deref() != Some("warned")
+        !self.ok && !matches!(self.level.as_deref(), Some("warned" | "warn"))
     }
 }
 

@@ -9,16 +9,22 @@ use serde_json::Value as Json;
 
 use super::{CheckRun, HostRun, Run, StepRun};
 use cluster::plan::HostPlan;
-use deploy::event::{Event, RunBegun};
-use model::HostName;
+use deploy::event::{Event, JOURNAL, RunBegun};
+use model::{HostName, LaterFormat};
 
-/// The file is not a run's journal.
+/// Why a file cannot be read as a run's journal.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "there is no run in this file: it has no line with the type `run-started`\n\
-     Name a run that was recorded, or a file that `--log-file` or a redirected `--json` wrote."
-)]
-pub struct JournalError;
+pub enum JournalError {
+    /// It is none.
+    #[error(
+        "there is no run in this file: it has no line with the type `run-started`\n\
+         Name a run that was recorded, or a file that `--log-file` or a redirected `--json` wrote."
+    )]
+    NoRun,
+    /// A later version wrote it.
+    #[error("the journal {0}")]
+    Later(LaterFormat),
+}
 
 #[derive(Deserialize)]
 struct Line {
@@ -34,22 +40,24 @@ impl Run {
     /// later version or another program, or truncated.
     ///
     /// # Errors
-    /// The file contains no start of a run.
+    /// The file contains no start of a run, or the last one has a later format.
     pub fn read(text: &str) -> Result<Self, JournalError> {
-        let mut reader: Option<Reader> = None;
+        let mut reader: Result<Reader, JournalError> = Err(JournalError::NoRun);
         for line in text.lines().filter_map(|line| serde_json::from_str::<Line>(line).ok()) {
-            let time = line.time.or(reader.as_ref().map(|reader| reader.run.at)).unwrap_or_default();
+            let time = line.time.or(reader.as_ref().ok().map(|reader| reader.run.at)).unwrap_or_default();
             if line.event["type"] == "run-started" {
-                if let Ok(Event::Run(begun)) = serde_json::from_value(line.event) {
-                    reader = Some(Reader::begin(begun, time));
+                if let Err(later) = JOURNAL.of_json(line.event.to_string().as_bytes()) {
+                    reader = Err(JournalError::Later(later));
+                } else if let Ok(Event::Run(begun)) = serde_json::from_value(line.event) {
+                    reader = Ok(Reader::begin(begun, time));
                 }
-            } else if let Some(reader) = &mut reader {
+            } else if let Ok(reader) = &mut reader {
                 let after = Duration::try_from(time.duration_since(reader.run.at)).unwrap_or_default();
                 reader.run.duration = reader.run.duration.max(after);
                 reader.take(line.event, after);
             }
         }
-        reader.map(|reader| reader.run).ok_or(JournalError)
+        reader.map(|reader| reader.run)
     }
 }
 

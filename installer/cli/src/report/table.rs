@@ -81,7 +81,10 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
         let hosts: Vec<&str> = run.hosts.iter().map(HostName::as_str).collect();
         table.add_row([name, hosts.join(", "), run.packages.join(", ")]);
     }
-    format!("{table}\n")
+    let closed = |run: &EarlierRun| {
+        Some(format!("no way back to {}: {}\n", run.name, run.error.as_ref()?.lines().next()?))
+    };
+    format!("{table}\n{}", runs.iter().filter_map(closed).collect::<String>())
 }
 
 /// The status of one host.

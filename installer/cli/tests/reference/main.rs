@@ -7,6 +7,7 @@ mod commands;
 mod events;
 mod files;
 mod manual_installation;
+mod outside;
 
 use std::path::Path;
 

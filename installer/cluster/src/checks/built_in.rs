@@ -2,7 +2,7 @@
 
 use super::{
     Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, ports,
-    remaining, security, tls, transaction,
+    remaining, security, tls, transaction, update,
 };
 use crate::finding::{Finding, Level};
 
@@ -39,6 +39,15 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "correct the address in the inventory, or take the host over with `--adopt`",
         level: Level::Excluded,
         judge: Judge::Facts(host::ownership),
+    },
+    BuiltIn {
+        name: "update",
+        about: "another version of the tool removes no key or password of a role that the host keeps",
+        looks_at: "the version in the host's receipt, and the plan",
+        why: "a changed default must not switch a protection off unnoticed",
+        remedy: "read the tool's CHANGELOG.md, and write the variable that the check names",
+        level: Level::Excluded,
+        judge: Judge::Facts(update::update),
     },
     BuiltIn {
         name: "systemd",

@@ -23,6 +23,7 @@ mod requirements;
 mod security;
 mod tls;
 mod transaction;
+mod update;
 
 pub use membership::other_members;
 pub use peers::Surroundings;

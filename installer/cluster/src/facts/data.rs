@@ -1,18 +1,23 @@
 //! Data folders that had content before the tool installed their services.
 
-use crate::desired::{FactKind, HostFact};
+use crate::desired::{DesiredHost, FactKind, HostFact, ManagedUnit};
 use crate::facts::{Facts, STATE_DIR};
 use model::HostPath;
 
 const NAME: &str = "found_data";
 
 /// The fact, in the form of a role's: the folders with content that neither the receipt nor an earlier `reset` knows.
+///
+/// Folders that a record of format 1 has as a value in a file follow a `+`: that release used them, and did not note them.
 pub(super) fn fact(folders: &[HostPath]) -> Option<HostFact> {
     let quoted: Option<Vec<_>> =
         folders.iter().map(|folder| shlex::try_quote(folder.as_str()).ok()).collect();
     let script = format!(
         r#"known=$(cat {STATE_DIR}/receipt.json {STATE_DIR}/data 2>/dev/null)
+records=
+case $known in *'"format": 1,'* | *'"version": "0.1.0"'*) records=$(grep -ls '^{{"format": *1,' {STATE_DIR}/runs/*.json) ;; esac
 for folder in {}; do
+    [ -z "$records" ] || ! grep -qsF -e "=$folder\n" -e "\"$folder\n" $records || printf '+%s:' "$folder"
     case $known in *"\"$folder\": "*) continue ;; esac
     [ -z "$(ls -A -- "$folder" 2>/dev/null | head -n 1)" ] || printf '%s:' "$folder"
 done"#,
@@ -26,5 +31,22 @@ impl Facts {
     /// Whether a data folder that is new to the tool has content.
     pub fn has_data(&self, folder: &HostPath) -> bool {
         self.values.get(NAME).is_some_and(|found| found.split(':').any(|found| found == folder.as_str()))
+    }
+
+    /// Adds the data folders to the receipt that the first release used without noting them, and that the second one
+    /// therefore took for somebody else's. They are the tool's own, unless their service was installed before it.
+    pub fn derive_data(&mut self, desired: &DesiredHost) {
+        let (Some(receipt), Some(said)) = (&mut self.receipt, self.values.get(NAME)) else { return };
+        let used = said.split(':').filter_map(|folder| folder.strip_prefix('+'));
+        let used: Vec<&str> = used.collect();
+        for folder in desired.data.iter().filter(|folder| used.contains(&folder.as_str())) {
+            let uses = |unit: &&ManagedUnit| {
+                let mut files = unit.reads.iter().filter_map(|path| desired.files.get(path));
+                files.any(|file| file.content.contains(folder.as_str()))
+            };
+            let mut packages = desired.units.iter().filter(uses).flat_map(|unit| &unit.packages);
+            let is_found = packages.any(|name| receipt.found.get(name) == Some(&true));
+            *receipt.data.entry(folder.clone()).or_insert(true) &= is_found;
+        }
     }
 }

@@ -120,8 +120,10 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 }
             }
             "receipt" if query.with_receipt => {
-                facts.receipt = Receipt::from_text(&record.bytes()?);
-                facts.damaged_receipt = facts.receipt.is_none();
+                let receipt = Receipt::from_text(&record.bytes()?);
+                facts.damaged_receipt = matches!(receipt, Ok(None));
+                facts.later_receipt = receipt.as_ref().err().copied();
+                facts.receipt = receipt.ok().flatten();
             }
             "requirements" => facts.requirements = String::from_utf8_lossy(&record.bytes()?).into(),
             "package" => facts.add_package(record.package()?),

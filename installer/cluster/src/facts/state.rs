@@ -83,6 +83,8 @@ pub struct Facts {
     pub receipt: Option<Receipt>,
     /// Whether the receipt exists and cannot be parsed.
     pub damaged_receipt: bool,
+    /// The format of the receipt, if a later version wrote it.
+    pub later_receipt: Option<model::LaterFormat>,
     /// The environment of the services.
     pub environment: Environment,
     /// The values of the roles' facts; invalid values are left out.

@@ -2,22 +2,14 @@
 
 use std::net::IpAddr;
 
-use model::{HostName, RoleName, UnitName};
+use model::{HostName, HostPath, LaterFormat, RoleName, UnitName};
 
 /// The reason why a host cannot return to an earlier run, with a remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The record has the format of another version of the tool.
-    #[error(
-        "the record has format {found}, and this version of calico-mesos-install reads format {known}\n\
-         Roll back with the version that wrote the record, or apply the inventory of that time."
-    )]
-    Format {
-        /// The format of the record.
-        found: u32,
-        /// The format of this version.
-        known: u32,
-    },
+    /// A later version of the tool wrote the record.
+    #[error("the record {0}")]
+    Later(LaterFormat),
     /// The record is not valid.
     #[error("the record is damaged: {0}\nApply the inventory of that time instead.")]
     Damaged(String),
@@ -66,6 +58,16 @@ pub enum RecordError {
         then: String,
         /// Its members in the inventory.
         now: String,
+    },
+    /// The record has no addresses of members, and one of its files is for others.
+    #[error(
+        "members have changed since: {path} was written for others\n\
+         With it an ensemble could split or lose its majority. Change the inventory instead and run `apply`, which changes \
+         members one after another."
+    )]
+    OtherMembers {
+        /// The file.
+        path: HostPath,
     },
     /// A member of an ensemble had its data elsewhere.
     #[error(

@@ -6,6 +6,7 @@
 //! therefore harms its own host only.
 
 mod error;
+mod migrate;
 mod record;
 
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use std::collections::BTreeMap;
 use model::{RunName, UnitName};
 
 use crate::desired::{DesiredHost, ManagedUnit};
-use crate::receipt::Receipt;
+use crate::receipt::{Origin, Receipt};
 use crate::repository::{BuiltPackage, PackageSet};
 use crate::resolve::Cluster;
 
@@ -49,6 +50,8 @@ impl RunRecord {
 /// The state of a host after a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EarlierState {
+    /// What it was made from.
+    pub origin: Origin,
     /// The desired state to return to.
     pub desired: DesiredHost,
     /// The packages from a repository, without paths and sizes of their files on this machine.
@@ -59,16 +62,24 @@ pub struct EarlierState {
 
 impl StoredRecord {
     /// The record of `run` for a host of `cluster`.
-    pub fn new(run: &str, cluster: &Cluster, desired: &DesiredHost, packages: Option<&PackageSet>) -> Self {
+    pub fn new(
+        run: &str,
+        cluster: &Cluster,
+        origin: &Origin,
+        desired: &DesiredHost,
+        packages: Option<&PackageSet>,
+    ) -> Self {
         // Strings, numbers and maps with string keys: nothing that JSON could refuse.
-        let text = serde_json::to_string(&Record::new(cluster, desired, packages)).unwrap_or_default();
+        let text =
+            serde_json::to_string(&Record::new(cluster, origin, desired, packages)).unwrap_or_default();
         Self { run: run.to_owned(), text }
     }
 
     /// Validates a record of the host with the desired state `inventory`; `None` if the file name is not a run's
     /// name. `units` are the units of all hosts.
     pub fn read(&self, inventory: &DesiredHost, units: &Units, cluster: &Cluster) -> Option<RunRecord> {
-        let state = Record::parse(&self.text).and_then(|record| record.state(inventory, units, cluster));
+        let state = Record::parse(&self.text, inventory.address)
+            .and_then(|record| record.state(inventory, units, cluster));
         Some(RunRecord { run: self.run.parse().ok()?, state })
     }
 }
@@ -79,5 +90,5 @@ pub type Units = BTreeMap<UnitName, ManagedUnit>;
 /// The record that describes a host at the time of `run`: the latest finished one that is not later.
 pub fn as_of<'a>(records: &'a [RunRecord], run: &RunName) -> Option<&'a RunRecord> {
     let finished = records.iter().filter(|record| !matches!(record.state, Err(RecordError::Unfinished)));
-    finished.filter(|record| record.run <= *run).max_by(|a, b| a.run.cmp(&b.run))
+    finished.filter(|record| record.run.order() <= run.order()).max_by_key(|record| record.run.order())
 }

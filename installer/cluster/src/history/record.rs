@@ -6,22 +6,23 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{EarlierState, RecordError, Units};
+use super::{EarlierState, RecordError, Units, migrate};
 use crate::desired::{
     DesiredHost, DesiredPackage, HealthCheck, ManagedBlock, ManagedFile, ManagedUnit, Probe, Rolling,
     SystemSetting,
 };
-use crate::receipt::{MOST, MOST_SETTINGS, MOST_UNITS, is_unique};
+use crate::receipt::{MOST, MOST_SETTINGS, MOST_UNITS, Origin, is_unique};
 use crate::repository::{BuiltPackage, PackageSet};
 use crate::resolve::{Cluster, Member};
 use crate::roles::{PathRef, Where};
 use model::diagnostic::{Spanned, few};
 use model::{
-    AccountName, Digest, HostName, HostPath, Nevra, PackageName, RoleName, SettingName, UnitName, UrlPath,
+    AccountName, Digest, Format, HostName, HostPath, Nevra, PackageName, RoleName, SettingName, UnitName,
+    UrlPath,
 };
 
-/// The format of records that this version writes and reads.
-const FORMAT: u32 = 4;
+/// The format of records; `migrate` has the earlier ones.
+const FORMAT: Format = Format(5);
 
 /// The maximum length in bytes; `history.sh` sends no more.
 const LONGEST: usize = 4 << 20;
@@ -35,6 +36,9 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(super) struct Record {
     /// The format, for later versions.
     format: u32,
+    /// What the files were made from.
+    #[serde(default = "Origin::unrecorded")]
+    origin: Origin,
     /// The cluster's name in the inventory.
     cluster: String,
     /// The host's name in the inventory.
@@ -55,8 +59,11 @@ pub(super) struct Record {
     /// The uploads that other hosts take from this one. Uploads that no record names are deleted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     mirrored: Vec<Digest>,
-    /// The members of the cluster's ensembles, which are in the configuration of many hosts.
-    members: Members,
+    /// The members of the cluster's ensembles, which are in the configuration of many hosts; unknown before format 4.
+    members: Option<Members>,
+    /// Their names, which are all that format 3 has.
+    #[serde(default, skip_serializing)]
+    member_names: Option<BTreeMap<RoleName, BTreeSet<HostName>>>,
     /// The data folders of the ensembles that the host is a member of.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     data: BTreeMap<RoleName, Vec<String>>,
@@ -107,7 +114,12 @@ struct RecordedUnit {
 }
 
 impl Record {
-    pub(super) fn new(cluster: &Cluster, desired: &DesiredHost, packages: Option<&PackageSet>) -> Self {
+    pub(super) fn new(
+        cluster: &Cluster,
+        origin: &Origin,
+        desired: &DesiredHost,
+        packages: Option<&PackageSet>,
+    ) -> Self {
         let (provided, ours): (Vec<_>, Vec<_>) =
             desired.packages.iter().partition(|package| package.provided);
         let built = ours.into_iter().filter_map(|package| packages?.find(&package.name));
@@ -125,7 +137,8 @@ impl Record {
         };
         let settings = desired.units.iter().flat_map(|unit| &unit.settings);
         Self {
-            format: FORMAT,
+            format: FORMAT.0,
+            origin: origin.clone(),
             cluster: cluster.name.clone(),
             host: desired.host.clone(),
             address: desired.address,
@@ -137,25 +150,27 @@ impl Record {
             units: desired.units.iter().map(unit).collect(),
             settings: settings.map(|setting| (setting.name.clone(), setting.wanted.clone())).collect(),
             mirrored: packages.iter().flat_map(|set| set.digests(&desired.mirrored)).collect(),
-            members: members(cluster),
+            members: Some(members(cluster)),
+            member_names: None,
             data: data(cluster, &desired.host),
         }
     }
 
-    pub(super) fn parse(text: &str) -> Result<Self, RecordError> {
-        #[derive(Deserialize)]
-        struct Header {
-            format: u32,
-        }
+    /// Parses a record of this or an earlier format, for the host with this address in the inventory.
+    pub(super) fn parse(text: &str, address: IpAddr) -> Result<Self, RecordError> {
         let damaged = |error: serde_json::Error| RecordError::Damaged(error.to_string());
         if text.len() > LONGEST {
             return Err(RecordError::Damaged("it is longer than that of any regular host".to_owned()));
         }
-        let Header { format } = serde_json::from_str(text).map_err(damaged)?;
-        if format != FORMAT {
-            return Err(RecordError::Format { found: format, known: FORMAT });
-        }
-        let record: Self = serde_json::from_str(text).map_err(damaged)?;
+        let format = FORMAT.of_json(text.as_bytes()).map_err(RecordError::Later)?;
+        let record = match format == FORMAT.0 {
+            true => serde_json::from_str(text),
+            false => serde_json::from_str(text).and_then(|record| {
+                let next = |record, format| migrate::to_next(format, record, address);
+                serde_json::from_value((format..FORMAT.0).fold(record, next))
+            }),
+        };
+        let record: Self = record.map_err(damaged)?;
         match record.fault() {
             Some(fault) => Err(RecordError::Damaged(fault)),
             None => Ok(record),
@@ -172,6 +187,9 @@ impl Record {
         let is_long = units.len() > MOST_UNITS || system.len() > MOST_SETTINGS || entries > MOST;
         if is_long || !is_unique(&names) {
             return Some("it has more entries than any regular host".to_owned());
+        }
+        if !self.origin.is_regular() {
+            return Some("its version is none".to_owned());
         }
         let has_control = |text: &str| text.contains(|c: char| c.is_control() && c != '\n');
         for (path, file) in &self.files {
@@ -213,6 +231,32 @@ impl Record {
         inventory.units.iter().filter(|now| now.quorum && now.rejoined.is_some()).map(is_same).min()
     }
 
+    /// Refuses a record of a time when an ensemble had other members. Without their addresses, its files tell.
+    fn refuse_other_members(&self, inventory: &DesiredHost, cluster: &Cluster) -> Result<(), RecordError> {
+        let now = members(cluster);
+        if let Some(then) = &self.members {
+            return refuse_others(then, &now, |members| {
+                members.iter().map(|(name, address)| format!("{name} ({address})")).collect()
+            });
+        }
+        if let Some(then) = &self.member_names {
+            let now = now.iter().map(|(role, members)| (role.clone(), members.keys().cloned().collect()));
+            refuse_others(then, &now.collect(), |names| names.iter().map(HostName::to_string).collect())?;
+        }
+        let addresses = now.values().flat_map(BTreeMap::values).copied().collect();
+        let requirements = cluster.roles.iter().flat_map(|role| &role.requires);
+        let majorities: Vec<&HostPath> =
+            requirements.filter_map(|requirement| requirement.majority.as_ref()?.file.as_ref()).collect();
+        let is_for_others = |(path, then): &(&HostPath, &ManagedFile)| {
+            inventory.files.get(*path).is_some_and(|now| match majorities.contains(path) {
+                true => then.content.trim() != now.content.trim(),
+                false => migrate::names_other_members(&then.content, &now.content, &addresses),
+            })
+        };
+        let other = self.files.iter().find(is_for_others);
+        other.map_or(Ok(()), |(path, _)| Err(RecordError::OtherMembers { path: path.clone() }))
+    }
+
     /// Converts the record to a desired state. Everything except data is taken from the inventory and the roles.
     pub(super) fn state(
         self,
@@ -227,23 +271,16 @@ impl Record {
         if let Some(address) = checked.chain([self.address]).find(|address| *address != inventory.address) {
             return Err(RecordError::Moved { address });
         }
-        let now = members(cluster);
-        let roles: BTreeSet<&RoleName> = self.members.keys().chain(now.keys()).collect();
-        if let Some(role) = roles.into_iter().find(|role| self.members.get(*role) != now.get(*role)) {
-            let names = |members: &Members| {
-                let of_role = members.get(role).into_iter().flatten();
-                let names: Vec<String> =
-                    of_role.map(|(name, address)| format!("{name} ({address})")).collect();
-                if names.is_empty() { "none".to_owned() } else { few(&names) }
-            };
-            return Err(RecordError::Ensemble {
-                role: role.clone(),
-                then: names(&self.members),
-                now: names(&now),
-            });
-        }
-        let is_moved =
-            |(role, now): &(RoleName, Vec<String>)| self.data.get(role).is_some_and(|then| then != now);
+        self.refuse_other_members(inventory, cluster)?;
+        let is_moved = |(role, now): &(RoleName, Vec<String>)| match self.data.get(role) {
+            Some(then) => then != now,
+            // The first records have their folders only in the files.
+            None => {
+                let is_named =
+                    |folder: &String| self.files.values().any(|file| file.content.contains(folder.as_str()));
+                self.units.iter().any(|unit| unit.role == *role) && !now.iter().all(is_named)
+            }
+        };
         if let Some((role, _)) = data(cluster, &self.host).into_iter().find(is_moved) {
             return Err(RecordError::Data { role });
         }
@@ -255,7 +292,9 @@ impl Record {
             .collect();
         let mut files = self.files;
         for (path, file) in &mut files {
-            file.secret |= inventory.files.get(path).is_some_and(|now| now.secret);
+            let Some(now) = inventory.files.get(path) else { continue };
+            file.secret |= now.secret;
+            file.waits_for_restart |= now.waits_for_restart;
         }
         let package = |name: &PackageName, provided| DesiredPackage {
             name: name.clone(),
@@ -286,8 +325,28 @@ impl Record {
             requires: BTreeSet::new(),
             license: String::new(),
         };
-        Ok(EarlierState { desired, packages: self.packages.into_iter().map(built).collect(), has_same_ports })
+        Ok(EarlierState {
+            origin: self.origin,
+            desired,
+            packages: self.packages.into_iter().map(built).collect(),
+            has_same_ports,
+        })
     }
+}
+
+/// Refuses the first ensemble whose members differ.
+fn refuse_others<T: PartialEq>(
+    then: &BTreeMap<RoleName, T>,
+    now: &BTreeMap<RoleName, T>,
+    names: impl Fn(&T) -> Vec<String>,
+) -> Result<(), RecordError> {
+    let other = then.keys().chain(now.keys()).filter(|role| then.get(*role) != now.get(*role)).min();
+    let Some(role) = other else { return Ok(()) };
+    let names = |of: &BTreeMap<RoleName, T>| {
+        let names = of.get(role).map(&names).unwrap_or_default();
+        if names.is_empty() { "none".to_owned() } else { few(&names) }
+    };
+    Err(RecordError::Ensemble { role: role.clone(), then: names(then), now: names(now) })
 }
 
 /// The digest of the members that a record of this cluster has.

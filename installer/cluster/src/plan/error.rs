@@ -45,6 +45,9 @@ pub enum PlanError {
         STATE_DIR
     )]
     DamagedReceipt,
+    /// A later version wrote the receipt.
+    #[error("the receipt {STATE_DIR}/receipt.json {0}")]
+    LaterReceipt(model::LaterFormat),
     /// dnf and yum, or rpm, are missing.
     #[error(
         "the host ({os}) has no usable package manager: neither dnf nor yum with rpm was found\n\

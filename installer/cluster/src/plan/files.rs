@@ -8,6 +8,9 @@ use crate::desired::{DesiredHost, ManagedFile};
 use crate::facts::{Facts, FileFacts};
 use model::HostPath;
 
+/// The reason for replacing what an earlier run wrote.
+pub(super) const CHANGED: &str = "the inventory, a role or a template changed";
+
 /// The steps that create the desired files.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, PlanError> {
     let mut steps = Vec::new();
@@ -36,7 +39,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
         let reason = match now {
             None if ours => "it was removed since the last run".to_owned(),
             None => format!("required by {}", list(&block.roles)),
-            Some(_) => "the inventory, a role or a template changed, or the block was edited".to_owned(),
+            Some(_) => format!("{CHANGED}, or the block was edited"),
         };
         let digest = block.content.digest();
         let diff = unified_diff(path, now.map(AsRef::as_ref), &block.content);
@@ -79,7 +82,7 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
         Some(now) if now.digest != Some(digest) => {
             let ours = receipt.is_some() && now.digest == receipt;
             let reason = match receipt {
-                _ if ours => "the inventory, a role or a template changed".to_owned(),
+                _ if ours => CHANGED.to_owned(),
                 Some(_) if facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed) => {
                     "it was changed by hand, or by a run that was not completed".to_owned()
                 }

@@ -24,6 +24,7 @@ mod step;
 mod system;
 mod tasks;
 mod units;
+mod update;
 
 pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
@@ -41,13 +42,14 @@ pub use next::next;
 pub use order::graph;
 pub use others::wait_for_others;
 pub use packages::{verify_packages, with_required};
-pub use reset::{reset, teardown};
+pub use reset::{found_data, reset, teardown};
 pub use serving::PlannedHost;
 pub use step::{HostPlan, Step};
 pub use tasks::with_drain;
+pub use update::with_update;
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, SettingFacts, UnitFacts};
+use crate::facts::{Facts, UnitFacts};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
 use model::{Digest, HostPath, PackageName, UnitName};

@@ -183,6 +183,11 @@ fn change(installed: Option<&InstalledPackage>, built: &BuiltPackage) -> Option<
     match from.compare_evr(&to) {
         Ordering::Less => Some((PackageChange::Upgrade { from, to, digest, header_sha1 }, reason)),
         Ordering::Greater => Some((PackageChange::Downgrade { from, to, digest, header_sha1 }, reason)),
+        // Package managers reinstall only the same architecture.
+        Ordering::Equal if from.arch != to.arch => {
+            let reason = format!("{name} is installed as {}, and was built as {}", from.arch, to.arch);
+            Some((PackageChange::Upgrade { from, to, digest, header_sha1 }, reason))
+        }
         Ordering::Equal if installed.header_sha1 != built.header_sha1 => Some((
             PackageChange::Reinstall { to, digest, header_sha1 },
             format!("{name} is installed from another build"),

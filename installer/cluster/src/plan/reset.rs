@@ -54,18 +54,25 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
                 "it ran before the first run, and has its earlier files again",
             )
         }));
-        let found = receipt.data.iter().filter(|(_, found)| **found).map(|(folder, _)| folder);
-        let found: Vec<&HostPath> =
-            found.chain(data.iter().filter(|folder| facts.has_data(folder))).collect();
-        let contains =
-            |folder: &HostPath, other: &HostPath| Utf8Path::new(other.as_str()).starts_with(folder.as_str());
-        let ours = data.iter().filter(|folder| !found.iter().any(|found| contains(folder, found)));
+        let found = found_data(facts, data);
+        let ours = data.iter().filter(|folder| !found.contains(folder));
         steps.extend(ours.map(|folder| {
             Step::new(Action::PurgeData(PurgeData { folder: folder.clone() }), "its data is deleted as well")
         }));
         steps.push(Step::new(Action::Forget(Forget {}), "everything else was removed"));
     }
     HostPlan::new(desired.host.clone(), steps)
+}
+
+/// The folders of `data` that a reset keeps: they have content that is not known to be from the tool's services.
+pub fn found_data<'a>(facts: &Facts, data: &'a [HostPath]) -> Vec<&'a HostPath> {
+    let Some(receipt) = &facts.receipt else { return Vec::new() };
+    let found = receipt.data.iter().filter(|(_, found)| **found).map(|(folder, _)| folder);
+    let unknown = data.iter().filter(|folder| !receipt.data.contains_key(*folder) && facts.has_data(folder));
+    let found: Vec<&HostPath> = found.chain(unknown).collect();
+    let contains =
+        |folder: &HostPath, other: &HostPath| Utf8Path::new(other.as_str()).starts_with(folder.as_str());
+    data.iter().filter(|folder| found.iter().any(|found| contains(folder, found))).collect()
 }
 
 /// Whether a unit ran before the first run, and can go on. The earlier files of a member of a quorum may name other members.

@@ -3,6 +3,7 @@
 //! Pure and deterministic: without clock, disk and environment, and with stable orders.
 
 mod context;
+mod former_names;
 mod host;
 mod mirrors;
 mod system;

@@ -2,16 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::context;
+use super::{context, former_names};
 use crate::data::{Data, DataError};
-use crate::roles::Catalogue;
 use crate::roles::verify::VerifyRule;
-use crate::template::Template;
+use crate::roles::{Catalogue, Role};
+use crate::template::{Shape, Template};
 use model::diagnostic::{Mistake, Mistakes, Place, suggestion};
 
 /// All templates that roles name, by their paths below `templates/`.
 #[derive(Debug, Clone)]
-pub struct Templates(BTreeMap<String, RoleTemplate>);
+pub struct Templates {
+    by_name: BTreeMap<String, RoleTemplate>,
+    /// The uses of former names.
+    notes: Mistakes,
+}
 
 /// A template, with what it reads.
 #[derive(Debug, Clone)]
@@ -61,7 +65,8 @@ impl Templates {
     /// # Errors
     /// All mistakes in all templates.
     pub fn load(data: &Data, roles: &Catalogue) -> Result<Self, Mistakes> {
-        let mut templates = Self(BTreeMap::new());
+        let mut templates = Self { by_name: BTreeMap::new(), notes: Mistakes::new() };
+        let mut notes = Mistakes::new();
         let mut mistakes = Mistakes::new();
         let mut broken = Vec::new();
         for role in roles.iter() {
@@ -78,11 +83,11 @@ impl Templates {
                 of_files.chain(of_settings).chain(of_units).chain(of_facts).chain(of_rules)
             {
                 let name = named.as_str();
-                if !templates.0.contains_key(name) && !broken.contains(&name) {
+                if !templates.by_name.contains_key(name) && !broken.contains(&name) {
                     match load(data, name, &named.place) {
                         Ok(template) => {
                             let reads = Reads::new(&template);
-                            templates.0.insert(name.to_owned(), RoleTemplate { template, reads });
+                            templates.by_name.insert(name.to_owned(), RoleTemplate { template, reads });
                         }
                         Err(mistake) => {
                             mistakes.push(mistake);
@@ -92,22 +97,51 @@ impl Templates {
                 }
                 if let Some(RoleTemplate { template, .. }) = templates.get(name) {
                     let shape = if has_item { &shape } else { &shape_without_item };
-                    mistakes.extend(template.unknown_names(shape));
+                    check_names(template, shape, &mut mistakes, &mut notes);
                 }
             }
         }
-        mistakes.or(templates)
+        mistakes.or(Self { notes: notes.sorted(), ..templates })
+    }
+
+    /// The uses of former names, each with its successor.
+    pub fn notes(&self) -> &Mistakes {
+        &self.notes
+    }
+
+    /// Whether the context needs the former names.
+    pub(super) fn has_former_names(&self) -> bool {
+        !self.notes.is_empty()
+            || self.by_name.values().any(|it| former_names::may_read(it.template.source().text()))
+    }
+
+    /// All names that the templates of a role can use.
+    pub fn shape(role: &Role, roles: &Catalogue) -> Shape {
+        former_names::shape(context::shape(role, roles))
     }
 
     /// Finds a template by name.
     pub(super) fn get(&self, name: &str) -> Option<&RoleTemplate> {
-        self.0.get(name)
+        self.by_name.get(name)
     }
 
     /// The names of all templates.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.by_name.keys().map(String::as_str)
     }
+}
+
+/// Adds the unknown names of a template to `mistakes`, and its former names to `notes`.
+fn check_names(template: &Template, shape: &Shape, mistakes: &mut Mistakes, notes: &mut Mistakes) {
+    let unknown = template.unknown_names(shape);
+    if unknown.is_empty() {
+        return;
+    }
+    let wrong = template.unknown_names(&former_names::shape(shape.clone()));
+    let at = |all: &Mistakes, one: &Mistake| all.iter().find(|other| other.place == one.place).cloned();
+    notes.extend(unknown.iter().filter(|name| at(&wrong, name).is_none()).map(former_names::note));
+    // The remedy of `unknown` suggests no former name.
+    mistakes.extend(wrong.into_iter().map(|mistake| at(&unknown, &mistake).unwrap_or(mistake)));
 }
 
 fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Mistake> {

@@ -28,6 +28,14 @@ pub enum RepositoryError {
         #[source]
         source: std::io::Error,
     },
+    /// A later version wrote a manifest.
+    #[error("{file} {later}")]
+    Later {
+        /// The file.
+        file: Utf8PathBuf,
+        /// Its format.
+        later: model::LaterFormat,
+    },
     /// A manifest is invalid.
     #[error("{file} is not a build manifest\nDelete its folder and build the packages again.")]
     Manifest {

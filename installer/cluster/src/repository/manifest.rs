@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::Utf8PathBuf;
 use serde::{Deserialize, Serialize};
 
-use model::{Arch, Digest, Nevra, OsRelease, PackageName};
+use model::{Arch, Digest, Format, Nevra, OsRelease, PackageName};
 
 /// The manifest of a build, `build.json`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,6 +45,9 @@ pub struct Manifest {
 }
 
 impl Manifest {
+    /// The format of `build.json`.
+    pub const FORMAT: Format = Format(1);
+
     /// All files that the manifest names.
     pub(super) fn files(&self) -> impl Iterator<Item = &Utf8PathBuf> {
         let of_builds = self

@@ -133,6 +133,9 @@ impl PackageSet {
         let text =
             fs_err::read(&file).map_err(|source| RepositoryError::Read { file: file.clone(), source })?;
         signature::verify(&file, &text, keys)?;
+        Manifest::FORMAT
+            .of_json(&text)
+            .map_err(|later| RepositoryError::Later { file: file.clone(), later })?;
         let manifest: Manifest = serde_json::from_slice(&text)
             .map_err(|source| RepositoryError::Manifest { file: file.clone(), source })?;
         let outside = manifest.files().find(|named| !is_below(named)).cloned();

@@ -96,7 +96,10 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, mistakes: &mut 
 }
 
 /// Checks that every role finds its needed roles in the required place.
-pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) {
+///
+/// Returns the notes on settings that have a successor.
+pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) -> Mistakes {
+    let mut notes = Mistakes::new();
     // A misspelt role may be the one that others need, so nothing more is reported.
     let all_known = inventory
         .hosts
@@ -133,7 +136,7 @@ pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut
         }
         ports(cluster, host, mistakes);
         let valid = mistakes.len();
-        settings::check(cluster, host, mistakes);
+        settings::check(cluster, host, mistakes, &mut notes);
         if mistakes.len() == valid {
             conflicts.check(host, mistakes);
         }
@@ -148,6 +151,7 @@ pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut
     if !inventory.incomplete && mistakes.is_empty() {
         quorums(cluster, inventory, mistakes);
     }
+    notes
 }
 
 /// The missing roles that a host needs.

@@ -79,6 +79,9 @@ impl Resolved {
             },
             external: BTreeMap::new(),
             secrets: BTreeMap::new(),
+            origin: crate::receipt::Origin::current(None),
+            copies: Vec::new(),
+            notes: Mistakes::new(),
         };
         if inventory.tls.has_host_rights() {
             let services = cluster.roles.clone();
@@ -89,7 +92,7 @@ impl Resolved {
                 }
             }
         }
-        check::placement(&cluster, inventory, &mut mistakes);
+        cluster.notes = check::placement(&cluster, inventory, &mut mistakes).sorted();
         check::packages(&cluster, inventory, &mut mistakes);
         external::check(&cluster, inventory, &mut mistakes);
         cluster.mirrors = mirrors::find(&cluster, inventory, &mut mistakes);

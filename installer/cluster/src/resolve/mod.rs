@@ -36,6 +36,7 @@ use secrecy::SecretString;
 
 use crate::desired::Mirrors;
 use crate::inventory::{Candidate, Inventory, Rollout, Selector, SelectorError, Ssh, Vars};
+use crate::receipt::Origin;
 use crate::release::Packages;
 use crate::roles::{Catalogue, PathRef};
 use model::diagnostic::{Kind, Mistakes, Place, Spanned, Value};
@@ -84,6 +85,12 @@ pub struct Cluster {
     pub external: BTreeMap<RoleName, ExternalCredentials>,
     /// The values of secret variables, as far as there are any; they come from elsewhere, like certificates.
     pub secrets: BTreeMap<VarName, SecretString>,
+    /// The version of the tool, and the digest of the files that the cluster was resolved from once the loader has set it.
+    pub origin: Origin,
+    /// The operator's files that replace built-in ones; set by the loader.
+    pub copies: Vec<String>,
+    /// Settings of the inventory that work, and have a successor.
+    pub notes: Mistakes,
 }
 
 /// A resolved host.

@@ -9,8 +9,8 @@ use crate::roles::{Accepts, Each, Role, RoleFlagFolder, SettingKind, VarKind, Va
 use model::VarName;
 use model::diagnostic::{Mistake, Mistakes, list, suggestion};
 
-/// The mistakes in the settings that the inventory defines for the programs of a host.
-pub(super) fn check(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mistakes) {
+/// The mistakes in the settings that the inventory defines for the programs of a host, and the notes on them.
+pub(super) fn check(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mistakes, notes: &mut Mistakes) {
     let roles = || host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
     for (role, (var, variable)) in roles().flat_map(|role| role.vars.iter().map(move |var| (role, var))) {
         let settings: Vec<(&str, Cow<'_, Json>)> = match host.vars.get(var) {
@@ -41,6 +41,7 @@ pub(super) fn check(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mistak
             let accepts = &variable.accepts;
             let given = Given { cluster, host, role, folder, accepts, var, variable, name, value };
             mistakes.extend(given.mistake(roles()));
+            notes.extend(given.note());
         }
     }
 }
@@ -79,6 +80,30 @@ struct Given<'a> {
 }
 
 impl Given<'_> {
+    /// The note on a setting that the role has a successor for, if it works all the same.
+    fn note(&self) -> Option<Mistake> {
+        let Self { cluster, host, variable, var, name, .. } = self;
+        let (given, source) =
+            entry(variable, name).filter(|(given, _)| variable.tolerated.contains(*given))?;
+        let works = match (given.strip_suffix('*'), cluster.roles.variable(source)) {
+            (Some(beginning), Some(other)) => {
+                let option = name.strip_prefix(beginning)?.to_lowercase();
+                let is_twice = host.vars.get(source.as_str())?.get(&option).is_some();
+                other.accepts.kind(&option).is_some() && entry(other, &option).is_none() && !is_twice
+            }
+            // The program ignores other spellings.
+            (None, _) if given != name => false,
+            (None, Some(_)) => host.written(cluster, &source.parse().ok()?).is_none(),
+            (_, None) => true,
+        };
+        let place = host.place_of(cluster, var, name).unwrap_or(&host.place);
+        let help = instead(cluster, variable, name).filter(|_| works)?;
+        Some(
+            Mistake::new(place, format!("`{name}` is passed on, but the tool does not take it into account"))
+                .help(help),
+        )
+    }
+
     fn mistake<'a>(&self, roles: impl Iterator<Item = &'a Role>) -> Option<Mistake> {
         let Self { accepts, name, value, variable, .. } = self;
         let release = &self.cluster.release;
@@ -88,7 +113,7 @@ impl Given<'_> {
             Some(Mistake::new(place, message).help(help))
         };
         if let Some(help) = instead(self.cluster, variable, name) {
-            return wrong(format!("`{name}` cannot be set here"), help);
+            return wrong(format!("`{name}` cannot be set here"), help).filter(|_| self.note().is_none());
         }
         // As users of the program write it.
         let written = match variable.kind {
@@ -193,13 +218,18 @@ impl Given<'_> {
     }
 }
 
-/// The remedy for a setting that the role sets itself, and that would be there twice; `None` for any other.
-fn instead(cluster: &Cluster, variable: &Variable, name: &str) -> Option<String> {
+/// The entry of `given` for a setting. A name wins over a pattern.
+fn entry<'a>(variable: &'a Variable, name: &str) -> Option<(&'a String, &'a String)> {
     let is_it = |given: &str| match given.strip_suffix('*') {
         Some(beginning) => name.starts_with(beginning),
         None => given == name || variable.accepts.kind(name).is_none() && plain(given) == plain(name),
     };
-    let (given, source) = variable.given.iter().find(|(given, _)| is_it(given))?;
+    variable.given.get_key_value(name).or_else(|| variable.given.iter().find(|(given, _)| is_it(given)))
+}
+
+/// The remedy for a setting that the role sets itself, and that would be there twice; `None` for any other.
+fn instead(cluster: &Cluster, variable: &Variable, name: &str) -> Option<String> {
+    let (given, source) = entry(variable, name)?;
     let Some(other) = cluster.roles.variable(source) else {
         return Some(format!("remove it: it is {source}"));
     };

@@ -54,6 +54,9 @@ pub struct Declaration {
     #[serde(default)]
     #[schemars(extend("examples" = [{ "port": "web_port" }]))]
     pub given: BTreeMap<String, String>,
+    /// Keys of `given` that earlier releases passed on. They get a note and no refusal, unless their successor is set too.
+    #[serde(default)]
+    pub tolerated: Vec<String>,
     /// The minimum of a number, or of the length of a list.
     pub min: Option<i64>,
     /// The maximum of a number, or of the prefix length of a network.

@@ -17,6 +17,9 @@ pub enum TlsError {
         #[source]
         source: io::Error,
     },
+    /// A later version wrote the folder.
+    #[error("{0} {1}")]
+    Later(Utf8PathBuf, model::LaterFormat),
     /// A file is damaged.
     #[error(
         "{path} is damaged: it holds no {what}\n\

@@ -16,7 +16,10 @@ use super::revoked::Copies;
 use super::{Access, TlsError, addresses, names};
 use crate::inventory::TlsGenerate;
 use crate::resolve::{Certificate, Cluster, ClusterHost, Credentials};
-use model::RoleName;
+use model::{Format, RoleName};
+
+/// The format of the folder, which its file `format.toml` has.
+const FORMAT: Format = Format(1);
 
 /// Sets the certificates of all hosts from the files in the folder, and issues or renews them if allowed.
 pub(super) fn load(
@@ -38,6 +41,12 @@ pub(super) fn load(
     // Concurrent runs must not create two authorities.
     let _held =
         Lock::wait(&dir.join("lock")).map_err(TlsError::file(format!("waiting for another run in {dir}")))?;
+    let number = dir.join("format.toml");
+    let text = fs_err::read_to_string(&number).unwrap_or_default();
+    FORMAT.of_toml(&text).map_err(|later| TlsError::Later(dir.clone(), later))?;
+    if access == Access::Issue && text.is_empty() {
+        write(&number, format!("format = {}\n", FORMAT.0).as_bytes())?;
+    }
 
     let member_names = cluster.roles.iter().filter_map(|role| {
         let name = role.ensemble.as_ref()?.member_certificate.as_ref()?;

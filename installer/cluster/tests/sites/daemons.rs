@@ -22,8 +22,11 @@ fn what_daemons_refuse_is_found_offline() {
         ("mesos_zk_path = \"/marathon\"", "would both use the path `/marathon`"),
         ("etcd_heartbeat_interval = 500", "must be 2500 or more"),
         ("docker_insecure_registries = [\"http://a.example.org:5000\"]", "HOST:PORT"),
-        ("docker_options = [\"-H tcp://0.0.0.0:2375\"]", "set the variable `docker_hosts`"),
-        ("docker_options = [\"-Htcp://0.0.0.0:2375\"]", "set the variable `docker_hosts`"),
+        (
+            "docker_options = [\"-H tcp://0.0.0.0:2375\"]\ndocker_hosts = []",
+            "set the variable `docker_hosts`",
+        ),
+        ("docker_options = [\"-Htcp://0.0.0.0:2375\"]\ndocker_hosts = []", "set the variable `docker_hosts`"),
         (
             "docker_options = [\"-D\"]\ndocker_config = { debug = true }",
             "`debug` is in `docker_options` and in `docker_config`",

@@ -10,9 +10,9 @@ use cluster::desired::DesiredHost;
 use cluster::facts::Facts;
 use cluster::inventory::Rollout;
 use cluster::plan::{self, Graph, HostPlan, PlanError, PlannedHost};
-use cluster::receipt::Receipt;
+use cluster::receipt::{Origin, Receipt};
 use cluster::repository::{PackageSet, RepositoryError};
-use model::HostName;
+use model::{HostName, HostPath};
 
 pub use converge::Converge;
 pub use reset::Reset;
@@ -67,6 +67,16 @@ pub trait Mission: Sync {
     /// The host's receipt after the plan is executed; `None` if nothing of the tool remains.
     fn receipt(&self, cluster: &str, target: &Target, facts: &Facts) -> Option<Receipt> {
         Some(plan::receipt(&target.desired, facts, target.packages.as_deref(), cluster))
+    }
+
+    /// What the desired state of a host was made from, unless that is the inventory and this version.
+    fn origin(&self, _host: &HostName) -> Option<&Origin> {
+        None
+    }
+
+    /// The data folders of a host that the operator asked to delete, and that stay.
+    fn kept_data(&self, _desired: &DesiredHost, _facts: &Facts) -> Vec<HostPath> {
+        Vec::new()
     }
 
     /// The checks that run before any change.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use cluster::desired::DesiredHost;
 use cluster::facts::Facts;
 use cluster::inventory::Rollout;
 use cluster::plan::{self, Graph, HostPlan, PlanError, PlannedHost};
@@ -19,18 +20,30 @@ pub struct Reset {
     pub purge: BTreeSet<HostPath>,
 }
 
+impl Reset {
+    /// The folders to delete on a host. Only the receipt knows those of roles that the host has lost.
+    fn data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
+        let was_used =
+            |folder| facts.receipt.as_ref().is_some_and(|receipt| receipt.data.contains_key(folder));
+        self.purge
+            .iter()
+            .filter(|folder| desired.data.contains(folder) || was_used(*folder))
+            .cloned()
+            .collect()
+    }
+}
+
 impl Mission for Reset {
     fn packages(&self, _host: &HostName, _facts: &Facts) -> Result<Option<Arc<PackageSet>>, RepositoryError> {
         Ok(None)
     }
 
     fn plan(&self, target: &Target, facts: &Facts) -> Result<HostPlan, PlanError> {
-        // Only the receipt knows the folders of roles that the host has lost.
-        let was_used =
-            |folder| facts.receipt.as_ref().is_some_and(|receipt| receipt.data.contains_key(folder));
-        let data =
-            self.purge.iter().filter(|folder| target.desired.data.contains(folder) || was_used(*folder));
-        Ok(plan::reset(&target.desired, facts, &data.cloned().collect::<Vec<_>>()))
+        Ok(plan::reset(&target.desired, facts, &self.data(&target.desired, facts)))
+    }
+
+    fn kept_data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
+        plan::found_data(facts, &self.data(desired, facts)).into_iter().cloned().collect()
     }
 
     fn ends_tasks(&self) -> bool {

@@ -11,6 +11,7 @@ use cluster::desired::DesiredHost;
 use cluster::facts::Facts;
 use cluster::history::{EarlierState, RecordError, RunRecord, as_of};
 use cluster::plan::{self, Action, HostPlan, PlanError};
+use cluster::receipt::Origin;
 use cluster::repository::{BuiltPackage, Manifest, PackageSet, Repository, RepositoryError};
 use model::{Digest, HostName, RunName};
 use schemars::JsonSchema;
@@ -24,6 +25,7 @@ pub struct Rollback {
     /// The run to return to.
     pub run: RunName,
     targets: BTreeMap<HostName, Result<Target, RecordError>>,
+    origins: BTreeMap<HostName, Origin>,
     absent: Vec<HostName>,
     /// The packages of the local repository, which can be uploaded again.
     local: BTreeSet<Digest>,
@@ -43,6 +45,8 @@ pub struct EarlierRun {
     /// Whether it counts for the choice of the latest run: more than one host has a record of
     /// it, or this machine started it.
     pub counts: bool,
+    /// Why a host cannot return to it, with the remedy; of the first such host.
+    pub error: Option<String>,
 }
 
 /// Why there is no run to return to.
@@ -79,14 +83,22 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
     }
     // The choice of a single host affects no other host.
     let is_alone = histories.values().filter(|records| !records.is_empty()).count() == 1;
+    let error = |name: &RunName| {
+        histories.iter().find_map(|(host, records)| {
+            let error = records.iter().find(|record| record.run == *name)?.state.as_ref().err()?;
+            Some(format!("{host}: {error}"))
+        })
+    };
     let run = |(name, (hosts, packages)): (&RunName, (BTreeSet<&HostName>, BTreeSet<String>))| EarlierRun {
         name: name.clone(),
         counts: is_alone || hosts.len() > 1 || hosts.iter().any(|host| is_ours(name, host)),
         hosts: hosts.into_iter().cloned().collect(),
         packages: packages.into_iter().collect(),
         current: false,
+        error: error(name),
     };
     let mut runs: Vec<EarlierRun> = runs.into_iter().map(run).collect();
+    runs.sort_by(|one, other| one.name.order().cmp(&other.name.order()));
     if let Some(last) = runs.iter_mut().rfind(|run| run.counts) {
         last.current = true;
     }
@@ -118,11 +130,12 @@ impl Rollback {
         // The scripts `rejoined` ask members on the inventory's ports, which must be known to be theirs.
         let states = histories.values().filter_map(|records| as_of(records, &run)?.state.as_ref().ok());
         let has_same_ports = states.filter_map(|state| state.has_same_ports).min() == Some(true);
-        let (mut targets, mut absent) = (BTreeMap::new(), Vec::new());
+        let (mut targets, mut origins, mut absent) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (host, records) in histories {
             match as_of(records, &run) {
                 Some(record) => {
                     let target = record.state.clone().map(|mut state| {
+                        origins.insert(host.clone(), state.origin.clone());
                         if !has_same_ports {
                             state.desired.units.iter_mut().for_each(|unit| unit.rejoined = None);
                         }
@@ -133,7 +146,7 @@ impl Rollback {
                 None => absent.push(host.clone()),
             }
         }
-        Ok(Self { run, targets, absent, local: local.into_keys().collect() })
+        Ok(Self { run, targets, origins, absent, local: local.into_keys().collect() })
     }
 
     /// The hosts without a record of the run.
@@ -189,6 +202,10 @@ impl Mission for Rollback {
             Some(package) => Err(record_error(RecordError::Package { package })),
             None => Ok(plan),
         }
+    }
+
+    fn origin(&self, host: &HostName) -> Option<&Origin> {
+        self.origins.get(host)
     }
 
     fn checked(&self) -> Checked {

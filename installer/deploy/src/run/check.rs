@@ -50,6 +50,7 @@ impl Run<'_> {
         self.report_orphans(operator);
         if mission.checked() != Checked::All || self.options.cancel.is_cancelled() {
             self.refuse_foreign_hosts()?;
+            self.report_kept_data(mission, operator);
             if mission.checked() == Checked::Lasting {
                 let mut input = self.input();
                 let mut findings = checks::other_members(&input);
@@ -91,6 +92,22 @@ impl Run<'_> {
     fn report_orphans(&mut self, operator: &impl Operator) {
         let remedy = "Nothing: this run's plan contains the remaining steps.";
         self.warn(operator, "earlier-run", remedy, |connected| connected.orphan.take());
+    }
+
+    /// Reports the data that stays although the operator asked to delete it.
+    fn report_kept_data(&self, mission: &dyn Mission, operator: &impl Operator) {
+        let finding = |host: &HostRun<'_>| {
+            let kept = mission.kept_data(host.desired(), host.facts()?);
+            let kept =
+                kept.iter().map(ToString::to_string).reduce(|all, folder| format!("{all}, {folder}"))?;
+            let seen =
+                format!("data stays in {kept}: it was there before the tool noted the folder as its own");
+            let finding = Finding::new("kept-data", Some(host.name()), Level::Warned, seen);
+            Some(finding.with_remedy("If it is this cluster's, delete it on the host after the run."))
+        };
+        let findings: Vec<Finding> = self.hosts.iter().filter_map(finding).collect();
+        findings.iter().for_each(|finding| self.options.events.send(Event::Check(finding.clone())));
+        operator.warned(&findings);
     }
 
     /// Reports the hosts whose packages took the operator's connection although they have mirrors.

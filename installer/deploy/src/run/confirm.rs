@@ -117,9 +117,15 @@ impl Confirm<'_> {
     ) -> Result<(), HostError> {
         let ConnectedHost { host, facts, .. } = connected;
         let Some(receipt) = self.mission.receipt(&self.cluster.name, target, facts) else { return Ok(()) };
-        let receipt = Receipt { members: Some(self.members), ..receipt };
-        let is_new = facts.receipt.as_ref() != Some(&receipt);
-        if is_new {
+        let origin = self.mission.origin(&target.desired.host).unwrap_or(&self.cluster.origin);
+        let before = facts.receipt.as_ref();
+        let is_of_other_origin = before.is_some_and(|before| before.origin != *origin);
+        // Another origin alone is no state to return to.
+        let earlier = before.map_or(origin, |before| &before.origin).clone();
+        let mut receipt = Receipt { members: Some(self.members), origin: earlier, ..receipt };
+        let is_new = before != Some(&receipt);
+        receipt.origin = origin.clone();
+        if is_new || is_of_other_origin {
             host.keep(&receipt)?;
         }
         // The next plan of the run relies on it.
@@ -128,6 +134,7 @@ impl Confirm<'_> {
             host.remember(&StoredRecord::new(
                 self.run,
                 self.cluster,
+                origin,
                 &target.desired,
                 target.packages.as_deref(),
             ))?;

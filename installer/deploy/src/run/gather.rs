@@ -52,10 +52,11 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
     }
     let mut host = options.connect.connect(&desired.host)?;
     let query = FactsQuery::about(desired);
-    let (facts, orphan) = match options.lock {
+    let (mut facts, orphan) = match options.lock {
         Some(holder) => host.lock(holder, &query)?,
         None => (host.facts(&query)?, None),
     };
+    facts.derive_data(desired);
     send_facts(desired, &facts, &options.events);
     Ok(ConnectedHost { host, facts, orphan })
 }
@@ -64,6 +65,7 @@ impl ConnectedHost<'_> {
     /// Asks the host for the facts about `desired` and keeps them.
     pub(super) fn gather(&mut self, desired: &DesiredHost, events: &Events) -> Result<(), HostError> {
         self.facts = self.host.facts(&FactsQuery::about(desired))?;
+        self.facts.derive_data(desired);
         send_facts(desired, &self.facts, events);
         Ok(())
     }

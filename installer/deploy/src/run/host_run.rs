@@ -199,10 +199,18 @@ impl HostRun<'_> {
                     if facts.damaged_receipt {
                         return Err(PlanError::DamagedReceipt.into());
                     }
+                    if let Some(later) = facts.later_receipt {
+                        return Err(PlanError::LaterReceipt(later).into());
+                    }
                     if !adopt {
                         plan::check_ownership(&target.desired, facts, &cluster.name)?;
                     }
-                    let plan = mission.plan(target, facts)?;
+                    let plan = match mission.checked() {
+                        Checked::All => {
+                            plan::with_update(mission.plan(target, facts)?, facts, &cluster.origin)
+                        }
+                        Checked::Lasting | Checked::No => mission.plan(target, facts)?,
+                    };
                     let plan = match mission.ends_tasks() {
                         true => plan,
                         false => plan::with_drain(plan, cluster, &target.desired, facts),
@@ -299,8 +307,14 @@ impl HostRun<'_> {
             Some((end, _)) => format!("{}…", &error[..end]),
             None => error,
         });
-        self.report =
-            Some(HostReport { name: self.resolved.name.clone(), outcome, changes, error, services: None });
+        self.report = Some(HostReport {
+            name: self.resolved.name.clone(),
+            outcome,
+            changes,
+            error,
+            services: None,
+            drift: None,
+        });
     }
 }
 

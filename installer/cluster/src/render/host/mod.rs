@@ -14,7 +14,7 @@ use self::kind::{Kinds, Own};
 use self::texts::{Texts, Use, Values};
 use super::context::{Item, OwnContext, TlsContext, visible_secrets};
 use super::templates::{Reads, RoleTemplate};
-use super::{Templates, mirrors, system};
+use super::{Templates, former_names, mirrors, system};
 use crate::desired::{
     DesiredHost, DesiredPackage, FlagFolder, HostFact, ManagedBlock, ManagedFile, ManagedUnit, Text,
 };
@@ -42,8 +42,12 @@ const TELLING: usize = 16;
 /// # Errors
 /// All mistakes on all hosts.
 pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHost>, Mistakes> {
-    let context =
-        [Shared::new("cluster", &ClusterContext::new(cluster)), Shared::new("ensembles", &cluster.ensembles)];
+    let has_former_names = templates.has_former_names();
+    let of_cluster = match has_former_names {
+        true => Shared::new("cluster", &former_names::cluster(cluster)),
+        false => Shared::new("cluster", &ClusterContext::new(cluster)),
+    };
+    let context = [of_cluster, Shared::new("ensembles", &cluster.ensembles)];
     let mut first: BTreeMap<&RoleName, &HostName> = BTreeMap::new();
     for host in cluster.hosts.iter().rev() {
         first.extend(host.roles.iter().map(|role| (&role.value, &host.name)));
@@ -55,7 +59,10 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
         for host in hosts {
             let of_host = [
                 Shared::new("exports", &exported(cluster, host)),
-                Shared::new("host", &HostContext::new(host)),
+                match has_former_names {
+                    true => Shared::new("host", &former_names::host(cluster, host)),
+                    false => Shared::new("host", &HostContext::new(host)),
+                },
             ];
             let work = Work {
                 cluster,

@@ -1,0 +1,184 @@
+//! What scripts, inventories, roles and templates can rely on. `outside.txt` has a line for each such thing of every
+//! release, and only grows.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::process::Command;
+
+use cluster::data::Data;
+use cluster::render::Templates;
+use cluster::roles::Catalogue;
+use cluster::template::Shape;
+use serde_json::Value as Json;
+
+use super::{REGENERATE, commands};
+
+type Lines = BTreeSet<String>;
+
+const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/reference/outside.txt");
+
+#[test]
+fn nothing_is_removed() {
+    let program = Path::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+    let tree = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
+    let data = Data::built_in();
+    let mut now = of_release(program, tree, &commands::checks(&data), &commands::exit_statuses());
+    let roles = Catalogue::load(&data).unwrap();
+    roles.iter().for_each(|role| names(&Templates::shape(role, &roles), "", &mut now));
+
+    let mut lines: Lines = fs_err::read_to_string(FILE).unwrap().lines().map(str::to_owned).collect();
+    let is_kept = |line: &&String| {
+        now.contains(line.rsplit_once(" -> ").map_or(line.as_str(), |(_, successor)| successor))
+    };
+    let removed: Vec<&str> = lines.iter().filter(|line| !is_kept(line)).map(String::as_str).collect();
+    assert!(
+        removed.is_empty(),
+        "users rely on these, and they are gone or changed:\n\n{}\n\nKeep them, as aliases if need be. Where that cannot be, write \
+         `LINE -> SUCCESSOR` in {FILE}, and tell users in CHANGELOG.md.",
+        removed.join("\n")
+    );
+    let added: Vec<String> = now.difference(&lines).cloned().collect();
+    if std::env::var_os("UPDATE").is_some_and(|set| !set.is_empty()) {
+        lines.extend(added);
+        fs_err::write(FILE, lines.into_iter().map(|line| line + "\n").collect::<String>()).unwrap();
+    } else {
+        assert!(
+            added.is_empty(),
+            "nothing was removed, and these are new:\n\n{}\n\nAdd them with\n\n    {REGENERATE}",
+            added.join("\n")
+        );
+    }
+}
+
+/// The outside of a program with its source tree and two of its reference pages.
+fn of_release(program: &Path, tree: &Path, checks: &str, exit_statuses: &str) -> Lines {
+    let ask = |words: &[&str]| {
+        String::from_utf8(Command::new(program).args(words).output().unwrap().stdout).unwrap()
+    };
+    let mut lines = Lines::new();
+    command(&ask, &[], &Lines::new(), &mut lines);
+    for subject in ["inventory", "role", "release", "distribution", "events"] {
+        let Ok(schema) = serde_json::from_str(&ask(&["schema", subject])) else { continue };
+        keys(&schema, &schema, subject, "", &mut lines);
+    }
+    let first_cells = |page: &str| -> Vec<String> {
+        page.lines()
+            .filter_map(|line| Some(line.strip_prefix("| ")?.split(" |").next()?.to_owned()))
+            .collect()
+    };
+    let checks = first_cells(checks.split("\n## ").next().unwrap());
+    lines.extend(
+        checks
+            .iter()
+            .filter(|cell| cell.starts_with('`'))
+            .map(|name| format!("check {}", name.trim_matches('`'))),
+    );
+    lines.extend(
+        first_cells(exit_statuses)
+            .iter()
+            .filter_map(|cell| Some(format!("exit {}", cell.parse::<u8>().ok()?))),
+    );
+    for folder in ["roles", "templates", "specs/releases", "specs/distros"] {
+        let files = walkdir::WalkDir::new(tree.join(folder)).into_iter().map(Result::unwrap);
+        for file in files.filter(|file| file.file_type().is_file()) {
+            lines.insert(format!("file {}", file.path().strip_prefix(tree).unwrap().display()));
+            if folder == "roles" {
+                variables(
+                    &toml::from_str(&fs_err::read_to_string(file.path()).unwrap()).unwrap(),
+                    &mut lines,
+                );
+            }
+        }
+    }
+    lines
+}
+
+/// A command with its options, their values and variables of the environment, and its subcommands. `common` are the
+/// options of the commands above it.
+fn command(ask: &dyn Fn(&[&str]) -> String, words: &[&str], common: &Lines, lines: &mut Lines) {
+    let help = ask(&[words, &["--help"]].concat());
+    let (mut own, mut subcommands, mut section, mut option) = (Lines::new(), Vec::new(), "", "");
+    for line in help.lines().filter(|line| !line.trim().is_empty()) {
+        let (text, first) = (line.trim_start(), line.split_whitespace().next().unwrap());
+        match line.len() - text.len() {
+            0 => section = line,
+            2 if section == "Commands:" && first != "help" => subcommands.push(first),
+            2 if section == "Arguments:" => option = "ARGUMENT",
+            2 | 6 if section != "Examples:" && text.starts_with('-') => {
+                for word in text.split_whitespace().take_while(|word| word.starts_with('-')) {
+                    option = word.trim_end_matches([',', '.']);
+                    own.insert(option.to_owned());
+                }
+            }
+            10 if first == "-" => {
+                own.insert(format!("{option} {}", text[2..].split(':').next().unwrap()));
+            }
+            _ => {}
+        }
+        let variable = text.split_once("[env: ").and_then(|(_, rest)| rest.split(['=', ']']).next());
+        lines.extend(variable.map(|name| format!("environment {name}")));
+    }
+    let name = [&["command"], words].concat().join(" ");
+    lines.extend(own.difference(common).map(|option| format!("{name} {option}")));
+    lines.insert(name);
+    for subcommand in subcommands {
+        command(ask, &[words, &[subcommand]].concat(), &(&own | common), lines);
+    }
+}
+
+/// The keys and the fixed values of a schema. A line of `--json` is named by its `type`.
+fn keys(root: &Json, schema: &Json, of: &str, path: &str, lines: &mut Lines) {
+    let kind = schema["properties"]["type"]["const"].as_str().filter(|_| of == "events");
+    let of = &kind.map_or_else(|| of.to_owned(), |kind| format!("json {kind}"));
+    let values = schema["enum"].as_array().into_iter().flatten().chain(schema.get("const"));
+    // The choices of these are files, which have lines of their own.
+    if !["type", "roles[]", "release"].iter().any(|key| path.ends_with(key)) || of == "role" {
+        lines.extend(values.filter_map(Json::as_str).map(|value| format!("{of} {path} = {value}")));
+    }
+    for (key, inner) in schema["properties"].as_object().into_iter().flatten() {
+        let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
+        lines.insert(format!("{of} {path}"));
+        if of != "inventory" || key != "vars" {
+            keys(root, inner, of, &path, lines);
+        }
+    }
+    let target = schema["$ref"].as_str().and_then(|pointer| root.pointer(pointer.strip_prefix('#')?));
+    let parts = ["oneOf", "anyOf", "allOf"].into_iter().filter_map(|key| schema[key].as_array()).flatten();
+    parts.chain(target).for_each(|part| keys(root, part, of, path, lines));
+    for (key, suffix) in [("items", "[]"), ("additionalProperties", ".*")] {
+        schema
+            .get(key)
+            .into_iter()
+            .for_each(|inner| keys(root, inner, of, &format!("{path}{suffix}"), lines));
+    }
+}
+
+/// The variables of a role file. A changed default changes hosts under an unchanged inventory.
+fn variables(role: &toml::Table, lines: &mut Lines) {
+    for (name, variable) in role.get("vars").and_then(toml::Value::as_table).into_iter().flatten() {
+        lines.insert(format!("variable {name}"));
+        lines.extend(
+            variable
+                .get("default")
+                .map(|default| format!("default {name} = {}", serde_json::to_string(default).unwrap())),
+        );
+        let choices = variable.get("choices").and_then(toml::Value::as_array).into_iter().flatten();
+        lines.extend(choices.map(|choice| format!("variable {name} = {}", choice.as_str().unwrap())));
+    }
+}
+
+/// The names in the context of templates, besides variables.
+fn names(shape: &Shape, path: &str, lines: &mut Lines) {
+    match shape {
+        Shape::Record(keys) => {
+            for (key, inner) in keys.iter().filter(|_| path != ".vars" && path != ".secrets") {
+                let path = format!("{path}.{key}");
+                lines.insert(format!("template {}", &path[1..]));
+                names(inner, &path, lines);
+            }
+        }
+        Shape::List(item) => names(item, &format!("{path}[]"), lines),
+        Shape::Map(item) => names(item, &format!("{path}.*"), lines),
+        Shape::Scalar | Shape::Any => {}
+    }
+}

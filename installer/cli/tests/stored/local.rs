@@ -1,0 +1,177 @@
+//! The files on the operator's machine.
+
+use calico_mesos_install::journal::Run;
+use cluster::inventory::{Parsed, PathBase};
+use cluster::repository::PackageSet;
+use cluster::tls::{self, Access};
+use cluster::{data::Data, secrets};
+use model::diagnostic::Source;
+use serde_json::{Value as Json, json};
+
+use super::{Folder, LATER, RELEASES, assert_later, common, json, path, text};
+
+#[test]
+fn journals_show_successful_runs_as_done() {
+    let folder = Folder::new();
+    for release in RELEASES {
+        let file = path(release, "journal").read_dir_utf8().unwrap().next().unwrap().unwrap();
+        let journal = fs_err::read_to_string(file.path()).unwrap();
+        let run = Run::read(&journal).unwrap();
+        assert_eq!(run.verdict(), "done", "{release}");
+        let done: usize = run.hosts.iter().map(|host| host.steps().0.len()).sum();
+        assert_eq!(
+            (done, run.checks.len()),
+            (journal.matches("\"step-finished\"").count(), journal.matches("\"check\"").count())
+        );
+        let failed = journal.replace("\"warn\"", "\"fail\"").replace("\"warned\"", "\"failed\"");
+        assert_eq!(
+            Run::read(&failed).unwrap().verdict(),
+            if run.checks.is_empty() { "done" } else { "failed" }
+        );
+        folder.write(&format!("state/calico-mesos-install/runs/{}", file.file_name()), &journal);
+    }
+    folder.write(
+        "state/calico-mesos-install/runs/20300101T000000Z-1.jsonl",
+        r#"{"type": "run-started", "format": 99}"#,
+    );
+    let list = folder.run(0, &["report"]);
+    assert_eq!(list.matches(" done").count(), RELEASES.len(), "{list}");
+    assert_later(&list);
+    assert_later(&folder.run(2, &["report", "last"]));
+}
+
+/// Every line of a run that a release printed is still an event.
+#[test]
+fn events_of_runs_are_read() {
+    let of_runs = [
+        "run-started",
+        "phase",
+        "facts",
+        "check",
+        "plan",
+        "step-started",
+        "step-progress",
+        "step-finished",
+        "settling",
+    ];
+    for release in RELEASES {
+        let lines: Vec<Json> = text(release, "json-lines.jsonl")
+            .lines()
+            .map(|line| serde_json::from_str(line).unwrap())
+            .collect();
+        let events: Vec<&Json> =
+            lines.iter().filter(|line| of_runs.iter().any(|kind| line["type"] == *kind)).collect();
+        assert!(events.len() > 8);
+        for line in events {
+            serde_json::from_value::<deploy::event::Event>(line.clone())
+                .unwrap_or_else(|error| panic!("{line}: {error}"));
+        }
+    }
+}
+
+#[test]
+fn manifests_open_whole() {
+    for release in RELEASES {
+        let (read, written) =
+            (json!(PackageSet::open(&path(release, "")).unwrap().manifest), json(release, "build.json"));
+        for (key, value) in written.as_object().unwrap().iter().filter(|(key, _)| *key != "builds") {
+            assert_eq!(read[key], *value, "{key} of {release}");
+        }
+        for (name, build) in written["builds"].as_object().unwrap() {
+            // The versions of the packages say `standin` too.
+            for (key, value) in build.as_object().unwrap().iter().filter(|(key, _)| *key != "stand_in") {
+                assert_eq!(read["builds"][name][key], *value, "{key} of {name} of {release}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_later_manifest_is_neither_used_nor_replaced() {
+    let (folder, set) = (Folder::new(), format!("dist/lab/debian12/{}", std::env::consts::ARCH));
+    let file = format!("{set}/build.json");
+    folder.write(&file, LATER);
+    assert_later(&PackageSet::open(&folder.path(&set)).unwrap_err().to_string());
+    assert_later(&folder.run(2, &["build", "--release", "lab", "--out", "dist", "mesos-dns"]));
+    assert_eq!(folder.read(&file), LATER);
+}
+
+#[test]
+fn locks_keep_their_digests() {
+    for release in RELEASES {
+        let written = text(release, "sources.lock");
+        let lock = build::sources::Lock::parse(&Source::new("sources.lock", written.as_str())).unwrap();
+        let again = build::sources::Lock::parse(&Source::new("sources.lock", lock.text())).unwrap();
+        let entries: toml::Table = toml::from_str(&written).unwrap();
+        assert!(!entries.is_empty());
+        entries.iter().for_each(|(url, entry)| assert_eq!(json!(again.get(url)), json!(entry), "{url}"));
+    }
+    assert_later(
+        &build::sources::Lock::parse(&Source::new("sources.lock", "format = 99")).unwrap_err().to_string(),
+    );
+}
+
+#[test]
+fn a_later_lab_is_left_alone() {
+    let folder = Folder::new();
+    folder.write("lab/lab.json", LATER);
+    for command in ["status", "down"] {
+        assert_later(&folder.run(2, &["lab", command, "--dir", "lab"]));
+    }
+    assert_eq!(folder.read("lab/lab.json"), LATER);
+}
+
+/// Loads certificates and secrets as `apply` does.
+fn load(folder: &Folder, table: &str) -> Result<cluster::resolve::Cluster, String> {
+    let text = format!(
+        "cluster = {{ name = \"t\", release = \"lab\", containerizers = [\"mesos\"] }}\n{table}\n\
+         hosts = [{{ name = \"m\", address = \"10.0.0.1\", roles = [\"master\"] }}]"
+    );
+    let base = PathBase { folder: folder.path(""), home: None };
+    let inventory = Parsed::new(&Source::new("inventory.toml", text.as_str()), &base).inventory;
+    let mut cluster = common::resolve(&text, &Data::built_in()).0;
+    tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now())
+        .map_err(|error| error.to_string())?;
+    secrets::load(&inventory, &mut cluster, Access::Issue).map_err(|error| error.to_string())?;
+    Ok(cluster)
+}
+
+#[test]
+fn secrets_are_kept() {
+    let (folder, table, written) =
+        (Folder::new(), "access = { secrets = \"secrets.toml\" }", text("d61056f", "secrets.toml"));
+    load(&folder, table).unwrap();
+    assert!(folder.read("secrets.toml").contains("\nformat = 1\n"));
+    load(&folder, table).unwrap();
+    folder.write("secrets.toml", &written);
+    let secrets = load(&folder, table).unwrap().secrets;
+    let kept = secrets
+        .values()
+        .filter(|secret| secrecy::ExposeSecret::expose_secret(*secret).starts_with("REMOVED"));
+    assert_eq!(kept.count(), written.matches(" = \"").count());
+    assert!(folder.read("secrets.toml").starts_with(&written));
+    folder.write("secrets.toml", "format = 99\n");
+    assert_later(&load(&folder, table).unwrap_err());
+    assert_eq!(folder.read("secrets.toml"), "format = 99\n");
+}
+
+/// The folder has keys, so it is made here and reduced to the files that each release had.
+#[test]
+fn certificates_are_kept() {
+    let (folder, table) = (Folder::new(), "tls = { mode = \"generate\" }");
+    load(&folder, table).unwrap();
+    let files = || ["ca.key", "ca.pem", "m.key", "m.pem"].map(|name| folder.read(&format!("tls/{name}")));
+    let before = files();
+    for has_copies in [true, false] {
+        fs_err::remove_file(folder.path("tls/format.toml")).unwrap();
+        if !has_copies {
+            fs_err::remove_dir_all(folder.path("tls/issued")).unwrap();
+        }
+        load(&folder, table).unwrap();
+        assert_eq!(files(), before);
+    }
+    folder.write("tls/format.toml", "format = 99\n");
+    fs_err::remove_file(folder.path("tls/ca.pem")).unwrap();
+    assert_later(&load(&folder, table).unwrap_err());
+    assert!(!folder.path("tls/ca.pem").exists());
+}

@@ -1,0 +1,190 @@
+//! What operators wrote for earlier releases: inventories, roles, templates, releases, and copies of built-in files.
+
+use serde_json::Value as Json;
+
+use super::{Folder, RELEASES, path, text};
+
+#[test]
+fn inventories_are_valid_unless_a_daemon_or_the_tool_would_misbehave() {
+    let (folder, site) = (Folder::new(), path("3458756", "site/banner"));
+    for release in RELEASES {
+        for file in path(release, "inventories").read_dir_utf8().unwrap().map(Result::unwrap) {
+            let inventory = fs_err::read_to_string(file.path()).unwrap();
+            let without_key = inventory.lines().filter(|line| !line.starts_with("identity_file"));
+            folder.write("inventory.toml", &without_key.collect::<Vec<_>>().join("\n"));
+            let (status, says) = match file.file_name() {
+                "all-old-defaults.toml" => (2, "without TLS"),
+                "var-zk_datalogdir.toml" => (2, "`zookeeper_log_dir`"),
+                "var-docker_bip.toml" => (0, "`docker_bridge_network`"),
+                _ => (0, "no mistakes"),
+            };
+            let said = folder.run(status, &["validate", "inventory.toml", "--data", site.as_str()]);
+            assert!(
+                said.contains(says) && (status == 0 || said.contains("1 mistake;")),
+                "{}: {said}",
+                file.path()
+            );
+        }
+    }
+}
+
+/// Renders the inventory of a site with more variables, and returns the output.
+fn render(folder: &Folder, status: i32, site: &str, vars: &str) -> String {
+    let site = path("3458756", &format!("site/{site}"));
+    let inventory = fs_err::read_to_string(site.join("inv.toml")).unwrap();
+    folder.write("inventory.toml", &inventory.replace("[vars]", &format!("[vars]\n{vars}")));
+    folder.run(status, &["render", "inventory.toml", "--out", "out", "--data", site.as_str()])
+}
+
+#[test]
+fn values_that_worked_still_arrive() {
+    let unit = "agent-1/etc/systemd/system/docker.service.d/calico-mesos.conf";
+    for (vars, file, has, note) in [
+        (
+            r#"docker_options = ["--bip=172.31.0.1/24"]"#,
+            unit,
+            " --bip=172.31.0.1/24",
+            "`docker_bridge_network`",
+        ),
+        (
+            r#"docker_options = ["--host=tcp://127.0.0.1:2375"]"#,
+            unit,
+            " -H unix:///var/run/docker.sock",
+            "`docker_hosts`",
+        ),
+        (
+            r#"marathon_environment = { MARATHON_MESOS_USER = "web" }"#,
+            "master-1/etc/default/marathon",
+            "MARATHON_MESOS_USER=\"web\"",
+            "`mesos_user`",
+        ),
+        (
+            r#"mesos_master_flags = { advertise_ip = "10.0.0.9" }"#,
+            "master-1/etc/mesos-master/advertise_ip",
+            "10.0.0.9",
+            "`address`",
+        ),
+        (
+            r#"marathon_java_options = ["-Xms256m -Xmx512m"]"#,
+            "master-1/etc/default/marathon",
+            "-Xms256m -Xmx512m",
+            "",
+        ),
+    ] {
+        let folder = Folder::new();
+        let said = render(&folder, 0, "banner", vars);
+        assert!(said.contains(note), "{said}");
+        assert!(folder.read(&format!("out/{file}")).contains(has), "{vars}");
+    }
+}
+
+#[test]
+fn values_that_misbehave_are_refused() {
+    for vars in [
+        r#"etcd_environment = { ETCD_WAL_DIR = "/srv/wal" }"#,
+        r#"marathon_options = { http_credentials = "a:b" }"#,
+        r#"marathon_environment = { MARATHON_HTTP_CREDENTIALS = "a:b" }"#,
+        r#"marathon_environment = { MARATHON_HTTP_PORT = "81" }"#,
+        r#"marathon_java_options = ["-Xms2g -Xmx512m"]"#,
+        r#"ip_pool = "192.168.0.0/28""#,
+        "zookeeper_settings = { init_limit = 20 }",
+        "docker_options = [\"--bip=172.31.0.1/24\"]\ndocker_bridge_network = \"172.30.0.0/24\"",
+    ] {
+        let said = render(&Folder::new(), 2, "banner", vars);
+        assert!(said.contains("1 mistake;") && said.contains("help: "), "{vars}: {said}");
+    }
+}
+
+#[test]
+fn a_role_with_every_key_is_valid() {
+    render(&Folder::new(), 0, "allkeys", "");
+}
+
+/// Whether `now` has all that `then` had; tables may have gained keys.
+fn has_all(now: &Json, then: &Json) -> bool {
+    match (now, then) {
+        (_, Json::Object(then)) => then.iter().all(|(key, then)| key == "roles" || has_all(&now[key], then)),
+        (Json::Array(now), Json::Array(then)) => {
+            then.iter().all(|then| now.iter().any(|now| has_all(now, then)))
+        }
+        _ => now == then,
+    }
+}
+
+#[test]
+fn former_names_of_templates_have_their_values_and_name_their_successors() {
+    let folder = Folder::new();
+    let said = render(&folder, 0, "names", "");
+    let (now, then) = (folder.read("out/master-1/etc/u"), text("3458756", "names-rendered.txt"));
+    assert_eq!(now.lines().count(), then.lines().count());
+    for (now, then) in now.lines().zip(then.lines()) {
+        assert!(
+            has_all(&serde_json::from_str(now).unwrap(), &serde_json::from_str(then).unwrap()),
+            "{now} was {then}"
+        );
+    }
+    assert_eq!(said.matches("is a former name of").count(), 11, "{said}");
+    assert!(said.contains("templates/u/f:8:12: `cluster.mesos.quorum` is a former name of `ensembles[\"mesos-master\"].quorum`"), "{said}");
+    assert!(!render(&Folder::new(), 0, "banner", "").contains("note:"));
+}
+
+#[test]
+fn stand_in_is_a_tag() {
+    let folder = Folder::new();
+    folder.write("site/specs/releases/mine.toml", &text("3458756", "release-lab.toml"));
+    let said = folder.run(0, &["sources", "list", "--release", "mine", "--data", "site", "mesos-dns"]);
+    assert!(said.contains("`stand_in = true` is a former name of `tag = \"standin\"`"), "{said}");
+    let mut data = cluster::data::Data::load(Some(&folder.path("site"))).unwrap();
+    data.insert("specs/etcd.spec.tera", "{{ package.release }} {{ package.stand_in }}");
+    data.insert("specs/mesos-dns.spec.tera", "{{ package.release }} {{ package.stand_in }}");
+    let (release, distro) =
+        (build::Release::load(&data, "mine").unwrap(), build::Distro::load(&data, "debian12").unwrap());
+    for (package, expected) in [("mesos-dns", "1.standin true"), ("etcd", "1 false")] {
+        let spec = build::render(&data, &release, &distro, &package.parse().unwrap(), &[]).unwrap();
+        assert_eq!(spec.text.trim(), expected);
+    }
+}
+
+#[test]
+fn a_copy_that_does_not_fit_gets_one_message() {
+    let validate = ["validate", "inventory.toml", "--data", "site"];
+    let build = ["sources", "list", "--release", "0.28", "--data", "site"];
+    for (copy, command) in [("roles/etcd.toml", &validate[..]), ("specs/compatibility.toml", &build[..])] {
+        let folder = Folder::new();
+        folder.write("inventory.toml", &text("3458756", "inventories/doc-lb.toml"));
+        folder.write(&format!("site/{copy}"), &text("3458756", &format!("copies/{copy}")));
+        // A copy that fits is not named.
+        folder.write("site/templates/mesos/zk", "{{ exports.mesos.zk }}\n\n");
+        let said = folder.run(2, command);
+        assert!(
+            said.contains(&format!("site/{copy}:1:1: this copy of the built-in {copy} does not fit")),
+            "{said}"
+        );
+        assert!(
+            said.contains("delete this copy")
+                && said.matches("help:").count() == 1
+                && !said.contains("site/templates"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn a_copy_hides_no_mistake_of_the_inventory() {
+    let folder = Folder::new();
+    folder.write(
+        "inventory.toml",
+        &text("d61056f", "inventories/init.toml").replace("[cluster]", "[cluster]\nnaem = 1"),
+    );
+    folder.write("site/roles/etcd.toml", &text("3458756", "copies/roles/etcd.toml"));
+    let said = folder.run(2, &["validate", "inventory.toml", "--data", "site"]);
+    assert!(said.contains("`naem`") && said.contains("2 mistakes;"), "{said}");
+}
+
+#[test]
+fn a_copy_of_the_second_release_works_or_is_named() {
+    let folder = Folder::new();
+    folder.write("inventory.toml", &text("d61056f", "inventories/init.toml"));
+    let said = folder.run(0, &["validate", "inventory.toml", "--data", path("d61056f", "").as_str()]);
+    assert!(said.contains("no mistakes"), "{said}");
+}

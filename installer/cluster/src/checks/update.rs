@@ -1,0 +1,53 @@
+//! Checks the first run of another version of the tool on a host.
+
+use super::{Input, Problem, Subject};
+use crate::receipt::Receipt;
+use crate::resolve::Cluster;
+use crate::roles::Role;
+use model::diagnostic::{few, list};
+
+pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
+    let Cluster { origin, copies, roles, .. } = input.cluster;
+    let mut problems = Vec::new();
+    for subject in input.hosts.iter().filter(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0)) {
+        let receipt = subject.facts.receipt.as_ref();
+        let Some(receipt) = receipt.filter(|receipt| receipt.origin.version != origin.version) else {
+            continue;
+        };
+        let mut remedy = "Read the tool's CHANGELOG.md, and build the packages with this version.".to_owned();
+        if !copies.is_empty() {
+            remedy +=
+                &format!(" Compare your copies with the built-in files that they replace: {}.", few(copies));
+        }
+        let seen = format!(
+            "its files are from version {} of the tool, and this is {}",
+            receipt.origin.version, origin.version
+        );
+        problems.push(subject.warn(seen, remedy));
+        let roles = subject.host.roles.iter().filter_map(|name| roles.get(name.as_str()));
+        problems.extend(roles.filter_map(|role| unprotected(input.cluster, subject, receipt, role)));
+    }
+    problems
+}
+
+/// A role that stays loses a key or a password, and the inventory does not ask for that: a default may have changed.
+fn unprotected(cluster: &Cluster, subject: &Subject<'_>, receipt: &Receipt, role: &Role) -> Option<Problem> {
+    let mut secrets = role.files.iter().filter(|file| file.secret).filter_map(|file| file.path.fixed());
+    let path = secrets
+        .find(|path| receipt.files.contains_key(*path) && !subject.desired.files.contains_key(*path))?;
+    let off =
+        role.vars.keys().filter(|name| subject.host.vars.get(*name).is_some_and(|value| *value == false));
+    let (chosen, defaults): (Vec<_>, Vec<_>) =
+        off.partition(|name| subject.host.written(cluster, name).is_some());
+    if defaults.is_empty() && !chosen.is_empty() {
+        return None;
+    }
+    let remedy = match defaults.is_empty() {
+        true => "Compare the plan with the tool's CHANGELOG.md.".to_owned(),
+        false => format!("Write {} in `[vars]`: true to keep it, false to switch it off.", list(defaults)),
+    };
+    Some(subject.exclude(
+        format!("this version would remove {path}, and with it a protection of `{}`", role.name),
+        format!("{remedy} `--skip-check update` accepts the change."),
+    ))
+}

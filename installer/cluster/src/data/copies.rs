@@ -1,0 +1,87 @@
+//! Copies of embedded files in the operator's folders. They stay as they are when the tool is updated.
+
+use std::borrow::Cow;
+
+use camino::Utf8PathBuf;
+
+use super::{Data, File};
+use model::diagnostic::{Mistake, Mistakes, Source};
+
+/// The number of a copy's consequences in other files that its message shows.
+const SHOWN: usize = 3;
+
+impl Data {
+    /// The files that differ from the embedded ones, each with the embedded one that it replaces.
+    pub(super) fn own(&self) -> Vec<(&Utf8PathBuf, &File, Option<File>)> {
+        let mut embedded = Self::built_in().files;
+        let read = self.files.iter().filter(|(_, file)| matches!(file.bytes, Cow::Owned(_)));
+        let read = read.map(|(path, file)| (path, file, embedded.remove(path)));
+        read.filter(|(_, file, original)| {
+            original.as_ref().is_none_or(|original| original.bytes != file.bytes)
+        })
+        .collect()
+    }
+
+    /// The names of the files that replace an embedded one with another content.
+    pub fn copies(&self) -> Vec<String> {
+        self.own().into_iter().filter_map(|(_, file, original)| original.map(|_| file.name.clone())).collect()
+    }
+
+    /// Replaces the mistakes that copies cause, wherever they are, by one for each copy that does not fit. `check` has
+    /// `found` these mistakes with this data. Without the named copies it finds only the remaining ones.
+    pub fn blame_copies(&self, found: Mistakes, check: impl Fn(&Self) -> Mistakes) -> Mistakes {
+        let mut fitting = self.clone();
+        let mut copies = Vec::new();
+        for (path, copy, original) in self.own() {
+            let Some(original) = original else { continue };
+            fitting.files.insert(path.clone(), original.clone());
+            copies.push((path, copy, original));
+        }
+        if copies.is_empty() {
+            return found;
+        }
+        let without = check(&fitting);
+        let is_caused =
+            |mistake: &Mistake| without.iter().all(|other| other.to_string() != mistake.to_string());
+        if !found.iter().any(is_caused) {
+            return found;
+        }
+        let mut blamed = Mistakes::new();
+        // Roles come first, since templates need their variables.
+        for (path, copy, original) in copies {
+            fitting.files.insert(path.clone(), copy.clone());
+            let caused: Vec<Mistake> = check(&fitting).into_iter().filter(is_caused).collect();
+            if !caused.is_empty() {
+                blamed.push(unfit(path, copy, caused));
+                fitting.files.insert(path.clone(), original);
+            }
+        }
+        if blamed.is_empty() {
+            return found;
+        }
+        blamed.extend(found.into_iter().filter(|mistake| !is_caused(mistake)));
+        blamed
+    }
+}
+
+/// The message for a copy: all mistakes in it, and the first ones that it causes elsewhere.
+fn unfit(path: &Utf8PathBuf, copy: &File, caused: Vec<Mistake>) -> Mistake {
+    let help = format!(
+        "delete this copy to use the built-in {path}, or make your changes in a new copy of that of version {}",
+        env!("CARGO_PKG_VERSION")
+    );
+    let (mut inside, elsewhere): (Vec<_>, Vec<_>) =
+        caused.into_iter().partition(|mistake| mistake.place.source().name() == copy.name);
+    // A single slip of somebody who edits the copy keeps its own place and remedy.
+    if let ([only], []) = (&mut inside[..], &elsewhere[..]) {
+        let help = only.help.take().map_or_else(|| help.clone(), |own| format!("{own}\nor {help}"));
+        return only.clone().help(help);
+    }
+    let start = Source::new(&copy.name, String::from_utf8_lossy(&copy.bytes)).place(0..0);
+    let message = format!("this copy of the built-in {path} does not fit this version of the tool");
+    let shown = inside.into_iter().chain(elsewhere.into_iter().take(SHOWN));
+    shown.fold(Mistake::new(&start, message).help(help), |all, one| {
+        let help = one.help.map(|help| format!(" ({help})")).unwrap_or_default();
+        all.also(&one.place, one.message + &help)
+    })
+}

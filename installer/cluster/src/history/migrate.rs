@@ -1,0 +1,77 @@
+//! Records of earlier formats in the current one. The result is as untrusted as the input, and is validated like any record.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddrV4};
+
+use serde_json::{Value as Json, json};
+
+/// The record in the next format. `address` is the host's address in the inventory.
+pub(super) fn to_next(format: u32, record: Json, address: IpAddr) -> Json {
+    let Json::Object(mut fields) = record else { return record };
+    match format {
+        1 => return without_scripts(&fields.into(), address),
+        // Format 2 has no members, and format 3 has their names without addresses.
+        3 => {
+            let names = fields.remove("members");
+            fields.extend(names.map(|names| ("member_names".to_owned(), names)));
+        }
+        // Format 4 has no version, which is then that of the first releases.
+        _ => {}
+    }
+    fields.into()
+}
+
+/// Format 1 has the whole desired state and the receipt. Its scripts are dropped: those of the roles take their place.
+fn without_scripts(record: &Json, address: IpAddr) -> Json {
+    let desired = &record["desired"];
+    let only = |list: &Json, keys: &[&str]| {
+        let pick = |item: &Json| keys.iter().map(|key| (*key, item[*key].clone())).collect::<Json>();
+        list.as_array().map(|items| items.iter().map(pick).collect::<Vec<_>>())
+    };
+    let provided = items(&desired["packages"]).filter(|package| package["provided"] == true);
+    let settings = items(&desired["units"]).flat_map(|unit| items(&unit["settings"]));
+    let settings =
+        settings.map(|setting| (setting["name"].as_str().unwrap_or_default(), setting["wanted"].clone()));
+    // The first records of this format lack these three.
+    let or = |key: &str, default: Json| desired.get(key).cloned().unwrap_or(default);
+    json!({
+        "format": 2,
+        "cluster": record["receipt"]["cluster"],
+        "host": desired["host"],
+        "address": or("address", json!(address)),
+        "blocks": or("blocks", json!({})),
+        "system": or("system", json!([])),
+        "packages": only(&record["packages"], &["nevra", "sha256", "header_sha1"]),
+        "provided": provided.map(|package| &package["name"]).collect::<Vec<_>>(),
+        "files": desired["files"],
+        "units": only(&desired["units"], &["name", "role", "packages", "reads", "health"]),
+        "settings": settings.collect::<Json>(),
+    })
+}
+
+fn items(list: &Json) -> impl Iterator<Item = &Json> {
+    list.as_array().into_iter().flatten()
+}
+
+/// Whether a file of a record without members names other servers than it does today: one that is no member any more, or
+/// not all of those that today's file names.
+pub(super) fn names_other_members(then: &str, now: &str, members: &BTreeSet<IpAddr>) -> bool {
+    let (then, now) = (servers(then), servers(now));
+    let is_list = !now.is_disjoint(members);
+    is_list
+        && (then.difference(&now).any(|server| !members.contains(server))
+            || !(&now & members).is_subset(&then))
+}
+
+/// The addresses of other hosts that a text has with a port.
+fn servers(text: &str) -> BTreeSet<IpAddr> {
+    let words = text.split(|c: char| !c.is_ascii_digit() && c != '.' && c != ':');
+    // A server can have a second port.
+    let servers = words.filter_map(|word| {
+        word.split(':').take(2).collect::<Vec<_>>().join(":").parse::<SocketAddrV4>().ok()
+    });
+    servers
+        .map(|server| IpAddr::V4(*server.ip()))
+        .filter(|ip| !ip.is_loopback() && !ip.is_unspecified())
+        .collect()
+}

@@ -1,0 +1,43 @@
+//! Names an update of the tool as the reason for the steps that follow from it.
+
+use super::files::CHANGED;
+use super::{Action, HostPlan, PackageChange};
+use crate::facts::Facts;
+use crate::receipt::{Origin, Receipt};
+
+/// The plan with the other version as the reason for all that differs from the receipt. Repairs of the host keep their
+/// reasons, and restarts name the files that cause them.
+pub fn with_update(mut plan: HostPlan, facts: &Facts, now: &Origin) -> HostPlan {
+    let Some(receipt) = facts.receipt.as_ref().filter(|receipt| receipt.origin.version != now.version) else {
+        return plan;
+    };
+    let inputs = match receipt.origin.inputs {
+        None => "the earlier one did not record whether the inventory changed too",
+        inputs if inputs == now.inputs => "the inventory did not change",
+        Some(_) => "the inventory or your own roles changed too",
+    };
+    let cause =
+        format!("the tool's version changed from {} to {}; {inputs}", receipt.origin.version, now.version);
+    for step in &mut plan.steps {
+        if let Some(rest) = step.reason.strip_prefix(CHANGED) {
+            step.reason = format!("{cause}{rest}");
+        } else if is_new(&step.action, receipt) {
+            step.reason = format!("{}: {cause}", step.reason);
+        }
+    }
+    plan
+}
+
+/// Whether the action adds something that the last run did not want, or removes something that it wanted.
+fn is_new(action: &Action, receipt: &Receipt) -> bool {
+    let is_added = |change: &PackageChange| !receipt.packages.contains_key(change.name());
+    match action {
+        Action::WriteFile(file) => !receipt.files.contains_key(&file.path),
+        Action::RemoveFile(file) => receipt.files.contains_key(&file.path),
+        Action::Packages(packages) => packages.changes.iter().any(is_added),
+        Action::Start(start) => !receipt.units.contains(&start.unit),
+        Action::SetSystem(set) => !receipt.system.contains(&set.setting.for_receipt()),
+        Action::UnsetSystem(_) | Action::RemoveBlock(_) => true,
+        _ => false,
+    }
+}
