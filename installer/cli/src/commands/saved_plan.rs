@@ -126,7 +126,8 @@ mod tests {
 
     #[test]
     fn plans_of_earlier_releases_are_compared_and_later_ones_refused() {
-        let inventory = Inventory { name: "lab".to_owned(), ..planned().0 };
+        let (mut inventory, _) = planned();
+        "lab".clone_into(&mut inventory.name);
         let [first, second] = [
             &include_bytes!("../../tests/stored/3458756/saved-plan.json")[..],
             include_bytes!("../../tests/stored/d61056f/saved-plan.json"),
