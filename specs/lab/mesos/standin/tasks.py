@@ -130,9 +130,16 @@ class Tasks(dict):
                 continue
             if task.record["slave_id"] == agent:
                 self[task.id] = task
+                if task.record["docker"] and task.state == "TASK_RUNNING" and self.has_unreadable_groups(task):
+                    task.note("TASK_FAILED", "Failed to determine cgroup for the 'cpu' subsystem: Unexpected format")
             else:
                 self.clear(task)
         threading.Thread(target=self.watch, daemon=True, name="tasks").start()
+
+    def has_unreadable_groups(self, task):
+        """Returns whether Docker names a process that is in a control group of version 2, which Mesos 0.28 cannot parse."""
+        found = re.search(r'"Pid": ([1-9]\d*)', run(*docker(self.flags), "inspect", task.record["docker"]).stdout)
+        return bool(found) and run("grep", "-q", "^0::", f"/proc/{found[1]}/cgroup").returncode == 0
 
     def launch(self, name, app, ports, framework, agent):
         """Starts launching a task of an app. Returns the reason if that is impossible, otherwise None."""

@@ -27,6 +27,7 @@ fn mesos_and_net_modules() {
 
     the_leader_publishes_its_master_info(&lab);
     a_docker_task_has_the_address_in_its_network(&lab);
+    a_docker_task_outlives_a_restart_of_the_agent(&lab);
     the_module_releases_addresses_and_then_cleans_up(&lab);
     the_module_forgets_containers_when_the_agent_restarts(&lab);
     only_old_logs_of_mesos_are_deleted(&lab);
@@ -56,6 +57,14 @@ fn a_docker_task_has_the_address_in_its_network(lab: &Lab) {
     let inspect =
         "docker inspect -f '{{.NetworkSettings.Networks.databases.IPAddress}}' $(docker ps -qf name=mesos-)";
     assert_eq!(lab.on("agent-1", inspect), address);
+}
+
+/// Mesos would destroy it on a host that also has control groups of version 2, if it knew its process.
+fn a_docker_task_outlives_a_restart_of_the_agent(lab: &Lab) {
+    let container = lab.on("agent-1", "docker ps -qf name=mesos-");
+    restart_agent(lab);
+    assert_eq!(task(lab, "docker").unwrap()["state"], "TASK_RUNNING");
+    assert_eq!(lab.on("agent-1", "docker ps -qf name=mesos-"), container);
     remove(lab, "docker");
 }
 
@@ -73,10 +82,7 @@ fn the_module_releases_addresses_and_then_cleans_up(lab: &Lab) {
 
 fn the_module_forgets_containers_when_the_agent_restarts(lab: &Lab) {
     launch(lab, "forgotten", json!({"ipAddress": {"groups": ["one"]}}));
-    lab.on("agent-1", "systemctl restart mesos-slave");
-    let registered =
-        format!("curl -sS http://{}:5051/metrics/snapshot | grep 'registered\":1'", lab.address(102));
-    lab.eventually_on("agent-1", "the agent to register", &registered);
+    restart_agent(lab);
     remove(lab, "forgotten");
     // The end of a later task shows that no call for the first one is still to come.
     let address = launch(lab, "later", json!({"ipAddress": {"groups": ["one"]}}));
@@ -134,4 +140,11 @@ fn calls_until_cleanup(lab: &Lab) -> Vec<Value> {
 
 fn commands(calls: &[Value]) -> Vec<&str> {
     calls.iter().map(|call| call["command"].as_str().unwrap()).collect()
+}
+
+fn restart_agent(lab: &Lab) {
+    lab.on("agent-1", "systemctl restart mesos-slave");
+    let registered =
+        format!("curl -sS http://{}:5051/metrics/snapshot | grep 'registered\":1'", lab.address(102));
+    lab.eventually_on("agent-1", "the agent to register", &registered);
 }
