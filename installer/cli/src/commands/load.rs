@@ -70,7 +70,9 @@ fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loade
     };
     cluster.origin = Origin::current(Some(data.digest_with(inventory.release.place.source().text())));
     cluster.copies = data.copies();
-    mistakes::show_notes(cluster.notes.iter().chain(templates.notes().iter()));
+    mistakes::show_notes(
+        data.outdated_copies().iter().chain(cluster.notes.iter()).chain(templates.notes().iter()),
+    );
     let mistakes =
         tls::load(&inventory, &mut cluster, access, jiff::Timestamp::now()).map_err(Failure::usage)?;
     secrets::load(&inventory, &mut cluster, access).map_err(Failure::usage)?;

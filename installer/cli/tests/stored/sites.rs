@@ -187,4 +187,5 @@ fn a_copy_of_the_second_release_works_or_is_named() {
     folder.write("inventory.toml", &text("d61056f", "inventories/init.toml"));
     let said = folder.run(0, &["validate", "inventory.toml", "--data", path("d61056f", "").as_str()]);
     assert!(said.contains("no mistakes"), "{said}");
+    assert_eq!(said.matches("roles/mesos-dns.toml:1:1: this is an unchanged copy").count(), 1, "{said}");
 }

@@ -5,12 +5,37 @@ use std::borrow::Cow;
 use camino::Utf8PathBuf;
 
 use super::{Data, File};
+use model::Digest;
 use model::diagnostic::{Mistake, Mistakes, Source};
 
 /// The number of a copy's consequences in other files that its message shows.
 const SHOWN: usize = 3;
 
+/// The roles and templates of all earlier releases: a path and the first 16 digits of its SHA-256 on each line.
+const RELEASED: &str = include_str!("released.txt");
+
 impl Data {
+    /// A note for each unchanged copy of an earlier release's file that has changed since. Such a copy can be valid, and
+    /// still not work on hosts beside the other files.
+    pub fn outdated_copies(&self) -> Vec<Mistake> {
+        let is_released = |path: &Utf8PathBuf, file: &File| {
+            let line = format!("{path} {}", Digest::of(&file.bytes));
+            RELEASED.lines().any(|released| line.starts_with(released))
+        };
+        let outdated = self
+            .own()
+            .into_iter()
+            .filter(|(path, file, original)| original.is_some() && is_released(path, file));
+        let note = |(path, file, _): (&Utf8PathBuf, &File, Option<File>)| {
+            let message = format!(
+                "this is an unchanged copy of {path} of an earlier release, and may not work with this version"
+            );
+            Mistake::new(&Source::new(&file.name, "").place(0..0), message)
+                .help("delete it to use the built-in file")
+        };
+        outdated.map(note).collect()
+    }
+
     /// The files that differ from the embedded ones, each with the embedded one that it replaces.
     pub(super) fn own(&self) -> Vec<(&Utf8PathBuf, &File, Option<File>)> {
         let mut embedded = Self::built_in().files;
