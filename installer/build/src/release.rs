@@ -49,8 +49,8 @@ pub struct Recipe {
     /// The former name of `tag = "standin"`.
     #[serde(default)]
     stand_in: bool,
-    /// What this package can do that the usual build of its version cannot, in words that roles ask for: `tls` and `cgroup-v2`
-    /// for Mesos, `noexec-tmp` for calico-mesos, `zk-credentials` for Marathon.
+    /// What this package can do that the usual build of its version cannot, in words that roles ask for, such as `tls`.
+    /// docs/building.md lists those of the built-in roles.
     #[serde(default)]
     pub supports: BTreeSet<String>,
     /// Packages of this release that the build needs; they are built first.

@@ -251,6 +251,22 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
     assert!(bench.apply(&desired, &packages).reports.iter().all(|report| report.changes == 0));
 }
 
+#[test]
+fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
+    for recurs in [false, true] {
+        let [mut desired, ..] = three(&[]);
+        let (name, wanted) = ("leaks".parse().unwrap(), "none".to_owned());
+        let (read, write) = (String::new(), String::new());
+        let setting = Setting { name, wanted, read, write, stored_by_unit: true, recurs };
+        let mut facts = cluster::facts::Facts::of_bare_host();
+        let undone = cluster::facts::SettingFacts::Value("10.0.0.7".to_owned());
+        facts.settings.insert(setting.name.clone(), undone.clone());
+        desired.units[0].settings = vec![setting];
+        let confirmed = cluster::plan::after_execution(&desired, &facts);
+        assert_eq!(confirmed.settings.values().next() == Some(&undone), !recurs);
+    }
+}
+
 /// Three settled hosts. The facts contain no members, so the check of them would refuse to stop any.
 fn with_three_members() -> (Bench, Packages) {
     let (mut bench, packages) = Bench::settled();

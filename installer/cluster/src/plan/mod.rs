@@ -49,7 +49,7 @@ pub use tasks::with_drain;
 pub use update::with_update;
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, UnitFacts};
+use crate::facts::{Facts, SettingFacts, UnitFacts};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
 use model::{Digest, HostPath, PackageName, UnitName};
@@ -233,13 +233,18 @@ fn note_found(receipt: &mut Receipt, facts: &Facts) {
 }
 
 /// The facts after a successful run. Files that the receipt still names, but that are neither desired nor present,
-/// need no further action, because the run restarted every unit that had read them.
+/// need no further action, because the run restarted every unit that had read them. Settings that recur count as applied.
 pub fn after_execution(desired: &DesiredHost, facts: &Facts) -> Facts {
     let mut facts = facts.clone();
     if let Some(receipt) = &mut facts.receipt {
         receipt.unconfirmed = false;
         let there = &facts.files;
         receipt.files.retain(|path, _| desired.files.contains_key(path) || there.contains_key(path));
+    }
+    for setting in desired.units.iter().flat_map(|unit| &unit.settings).filter(|setting| setting.recurs) {
+        if let Some(SettingFacts::Value(value)) = facts.settings.get_mut(&setting.name) {
+            value.clone_from(&setting.wanted);
+        }
     }
     facts
 }
