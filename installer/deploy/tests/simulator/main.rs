@@ -1,0 +1,290 @@
+//! Changes of members, made by the real engine on models of ZooKeeper, etcd and the Mesos masters.
+//!
+//! Each change runs with each leader, and with one fault at each moment: the run is killed, a host is lost, or a disk is emptied.
+//! After each step there must be no second majority and no lost write, and a step may take the quorum away only where
+//! docs/members.md says so; [`LIMITS`] has the exceptions. After a kill, the next run must complete the change. The snapshots have
+//! the plans, the order of steps, and every way in which the run after a host's fault refuses or fails.
+//!
+//! The leaders take turns at the faults of hosts; `SIMULATOR_ALL=1` tries all of them. `SIMULATOR_LOG=FOLDER` writes every run to
+//! files there, to compare two versions of the tool.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test stops at the first surprise"
+)]
+
+#[path = "../../../cluster/tests/common/mod.rs"]
+mod common;
+mod engine;
+mod etcd;
+mod masters;
+mod models;
+mod world;
+mod zookeeper;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+use engine::{Applied, Inventory};
+use models::Place;
+use world::{Course, Fault, Moment, World};
+
+/// A change of the inventory, by the numbers of its hosts.
+#[derive(Clone, Copy)]
+struct Change {
+    name: &'static str,
+    before: &'static [usize],
+    after: &'static [usize],
+    /// The hosts that stay in the inventory with `roles = []`. The other former members are gone for good.
+    leaving: &'static [usize],
+    skip: &'static [&'static str],
+}
+
+const fn change(
+    name: &'static str,
+    before: &'static [usize],
+    after: &'static [usize],
+    leaving: &'static [usize],
+) -> Change {
+    Change { name, before, after, leaving, skip: &[] }
+}
+
+const CHANGES: [Change; 7] = [
+    change("one to three", &[1], &[1, 2, 3], &[]),
+    change("three to five", &[1, 2, 3], &[1, 2, 3, 4, 5], &[]),
+    change("five to three", &[1, 2, 3, 4, 5], &[1, 2, 3], &[4, 5]),
+    change("three to one", &[1, 2, 3], &[1], &[2, 3]),
+    change("a running member replaced", &[1, 2, 3], &[1, 2, 4], &[3]),
+    change("a dead member replaced", &[1, 2, 3], &[1, 2, 4], &[]),
+    Change {
+        skip: &["quorum"],
+        ..change("two dead members of five deleted", &[1, 2, 3, 4, 5], &[1, 2, 3], &[])
+    },
+];
+
+/// The rules that a fault of a host does break: the role, the change, a part of the history, and a part of the rule.
+const LIMITS: [[&str; 4]; 9] = [
+    // Nothing keeps a replaced master from coming back with its log.
+    ["mesos-master", "a running member replaced", "m3 is lost", "two majorities"],
+    // Two masters with a log are too few to get the larger quorum first.
+    ["mesos-master", "three to five", "loses its data", "two majorities"],
+    // The only remaining master begins a new registry.
+    ["mesos-master", "three to one", "m1 loses its data", "lacks the latest write"],
+    // A restart waits only for the servers that were healthy when the run began.
+    ["zookeeper", "three to five", "m4 is lost", "takes the quorum away"],
+    ["zookeeper", "a running member replaced", "; m4 ", "takes the quorum away"],
+    ["zookeeper", "a dead member replaced", "; m4 ", "takes the quorum away"],
+    // An emptied server gets the longer list first, and joins only after the others have it.
+    ["zookeeper", "three to five", "loses its data", "takes the quorum away"],
+    // The fifth server counts as a voter before the others have it in their lists.
+    ["zookeeper", "three to five", "m5 starts", "takes the quorum away"],
+    // With both leaving servers down there is no spare.
+    ["zookeeper", "five to three", "m5 loses its data", "takes the quorum away"],
+];
+
+fn inventory(roles: &[&str], members: &[usize], leaving: &[usize], change: Change) -> Inventory {
+    let mut text = "cluster = { name = \"t\", release = \"lab\", containerizers = [\"mesos\"] }\n".to_owned();
+    if roles == ["mesos-master"] {
+        text += "external.zookeeper.servers = [\"zk.example.org:2181\"]\n";
+    }
+    // Only an installed host tells a cluster whose single member is unreachable from a new one. An agent would be one.
+    let bystander = (change.before.len() == 1).then_some(&5);
+    for number in members.iter().chain(leaving).chain(bystander).collect::<BTreeSet<_>>() {
+        let roles = if members.contains(number) { roles } else { &[] };
+        writeln!(text, "[[hosts]]\nname = \"m{number}\"\naddress = \"10.0.0.{number}\"\nroles = {roles:?}")
+            .unwrap();
+    }
+    Inventory::new(&text, change.skip)
+}
+
+/// One change of the ensembles of some roles.
+struct Simulation {
+    roles: &'static [&'static str],
+    change: Change,
+    inventory: Inventory,
+    /// The worlds before the change, one for each leader.
+    starts: Vec<World>,
+    /// The digests of the worlds that a run has begun in.
+    seen: BTreeSet<u64>,
+    /// The reasons for which the run after a fault did not complete the change, with the first history of each.
+    unfinished: BTreeMap<String, String>,
+    /// The broken rules, likewise.
+    violations: BTreeMap<String, String>,
+    log: String,
+}
+
+impl Simulation {
+    fn new(roles: &'static [&'static str], change: Change) -> Self {
+        let installed = inventory(roles, change.before, &[], change).apply(Course::new(World::new(), None));
+        assert_eq!([installed.errors, installed.course.violations].concat(), [""; 0]);
+        let is_gone = |number: &&usize| !change.after.contains(number) && !change.leaving.contains(number);
+        let start = |leader: &usize| {
+            let mut course = Course::new(installed.course.world.clone().led_by(leader - 1), None);
+            change.before.iter().filter(is_gone).for_each(|number| course.hit(Fault::Lost(number - 1)));
+            course.world
+        };
+        let starts = change.before.iter().filter(|number| !is_gone(number)).map(start).collect();
+        let inventory = inventory(roles, change.after, change.leaving, change);
+        let (seen, unfinished, violations, log) = Default::default();
+        Self { roles, change, inventory, starts, seen, unfinished, violations, log }
+    }
+
+    /// Runs `apply` after a `history`, which is continued, and notes the broken rules.
+    fn apply(&mut self, course: Course, history: &mut String) -> Applied {
+        let is_lost = |number: &usize| course.world.lost[number - 1];
+        let has_lost_leaver =
+            self.change.before.iter().any(|it| is_lost(it) && !self.change.after.contains(it));
+        let applied = self.inventory.apply(course);
+        let Applied { course, errors, shown } = &applied;
+        writeln!(history, "apply: {}", course.trace.join("; ")).unwrap();
+        writeln!(self.log, "{history}{shown}{}\n", errors.join("\n")).unwrap();
+        let has_single = self.change.before.len() == 1 || self.change.after.len() == 1;
+        let may_pause = |role: &str| match role {
+            "zookeeper" => has_single || has_lost_leaver && self.change.before.len() == 5,
+            "etcd" => has_single,
+            _ => self.change.before.len() != self.change.after.len(),
+        };
+        let paused = course.paused.iter().filter(|role| !may_pause(role));
+        let paused = paused.map(|role| format!("{role}: a step takes the quorum away"));
+        let stuck = errors.iter().filter(|error| error.contains("wait for each other")).cloned();
+        for rule in course.violations.iter().cloned().chain(paused).chain(stuck) {
+            let is_limit = |[role, change, fault, part]: &[&str; 4]| {
+                self.roles == [*role]
+                    && *change == self.change.name
+                    && history.contains(fault)
+                    && rule.contains(part)
+            };
+            let has_fault = history.contains("is lost") || history.contains("loses its data");
+            if !(has_fault && LIMITS.iter().any(is_limit)) {
+                self.violations.entry(rule).or_insert_with(|| history.clone());
+            }
+        }
+        applied
+    }
+
+    /// Whether exactly the members of the inventory run, and all of them serve.
+    fn is_complete(&self, world: &World) -> bool {
+        let wanted: Vec<Place> = self.change.after.iter().map(|number| number - 1).collect();
+        world.members().flatten().all(|members| members == wanted)
+    }
+
+    /// Runs `apply` again, unless that was done in the same world before.
+    fn resume(&mut self, course: Course, mut history: String) {
+        if !self.seen.insert(course.world.digest()) {
+            return;
+        }
+        let Applied { course, errors, .. } = self.apply(course, &mut history);
+        if !errors.is_empty() || !self.is_complete(&course.world) {
+            let reason = errors
+                .into_iter()
+                .next()
+                .unwrap_or_else(|| "it succeeds, and members do not serve".to_owned());
+            let outcomes =
+                if history.starts_with("killed") { &mut self.violations } else { &mut self.unfinished };
+            outcomes.entry(reason).or_insert(history);
+        }
+    }
+
+    /// Makes the change with a fault, and completes it.
+    fn with_fault(&mut self, start: &World, moment: usize, fault: Fault) {
+        let mut history = String::new();
+        let world = self.apply(Course::new(start.clone(), Some((moment, fault))), &mut history).course.world;
+        let Fault::Lost(at) = fault else { return self.resume(Course::new(world, None), history) };
+        let booted = |world: World| {
+            let mut course = Course::new(world, None);
+            course.boot(at);
+            course
+        };
+        self.resume(booted(world.clone()), history.clone());
+        // The operator may also try again while the host is away.
+        if self.seen.insert(world.digest()) {
+            let world = self.apply(Course::new(world, None), &mut history).course.world;
+            self.resume(booted(world), history);
+        }
+    }
+
+    /// Makes the change with each leader, and returns the plans of the first and the steps of all.
+    fn without_faults(&mut self) -> String {
+        let mut text = format!("# {}\n\n", self.change.name);
+        for (turn, start) in self.starts.clone().into_iter().enumerate() {
+            let Applied { course, errors, shown } = self.apply(Course::new(start, None), &mut String::new());
+            assert!(errors.is_empty() && self.is_complete(&course.world), "{errors:?} {:#?}", course.trace);
+            if turn == 0 {
+                text += &shown;
+            }
+            writeln!(text, "\nled by m{}:\n    {}", self.change.before[turn], course.trace.join("\n    "))
+                .unwrap();
+        }
+        text + "\n"
+    }
+
+    /// Makes the change with each fault at each moment.
+    fn with_faults(&mut self, tries_all: bool) {
+        let (hosts, leaders) = ([self.change.after, self.change.leaving].concat(), self.starts.len());
+        for (turn, start) in self.starts.clone().into_iter().enumerate() {
+            let Course { moments, trace, .. } = self.inventory.apply(Course::new(start.clone(), None)).course;
+            for (moment, Moment { left, only }) in moments.into_iter().enumerate() {
+                if let Some(world) = left {
+                    let history = format!("killed at moment {moment} of: {}\n", trace.join("; "));
+                    self.resume(Course::new(world, None), history);
+                }
+                for at in
+                    hosts.iter().map(|number| number - 1).filter(|at| only.is_none_or(|only| only == *at))
+                {
+                    if tries_all || (moment + at) % leaders == turn {
+                        self.with_fault(&start, moment, Fault::Lost(at));
+                        self.with_fault(&start, moment, Fault::Emptied(at));
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn simulate(roles: &'static [&'static str]) {
+    let folder = std::env::var_os("SIMULATOR_LOG").map(std::path::PathBuf::from);
+    let tries_all = std::env::var_os("SIMULATOR_ALL").is_some();
+    let (name, mut text, mut wrong) = (roles.join("+"), String::new(), String::new());
+    for change in CHANGES {
+        let mut simulation = Simulation::new(roles, change);
+        text += &simulation.without_faults();
+        if roles.len() == 1 {
+            simulation.with_faults(tries_all);
+        }
+        for (reason, history) in &simulation.unfinished {
+            writeln!(text, "{history}→ {reason}\n").unwrap();
+        }
+        for (rule, history) in &simulation.violations {
+            writeln!(wrong, "{}\n{history}→ {rule}\n", change.name).unwrap();
+        }
+        if let Some(folder) = &folder {
+            fs_err::write(folder.join(format!("{name}, {}", change.name)), simulation.log).unwrap();
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong}");
+    if !tries_all {
+        insta::assert_snapshot!(name, text);
+    }
+}
+
+#[test]
+fn zookeeper_changes_with_one_fault_at_any_moment() {
+    simulate(&["zookeeper"]);
+}
+
+#[test]
+fn etcd_changes_with_one_fault_at_any_moment() {
+    simulate(&["etcd"]);
+}
+
+#[test]
+fn masters_change_with_one_fault_at_any_moment() {
+    simulate(&["mesos-master"]);
+}
+
+#[test]
+fn all_three_change_on_the_same_hosts() {
+    simulate(&["zookeeper", "etcd", "mesos-master"]);
+}
