@@ -238,15 +238,12 @@ pub struct ManagedUnit {
     pub needs: Vec<RoleName>,
     /// Whether it is a member of a quorum.
     pub quorum: bool,
-    /// Whether a member must be stopped before the others forget it; otherwise they forget it first.
-    #[serde(default)]
-    pub leaves_stopped: bool,
+    /// How the members of its ensemble know each other.
+    #[serde(skip)]
+    pub protocol: Protocol,
     /// Whether this member of a host without the role runs until the others have forgotten it.
     #[serde(skip)]
-    pub spare: Option<Spare>,
-    /// Whether each member is started with the size of the majority. Otherwise it follows from the list of members.
-    #[serde(default)]
-    pub counts_majority: bool,
+    pub leaves_last: Option<LeavesLast>,
     /// The number of hosts that may restart it at the same time.
     #[serde(default)]
     pub rolling: Rolling,
@@ -287,16 +284,38 @@ pub struct ManagedUnit {
     pub image: Option<UnitImage>,
 }
 
+/// How the members of an ensemble know each other. It determines how they change, see [`crate::ensemble`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Protocol {
+    /// The service stores one list, as etcd does.
+    #[default]
+    SharedList,
+    /// Each member has a list of its own, as in ZooKeeper.
+    OwnLists,
+    /// Each member starts with the size of the quorum, as Mesos masters do.
+    FixedQuorum {
+        /// Whether a leaving member stops before the others restart.
+        leaves_stopped: bool,
+    },
+}
+
+impl Protocol {
+    /// Whether a member must be stopped before the others forget it.
+    pub(crate) fn leaves_stopped(self) -> bool {
+        matches!(self, Self::OwnLists | Self::FixedQuorum { leaves_stopped: true })
+    }
+}
+
 /// A leaving member that keeps its vote while the remaining ones restart with their shorter list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Spare {
+pub struct LeavesLast {
     /// The number of other leaving members, which must stop before these restarts.
     pub stopped_before: usize,
     /// What it does before these restarts; nothing in an ensemble without a majority.
     pub preparation: Option<Preparation>,
 }
 
-/// What a [`Spare`] does before the remaining members restart.
+/// What the member that leaves last does before the remaining members restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preparation {
     /// It follows the leader, which remains.

@@ -10,7 +10,8 @@ use model::diagnostic::quantity;
 
 use crate::desired::DesiredHost;
 use crate::inventory::Rollout;
-use crate::plan::{Gate, GateId, Graph, HostPlan, ManualStep, NoPayload, Opens, PlannedHost, graph};
+use crate::plan::{HostPlan, ManualStep, NoPayload};
+use crate::rollout::{Gate, GateId, Graph, Opens, PlannedHost, graph};
 
 /// The data of all explanations.
 #[derive(Debug)]

@@ -29,6 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cluster::checks::{self, Input, Subject, Surroundings};
 use cluster::data::Data;
 use cluster::desired::DesiredHost;
+use cluster::ensemble::Round;
 use cluster::facts::{
     Answer, Facts, FactsQuery, FileFacts, InstalledPackage, Listener, ModuleState, Network, Process,
     Question, UnitFacts,
@@ -116,6 +117,12 @@ impl Bench {
 
     fn facts(&mut self, host: &str) -> &mut Facts {
         self.facts.get_mut(host).unwrap()
+    }
+
+    /// The next round of a change of members.
+    fn round(&self) -> Round {
+        let facts = self.cluster.hosts.iter().map(|host| (&host.name, &self.facts[host.name.as_str()]));
+        cluster::ensemble::decide(&self.cluster, &facts.collect())
     }
 
     fn plans(&self) -> Vec<Result<HostPlan, PlanError>> {

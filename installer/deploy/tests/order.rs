@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bench::{Bench, Done, PACKAGES, Packages, desired, three, unit};
-use cluster::desired::{DesiredHost, FirstStart, ManagedUnit, Mirrors, Setting};
+use cluster::desired::{DesiredHost, FirstStart, ManagedUnit, Mirrors, Protocol, Setting};
 use cluster::facts::{Answer, Facts, Listener, Process, UnitFacts, problems};
 use cluster::memory::UPTIME;
 use deploy::event::Outcome;
@@ -277,7 +277,7 @@ fn with_three_members() -> (Bench, Packages) {
 /// The list of `a` changes, and the others have no role any more.
 fn with_one_member(leaves_stopped: bool) -> [DesiredHost; 3] {
     let mut hosts = three(&[(0, 7), (1, 7)]);
-    hosts[0].units[0].leaves_stopped = leaves_stopped;
+    hosts[0].units[0].protocol = if leaves_stopped { Protocol::OwnLists } else { Protocol::SharedList };
     hosts[0].files.get_mut(&bench::path(&0)).unwrap().waits_for_restart = leaves_stopped;
     let left: Vec<ManagedUnit> = vec![hosts[0].units[0].clone()];
     for host in &mut hosts[1..] {
@@ -328,7 +328,9 @@ fn growing(old: &[&str], all: &[&str], told: bool) -> (Bench, Packages, Vec<Desi
     let packages = bench::packages(&[(1, 0), (1, 0), (1, 0)]);
     let member = |name: &str, list: u8, joins: &[&str]| {
         let mut host = desired(name, &BTreeMap::from([(0, list)]), &[true, false, false]);
-        host.units[0].counts_majority = told;
+        if told {
+            host.units[0].protocol = Protocol::FixedQuorum { leaves_stopped: false };
+        }
         host.units[0].first_start = Some(FirstStart {
             // No host reports it, so hosts with the unit count as members.
             fact: "joined".parse().unwrap(),

@@ -15,7 +15,7 @@ use cluster::inventory::{Inventory, Selector};
 use cluster::plan::{self, PlanError};
 use cluster::render;
 use cluster::repository::{Repository, RepositoryError, signature};
-use cluster::resolve::Cluster;
+use cluster::resolve::{Cluster, Ensembles};
 use deploy::event::{Event, RunBegun, RunHost};
 use deploy::host::RemoteHosts;
 use deploy::mission::Converge;
@@ -95,7 +95,9 @@ impl Prepared {
             hosts.into_iter().map(Arc::new).collect::<Vec<_>>()
         };
         let desired = finish(desired);
-        let render = Box::new(move |cluster: &Cluster| render::render(cluster, &templates).map(&finish));
+        let render = Box::new(move |cluster: &Cluster, round: &Ensembles| {
+            render::render_round(cluster, round, &templates).map(&finish)
+        });
         let connector = super::ssh::connector(&cluster, &inventory.ssh, args)?;
         for notice in connector.notices(desired.iter().map(|host| &host.host)).map_err(Failure::usage)? {
             eprintln!("{} {notice}", "note:".cyan());

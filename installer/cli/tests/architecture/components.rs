@@ -1,4 +1,4 @@
-//! Components are data: Rust code may name them only in the folders for their algorithms.
+//! Components are data: Rust code may name them only in comments, and in the folders for their algorithms.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -30,7 +30,7 @@ fn mentions() -> BTreeMap<PathBuf, Vec<(usize, String)>> {
     let names = |line: &str| {
         let line =
             TOOL.iter().chain(&TRANSPORTS).fold(line.to_lowercase(), |line, tool| line.replace(tool, ""));
-        COMPONENTS.iter().any(|component| line.contains(component))
+        !line.starts_with("//") && COMPONENTS.iter().any(|component| line.contains(component))
     };
     let files = tests.into_iter().filter(|(file, _)| {
         !file.iter().any(|part| {

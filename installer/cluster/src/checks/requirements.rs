@@ -202,7 +202,7 @@ fn majority_of(
     let now = subject.fact(fact.as_str()).and_then(|value| value.parse::<u64>().ok());
     let Some(now) = now.filter(|now| !is_expected(now)) else { return problems };
     let seen = format!(
-        "a member that takes {now} for the majority is there, and a majority of the inventory's {members} hosts with {of} is \
+        "a running member has a quorum of {now}, and a majority of the inventory's {members} hosts with {of} is \
          {wanted}"
     );
     let keeps = alone_keeps.as_ref().and_then(|fact| subject.fact(fact.as_str()));

@@ -1,13 +1,10 @@
-//! Algorithms of components, one file for each: checks of `verify` that no rule in a role file can express, and the changes of
-//! members that a running ensemble allows, and procedures on hosts that depend on what services answer.
+//! Algorithms of components, one file for each: checks of `verify` that no rule in a role file can express, and procedures on
+//! hosts that depend on what services answer.
 //!
 //! Everything else about a component is in its role file, its templates and its spec.
 
-mod etcd;
 mod marathon_lb;
 mod mesos_agent;
-mod mesos_master;
-mod zookeeper;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +14,9 @@ use transport::Command;
 use crate::desired::{DesiredHost, ManagedUnit};
 use crate::facts::{Answer, Question};
 use crate::finding::{Finding, NamedCheck};
-use crate::membership::Membership;
 use crate::proof::Proof;
 use crate::resolve::{Cluster, ClusterHost};
-use model::HostName;
+use model::{HostName, RoleName};
 
 /// A component with its own algorithms.
 pub trait Component: Sync {
@@ -40,11 +36,6 @@ pub trait Component: Sync {
     /// Judges the answers.
     fn prove(&self, _proof: &Proof<'_>) -> Vec<Finding> {
         Vec::new()
-    }
-
-    /// The remedy if a run cannot change the members of the ensemble to the desired ones.
-    fn refuses(&self, _ensemble: &Membership<'_>) -> Option<String> {
-        None
     }
 
     /// Moves the tasks of its service to other hosts. `lists` are scripts that list tasks, in the form of
@@ -113,15 +104,15 @@ pub enum Stop {
 }
 
 /// All components with their own algorithms.
-pub const ALL: &[&dyn Component] = &[
-    &etcd::Etcd,
-    &marathon_lb::MarathonLb,
-    &mesos_agent::MesosAgent,
-    &mesos_master::MesosMaster,
-    &zookeeper::ZooKeeper,
-];
+pub const ALL: &[&dyn Component] = &[&marathon_lb::MarathonLb, &mesos_agent::MesosAgent];
 
 /// Those whose role the cluster has.
 pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {
     ALL.iter().copied().filter(|component| cluster.with_role(component.role()).next().is_some())
+}
+
+/// The name of a service that is known to have the limits of its protocol. The ensemble of another role may allow more.
+pub(crate) fn with_known_limits(role: &RoleName) -> Option<&'static str> {
+    let known = [("etcd", "etcd"), ("zookeeper", "ZooKeeper"), ("mesos-master", "Mesos")];
+    known.into_iter().find(|(name, _)| *name == role.as_str()).map(|(_, service)| service)
 }

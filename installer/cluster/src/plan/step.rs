@@ -117,6 +117,6 @@ impl Step {
 }
 
 /// Whether the step stops and disables the unit.
-pub(super) fn stops(step: &Step, unit: &UnitName) -> bool {
+pub(crate) fn stops(step: &Step, unit: &UnitName) -> bool {
     matches!(&step.action, Action::Stop(stop) if stop.unit == *unit)
 }

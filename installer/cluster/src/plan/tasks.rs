@@ -120,7 +120,7 @@ fn name_lost(step: &mut Step, facts: &Facts, listed_by: &FactName) {
     step.reason = format!("{}; this ends tasks: {}", step.reason, listed(facts, listed_by));
 }
 
-pub(super) fn restarts(step: &Step, unit: &UnitName) -> bool {
+pub(crate) fn restarts(step: &Step, unit: &UnitName) -> bool {
     matches!(&step.action, Action::Restart(restart) if restart.unit == *unit)
 }
 

@@ -4,53 +4,34 @@ use super::{
     Action, AwaitHealthy, Enable, PackageChange, Payload, PlanError, ReloadSystemd, Restart, Set, Start,
     Step, Stop,
 };
-use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Preparation, Setting};
+use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
+use crate::ensemble::{self, Move};
 use crate::facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
-use crate::membership::View;
 use model::{HostPath, UnitName};
 
 /// The steps that stop units of earlier runs that no role requires. They come first, because a unit cannot be stopped
 /// properly once its file is removed.
-///
-/// A member that others forget only afterwards stops while it is healthy: then the others have all data.
 pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     // Services before those that they need.
     let left_behind = facts.receipt.iter().flat_map(|receipt| receipt.units.iter().rev());
     let mut steps = Vec::new();
     for unit in left_behind.filter(|unit| !desired.units.iter().any(|wanted| wanted.name == **unit)) {
         let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else { continue };
-        let member = desired.left.iter().find(|left| left.name == *unit && left.leaves_stopped);
-        steps.extend(member.into_iter().flat_map(|member| before_leaving(member, now)));
-        let reason = match member.and_then(|member| member.spare) {
-            Some(_) => "the remaining members have their new list then",
-            None => "no role of this host requires it any more",
-        };
-        steps.push(Step::new(Action::Stop(Stop::new(unit.clone())), reason));
+        let member = desired.left.iter().find(|left| left.name == *unit);
+        for (kind, reason) in ensemble::departure(member, now.is_running()) {
+            let unit = unit.clone();
+            let action = match (kind, member) {
+                (Move::Start, _) => Action::Start(Start { unit, first: Payload::new(None) }),
+                (Move::HandOver, _) => Action::Restart(Restart { steps_down: true, ..Restart::new(unit) }),
+                (Move::AwaitHealthy, Some(member)) => {
+                    Action::AwaitHealthy(AwaitHealthy { unit, managed: Payload::new(member.clone()) })
+                }
+                _ => Action::Stop(Stop::new(unit)),
+            };
+            steps.push(Step::new(action, *reason));
+        }
     }
     steps
-}
-
-/// The steps of a leaving member before its stop.
-fn before_leaving(member: &ManagedUnit, now: &UnitFacts) -> Vec<Step> {
-    let unit = || member.name.clone();
-    let wait = |reason: &str| {
-        let wait = AwaitHealthy { unit: unit(), managed: Payload::new(member.clone()) };
-        Step::new(Action::AwaitHealthy(wait), reason)
-    };
-    let votes = wait("it has a vote while the remaining members restart");
-    match (member.spare.map(|spare| spare.preparation), now.is_running()) {
-        (None, true) => vec![wait("the other members have its data then")],
-        (None, false) | (Some(None), _) => Vec::new(),
-        (Some(Some(_)), false) => {
-            let start = Action::Start(Start { unit: unit(), first: Payload::new(None) });
-            vec![Step::new(start, "an interrupted run did not complete its restart"), votes]
-        }
-        (Some(Some(Preparation::Follow)), true) => vec![votes],
-        (Some(Some(Preparation::StepDown)), true) => {
-            let restart = Action::Restart(Restart { steps_down: true, ..Restart::new(unit()) });
-            vec![Step::new(restart, "a leaving member leads, and a remaining one is to be elected"), votes]
-        }
-    }
 }
 
 /// The unhealthy units of the host.
@@ -174,10 +155,7 @@ fn of_unit(
 fn first_start<'a>(unit: &'a ManagedUnit, facts: &Facts) -> Option<&'a FirstStart> {
     let first = unit.first_start.as_ref()?;
     let is_member = match facts.values.get(&first.fact) {
-        Some(said) => {
-            let view = View::parse(said);
-            view.is_member && (view.serves || !first.anew)
-        }
+        Some(said) => ensemble::has_joined(said, first.anew),
         None => facts.units.get(&unit.name).is_some_and(|now| now.load != "not-found"),
     };
     (!is_member).then_some(first)

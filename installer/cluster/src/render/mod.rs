@@ -10,5 +10,5 @@ mod system;
 mod templates;
 
 pub use context::{Item, RoleContext};
-pub use host::render;
+pub use host::{render, render_round};
 pub use templates::Templates;

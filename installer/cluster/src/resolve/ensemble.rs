@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{ClusterHost, Rights};
-use crate::desired::Spare;
+use crate::desired::LeavesLast;
 use crate::inventory::{External, Inventory};
 use crate::roles::{Catalogue, Role, RoleEnsemble};
 use crate::template::Shape;
@@ -33,7 +33,16 @@ pub struct Ensemble {
     pub leaving: Vec<ListedMember>,
     /// The one of these that runs until the others have their new list, with its host.
     #[serde(skip)]
-    pub spare: Option<(HostName, Spare)>,
+    pub leaves_last: Option<(HostName, LeavesLast)>,
+    /// The existing members that leave in a later plan.
+    #[serde(skip)]
+    pub kept: Vec<ListedMember>,
+    /// The members that join in later plans.
+    #[serde(skip)]
+    pub deferred: Vec<Member>,
+    /// The hosts that falsely claim to have been members. Their services stop like any others, so that they hold up no member.
+    #[serde(skip)]
+    pub strangers: Vec<HostName>,
     /// The change as a word, for the name of a backup; empty without one.
     pub change: String,
     /// Whether it is an external service, whose members are not hosts of the inventory.
@@ -44,6 +53,13 @@ pub struct Ensemble {
     pub client_certificate: bool,
     /// The rights that the hosts' certificates give to them; empty if each allows everything.
     pub rights: Vec<Rights>,
+}
+
+impl Ensemble {
+    /// The number of a host that is a member, or becomes one in a later plan.
+    pub fn number(&self, host: &HostName) -> Option<u32> {
+        self.members.iter().chain(&self.deferred).find(|member| member.name == *host).map(|it| it.number)
+    }
 }
 
 /// A member of an ensemble.

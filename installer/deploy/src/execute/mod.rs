@@ -14,8 +14,9 @@ use schedule::{Ended, Schedule};
 use crate::event::{Event, Events};
 use crate::host::{Cancel, Host, HostError, StepFailed};
 use cluster::facts::{self, FactsQuery};
-use cluster::plan::{Action, Graph, HostPlan, IfLeader, Node, NodeId};
+use cluster::plan::{Action, HostPlan};
 use cluster::receipt::Receipt;
+use cluster::rollout::{Graph, IfLeader, Node, NodeId};
 use model::Digest;
 
 /// A host with its plan.

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use cluster::plan::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
+use cluster::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The result of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,12 +106,26 @@ impl<'g> Schedule<'g> {
         Self { graph, left: nodes.len(), nodes, gates, windows, running: 0 }
     }
 
-    /// The nodes that can start immediately.
+    /// The nodes that can start immediately. With a cycle in the graph all nodes are skipped, so that no host changes.
     pub(super) fn start(&mut self) -> Turn {
         let mut turn = Turn::default();
-        self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
+        if !Self::new(self.graph).has_cycle() {
+            self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
+        }
         self.end_deadlock(&mut turn);
         turn
+    }
+
+    /// Whether nodes would wait for each other although all succeed.
+    fn has_cycle(mut self) -> bool {
+        let mut turn = Turn::default();
+        self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
+        while let Some(node) = turn.begin.pop() {
+            self.graph.nodes[node].window.into_iter().for_each(|window| self.windows[window].running -= 1);
+            let next = self.end(node, Ended::Done);
+            self.consider(next, &mut turn);
+        }
+        !self.finished()
     }
 
     /// Records the result of a running node and returns the consequences.
@@ -327,7 +341,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use cluster::plan::IfLeader;
+    use cluster::rollout::IfLeader;
 
     fn node(after: Option<NodeId>, gates: Vec<GateId>, window: Option<usize>) -> Node {
         Node { host: 0, steps: vec![0], after, gates, window, if_leader: None }
@@ -404,8 +418,9 @@ mod tests {
         nodes.push(node(None, vec![], None));
         let graph = Graph { nodes, ..graph };
         let mut schedule = Schedule::new(&graph);
-        assert_eq!(schedule.start(), Turn { begin: vec![2], skip: vec![] });
-        assert!(schedule.over(2, Ended::Done).skip[0].1.contains("wait for each other"));
+        let Turn { begin, skip } = schedule.start();
+        assert_eq!((begin.len(), skip.len()), (0, 3), "not even the node outside the cycle runs");
+        assert!(skip[2].1.contains("wait for each other"));
         assert!(schedule.finished());
     }
 

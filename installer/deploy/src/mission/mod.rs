@@ -9,9 +9,10 @@ use std::sync::Arc;
 use cluster::desired::DesiredHost;
 use cluster::facts::Facts;
 use cluster::inventory::Rollout;
-use cluster::plan::{self, Graph, HostPlan, PlanError, PlannedHost};
+use cluster::plan::{self, HostPlan, PlanError};
 use cluster::receipt::{Origin, Receipt};
 use cluster::repository::{PackageSet, RepositoryError};
+use cluster::rollout::{self, Graph, PlannedHost};
 use model::{HostName, HostPath};
 
 pub use converge::Converge;
@@ -61,7 +62,7 @@ pub trait Mission: Sync {
 
     /// Orders the plans across hosts.
     fn order(&self, hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
-        plan::graph(hosts, rollout)
+        rollout::graph(hosts, rollout)
     }
 
     /// The host's receipt after the plan is executed; `None` if nothing of the tool remains.

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use cluster::desired::DesiredHost;
 use cluster::facts::Facts;
 use cluster::inventory::Rollout;
-use cluster::plan::{self, Graph, HostPlan, PlanError, PlannedHost};
+use cluster::plan::{self, HostPlan, PlanError};
 use cluster::receipt::Receipt;
 use cluster::repository::{PackageSet, RepositoryError};
+use cluster::rollout::{self, Graph, PlannedHost};
 use model::{HostName, HostPath};
 
 use super::{Mission, Target};
@@ -51,7 +52,7 @@ impl Mission for Reset {
     }
 
     fn order(&self, hosts: &[PlannedHost<'_>], _rollout: Rollout) -> Graph {
-        plan::teardown(hosts)
+        rollout::teardown(hosts)
     }
 
     fn receipt(&self, _cluster: &str, _target: &Target, _facts: &Facts) -> Option<Receipt> {

@@ -12,9 +12,9 @@ use crate::execute::Executed;
 use crate::host::HostError;
 use crate::mission::{Histories, Mission};
 use cluster::desired::DesiredHost;
+use cluster::ensemble;
 use cluster::facts::{Facts, FactsQuery};
 use cluster::history::{RunRecord, Units};
-use cluster::membership::{self, Repair};
 use cluster::resolve::ClusterHost;
 
 /// Connects to the hosts in `hosts` and gathers their facts.
@@ -117,23 +117,15 @@ impl Run<'_> {
         Ok(histories?.into_iter().flatten().collect())
     }
 
-    /// Renders the hosts with the existing members of ensembles, and gathers the facts of
+    /// Decides the next round, renders the hosts with its members, and gathers the facts of
     /// hosts whose desired state differs.
     pub(super) fn learn(&mut self) -> Result<(), RunError> {
-        let facts = self.all_facts();
-        let learned = membership::learned(self.options.cluster, &facts);
-        let repair = Repair::needed(self.options.cluster, &facts);
-        self.waiting = membership::waiting(self.options.cluster, &facts);
-        self.waiting.extend(repair.iter().flat_map(|repair| repair.emptied.iter().cloned()));
-        self.repair = repair;
-        let is_same = learned.is_none() && !self.is_learned;
-        self.is_learned = learned.is_some();
-        if is_same {
-            self.forget_false_claims();
+        let round = ensemble::decide(self.options.cluster, &self.all_facts());
+        if std::mem::replace(&mut self.round, round).ensembles == self.round.ensembles {
             return Ok(());
         }
-        let cluster = learned.as_ref().unwrap_or(self.options.cluster);
-        let rendered = (self.options.render)(cluster).map_err(RunError::Render)?;
+        let rendered =
+            (self.options.render)(self.options.cluster, &self.round.ensembles).map_err(RunError::Render)?;
         let rendered: BTreeMap<&HostName, &Arc<DesiredHost>> =
             rendered.iter().map(|desired| (&desired.host, desired)).collect();
         let events = self.options.events.clone();
@@ -146,19 +138,8 @@ impl Run<'_> {
             {
                 host.connection = Err(error);
             }
-        })?;
-        drop(asked);
-        self.forget_false_claims();
-        Ok(())
-    }
-
-    /// Keeps hosts out of the order of ensembles that they never belonged to.
-    fn forget_false_claims(&mut self) {
-        for (name, role) in membership::false_claims(self.options.cluster, &self.all_facts()) {
-            if let Some(host) = self.hosts.iter_mut().find(|host| *host.name() == name) {
-                Arc::make_mut(&mut host.inventory).left.retain(|unit| unit.role != role);
-            }
-        }
+        });
+        asked.map(drop)
     }
 
     /// Gathers facts again from hosts whose target differs from the inventory, because facts only cover the desired

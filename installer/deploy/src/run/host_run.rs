@@ -13,10 +13,11 @@ use crate::host::{Host, HostError};
 use crate::mission::{Checked, Mission, Target};
 use cluster::desired::{DesiredHost, ManagedUnit};
 use cluster::facts::{Answer, Facts, Question};
-use cluster::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanError, PlannedHost};
+use cluster::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanError};
 use cluster::receipt::Receipt;
 use cluster::repository::{PackageSet, RepositoryError};
 use cluster::resolve::{Cluster, ClusterHost};
+use cluster::rollout::PlannedHost;
 
 /// The maximum length of a reported error, in characters.
 const ERROR_LIMIT: usize = 8000;

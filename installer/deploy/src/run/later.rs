@@ -5,11 +5,8 @@ use std::sync::Arc;
 
 use super::{HostRun, Run, RunError};
 use cluster::desired::DesiredHost;
-use cluster::facts::Facts;
 use cluster::finding::{Finding, Level};
-use cluster::membership::{self, Membership, Repair};
 use cluster::plan::{self, Step};
-use cluster::resolve::Cluster;
 use model::HostName;
 use model::diagnostic::with_causes;
 
@@ -18,9 +15,8 @@ impl Run<'_> {
     /// to see the stops, and refuse them.
     pub(super) fn defer_leaving(&mut self) {
         let is_member = |host: &&HostRun<'_>| host.inventory.units.iter().any(|unit| unit.quorum);
-        let are_planned = || self.hosts.iter().filter(is_member).all(|host| host.steps().is_some());
-        if let Some(Repair { deferred, .. }) = self.repair.as_ref().filter(|_| are_planned()) {
-            self.hosts.iter_mut().filter(|host| deferred.contains(host.name())).for_each(HostRun::defer);
+        if self.hosts.iter().filter(is_member).all(|host| host.steps().is_some()) {
+            self.hosts.iter_mut().filter(|host| self.round.defers(host.name())).for_each(HostRun::defer);
         }
     }
 
@@ -29,25 +25,14 @@ impl Run<'_> {
     /// # Errors
     /// The hosts cannot be rendered with their later members.
     pub(super) fn later_plans(&self) -> Result<Vec<Finding>, RunError> {
-        let mut found = Vec::new();
-        if self.waiting.is_empty() {
-            return Ok(found);
-        }
-        let cluster = self.options.cluster;
-        let mut facts: BTreeMap<HostName, Facts> =
-            self.hosts.iter().filter_map(|host| Some((host.name().clone(), host.facts()?.clone()))).collect();
+        let (cluster, mut found) = (self.options.cluster, Vec::new());
         let mut now: BTreeMap<HostName, Arc<DesiredHost>> =
             self.hosts.iter().map(|host| (host.name().clone(), Arc::clone(&host.inventory))).collect();
         let mut deferred: BTreeMap<_, _> =
             self.hosts.iter().filter_map(|host| Some((host.name(), host.deferred.as_ref()?))).collect();
-        // Each plan has at least one new or repaired member.
-        while found.len() < cluster.hosts.len() {
-            let known = facts.iter().collect();
-            let Some(seen) = reason(cluster, &known) else { break };
-            facts = membership::after(cluster, &known);
-            let learned = membership::learned(cluster, &facts.iter().collect());
-            let rendered =
-                (self.options.render)(learned.as_ref().unwrap_or(cluster)).map_err(RunError::Render)?;
+        for (round, seen) in std::iter::successors(self.round.next(cluster), |(round, _)| round.next(cluster))
+        {
+            let rendered = (self.options.render)(cluster, &round.ensembles).map_err(RunError::Render)?;
             let mut steps = String::new();
             for next in rendered {
                 let Some(before) = now.insert(next.host.clone(), Arc::clone(&next)) else { continue };
@@ -66,24 +51,4 @@ impl Run<'_> {
         }
         Ok(found)
     }
-}
-
-/// What is left for a plan after the next one, and why; none if there is no such plan.
-fn reason(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Option<String> {
-    if let Some(Repair { emptied, deferred }) = Repair::needed(cluster, facts) {
-        let [emptied, deferred] = [&emptied, &deferred]
-            .map(|hosts| hosts.iter().map(HostName::as_str).collect::<Vec<_>>().join(", "));
-        return Some(format!(
-            "the members on {deferred} leave after this plan, which gives {emptied} its lost data"
-        ));
-    }
-    let waiting: Vec<String> = Membership::all(cluster, facts).flat_map(|all| waiting(&all)).collect();
-    (!waiting.is_empty())
-        .then(|| format!("{} after this plan, since members join one at a time", waiting.join(" and ")))
-}
-
-/// The members that join an ensemble after the next plan.
-fn waiting(membership: &Membership<'_>) -> Option<String> {
-    let names: Vec<&str> = membership.later().into_iter().map(|member| member.name.as_str()).collect();
-    (!names.is_empty()).then(|| format!("{} joins {}", names.join(", "), membership.role.name))
 }

@@ -25,15 +25,15 @@ use crate::execute::execute;
 use crate::host::{Cancel, Connect};
 use crate::mission::{Checked, Mission};
 use cluster::desired::DesiredHost;
-use cluster::membership::Repair;
-use cluster::plan::{self, HostPlan, PlanError, PlannedHost};
+use cluster::ensemble::Round;
+use cluster::plan::{self, HostPlan, PlanError};
 use cluster::repository::VerifiedPackages;
-use cluster::resolve::Cluster;
-use model::HostName;
+use cluster::resolve::{Cluster, Ensembles};
+use cluster::rollout::{self, PlannedHost};
 use model::diagnostic::Mistakes;
 
-/// Renders hosts.
-pub type Render = dyn Fn(&Cluster) -> Result<Vec<Arc<DesiredHost>>, Mistakes> + Sync;
+/// Renders hosts with the members of a round.
+pub type Render = dyn Fn(&Cluster, &Ensembles) -> Result<Vec<Arc<DesiredHost>>, Mistakes> + Sync;
 
 /// The parameters of a run.
 pub struct RunOptions<'a> {
@@ -64,14 +64,10 @@ pub struct Run<'a> {
     options: RunOptions<'a>,
     /// The hosts.
     pub hosts: Vec<HostRun<'a>>,
-    /// Whether the hosts were rendered with the existing members of ensembles.
-    is_learned: bool,
-    /// The members of ensembles that call for a further plan: they join in it, or others leave in it after their repair.
-    waiting: Vec<HostName>,
-    /// The number of further plans for them.
-    further_plans: usize,
-    /// The repair of members that the next plan is limited to.
-    repair: Option<Repair>,
+    /// The members of ensembles that the hosts are rendered with.
+    round: Round,
+    /// The number of rounds that may follow.
+    rounds_left: usize,
     verified: VerifiedPackages,
 }
 
@@ -83,10 +79,8 @@ impl<'a> Run<'a> {
     /// Other runs hold the locks of all hosts, or no threads are available.
     pub fn gather(options: RunOptions<'a>, hosts: &[Arc<DesiredHost>]) -> Result<Self, RunError> {
         let hosts = gather::gather(&options, hosts)?;
-        let verified = VerifiedPackages::default();
-        let (waiting, further_plans) = (Vec::new(), 0);
-        let mut run =
-            Self { options, hosts, is_learned: false, waiting, further_plans, repair: None, verified };
+        let (round, verified) = (Round::of(options.cluster), VerifiedPackages::default());
+        let mut run = Self { options, hosts, round, rounds_left: 0, verified };
         run.refuse_locked()?;
         run.learn()?;
         Ok(run)
@@ -114,7 +108,7 @@ impl<'a> Run<'a> {
                 } else {
                     self.agree(operator)?;
                     // The members may have to restart before another one joins. One that lies could ask for that without end.
-                    self.further_plans = 2 * self.waiting.len();
+                    self.rounds_left = 2 * self.round.waiting().len();
                 }
                 self.execute(mission)?;
                 self.confirm(mission)?;
@@ -130,20 +124,19 @@ impl<'a> Run<'a> {
 
     /// Prepares the next plan if more members of an ensemble can join or leave now.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
-        let members_wait = !self.waiting.is_empty()
-            && mission.checked() == Checked::All
-            && !self.options.cancel.is_cancelled();
+        let waiting = self.round.waiting();
+        let members_wait =
+            !waiting.is_empty() && mission.checked() == Checked::All && !self.options.cancel.is_cancelled();
         if !members_wait || self.hosts.iter().any(HostRun::is_incomplete) {
             return Ok(false);
         }
-        if self.further_plans == 0 || self.hosts.iter().all(|host| !host.is_busy()) {
+        if self.rounds_left == 0 || self.hosts.iter().all(|host| !host.is_busy()) {
             // Others have the reason in their reports.
-            let waits =
-                |host: &&mut HostRun<'_>| host.steps().is_some() && self.waiting.contains(host.name());
+            let waits = |host: &&mut HostRun<'_>| host.steps().is_some() && waiting.contains(host.name());
             self.hosts.iter_mut().filter(waits).for_each(HostRun::keeps_waiting);
             return Ok(false);
         }
-        self.further_plans -= 1;
+        self.rounds_left -= 1;
         self.hosts.iter_mut().for_each(HostRun::begin_again);
         self.learn()?;
         Ok(true)
@@ -165,7 +158,7 @@ impl<'a> Run<'a> {
             let desired = Arc::clone(host.desired());
             Some((host.resolved.address, desired, host.plan.as_mut()?.as_mut().ok()?))
         });
-        plan::wait_for_others(&mut planned.collect::<Vec<_>>());
+        rollout::wait_for_others(&mut planned.collect::<Vec<_>>());
     }
 
     /// Refuses to continue if the repository can serve none of the hosts, which is the operator's mistake. A single

@@ -192,7 +192,7 @@ impl Bench {
     ) -> RunOptions<'a> {
         RunOptions {
             cluster: &self.cluster,
-            render: &|_| Ok(Vec::new()),
+            render: &|_, _| Ok(Vec::new()),
             connect,
             name,
             lock: Some("a test"),
@@ -314,9 +314,8 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         reads: files.keys().filter(|file| usize::from(**file) % 3 == *index).map(path).collect(),
         needs: if *index > 0 { vec![role(index - 1)] } else { Vec::new() },
         quorum: *index == 0,
-        leaves_stopped: false,
-        spare: None,
-        counts_majority: false,
+        protocol: cluster::desired::Protocol::SharedList,
+        leaves_last: None,
         rolling: Rolling::One,
         leader: (*index == 0).then(|| "leads".to_owned()),
         leader_has: None,

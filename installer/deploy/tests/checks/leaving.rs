@@ -7,20 +7,10 @@ use super::ensembles::{masters, with_roles};
 use cluster::desired::{DesiredHost, ManagedUnit, Mirrors, Probe};
 use cluster::facts::{Answer, Facts, FactsQuery, UnitFacts};
 use cluster::inventory::Rollout;
-use cluster::membership::Repair;
-use cluster::plan::{self, Action, Graph, HostPlan, Node, Opens, PlannedHost};
+use cluster::plan::{Action, HostPlan};
 use cluster::receipt::Receipt;
+use cluster::rollout::{self, Graph, Node, Opens, PlannedHost};
 use deploy::host::memory::MemoryHost;
-
-/// The plans of settled hosts after a change of the inventory, in their order.
-fn ordered(before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
-    led_by(1, before, after)
-}
-
-/// These plans, if the members with this number lead.
-fn led_by(leader: u32, before: &str, after: &str) -> (Vec<HostPlan>, Graph) {
-    planned(&changed(leader, before, after))
-}
 
 /// Settled hosts after a change of the inventory, whose members with this number lead.
 fn changed(leader: u32, before: &str, after: &str) -> Bench {
@@ -48,7 +38,9 @@ fn changed(leader: u32, before: &str, after: &str) -> Bench {
     };
     let known = facts(&new);
     let by_name = new.cluster.hosts.iter().map(|host| (&host.name, &known[host.name.as_str()])).collect();
-    let mut new = Bench::of(cluster::membership::learned(&new.cluster, &by_name).unwrap());
+    let mut cluster = new.cluster.clone();
+    cluster.ensembles = cluster::ensemble::decide(&new.cluster, &by_name).ensembles;
+    let mut new = Bench::of(cluster);
     new.facts = facts(&new);
     new
 }
@@ -57,87 +49,46 @@ fn changed(leader: u32, before: &str, after: &str) -> Bench {
 fn planned(bench: &Bench) -> (Vec<HostPlan>, Graph) {
     let mut plans: Vec<HostPlan> = bench.plans().into_iter().map(Result::unwrap).collect();
     let hosts = bench.desired.iter().cloned().zip(&mut plans);
-    plan::wait_for_others(
+    rollout::wait_for_others(
         &mut hosts.map(|(host, plan)| (host.address, host.into(), plan)).collect::<Vec<_>>(),
     );
     let planned = |(desired, plan)| PlannedHost { desired, plan: Some(plan) };
     let members: Vec<PlannedHost<'_>> = bench.desired.iter().zip(&plans).map(planned).collect();
-    let graph = plan::graph(&members, Rollout::default());
+    let graph = rollout::graph(&members, Rollout::default());
     (plans, graph)
 }
 
-/// Hosts that wait for each other would do so for ever.
-#[test]
-fn every_change_of_members_comes_to_an_end() {
-    let all = "\"zookeeper\", \"etcd\", \"mesos-master\"";
-    let apart = [(1, "\"zookeeper\""), (2, "\"etcd\""), (3, "\"mesos-master\"")];
-    for (before, after) in [
-        (masters(&[1], &[]), masters(&[1, 2, 3], &[])),
-        (masters(&[1, 2, 3], &[]), masters(&[1, 2, 3, 4, 5], &[])),
-        (masters(&[1, 2, 3, 4, 5], &[]), masters(&[1, 2, 3], &[4, 5])),
-        (masters(&[1, 2, 3], &[]), masters(&[1], &[2, 3])),
-        (masters(&[1, 2, 3], &[]), masters(&[1, 2, 4], &[3])),
-        // Each host leaves the ensembles that the others keep.
-        (with_roles(&[(1, all), (2, all), (3, all)]), with_roles(&apart)),
-        (with_roles(&apart), with_roles(&[(1, all), (2, all), (3, all)])),
-    ] {
-        let (plans, graph) = ordered(&before, &after);
-        let stuck: Vec<String> = rounds(&plans, &graph).remove(&usize::MAX).unwrap_or_default();
-        assert_eq!(stuck, [""; 0], "{after}");
-    }
-}
-
-/// The steps by the round in which they can run at the earliest; `usize::MAX` for never.
-fn rounds(plans: &[HostPlan], graph: &Graph) -> BTreeMap<usize, Vec<String>> {
-    let mut round_of = vec![usize::MAX; graph.nodes.len()];
-    for round in 0..graph.nodes.len() {
+/// Whether no node waits for itself.
+fn comes_to_an_end(graph: &Graph) -> bool {
+    let mut ends = vec![false; graph.nodes.len()];
+    for _ in &graph.nodes {
         for (id, Node { after, gates, .. }) in graph.nodes.iter().enumerate() {
             let mut before = after.iter().chain(gates.iter().flat_map(|gate| &graph.gates[*gate].nodes));
-            if before.all(|id| round_of[*id] < round) {
-                round_of[id] = round_of[id].min(round);
-            }
+            ends[id] = before.all(|id| ends[*id]);
         }
     }
-    let mut rounds: BTreeMap<usize, Vec<String>> = BTreeMap::new();
-    for (node, round) in graph.nodes.iter().zip(round_of) {
-        let plan = &plans[node.host];
-        let steps = node.steps.iter().map(|step| format!("{}: {}", plan.host, plan.steps[*step].action));
-        rounds.entry(round).or_default().extend(steps);
-    }
-    rounds
+    !ends.contains(&false)
 }
 
 #[test]
-fn one_of_two_leaving_servers_keeps_its_vote_until_the_others_have_their_list() {
-    let order = |leader: u32, stay: &[u8], leave: &[u8]| {
-        let (plans, graph) = led_by(leader, &masters(&[stay, leave].concat(), &[]), &masters(stay, leave));
-        let is_shown = |step: &&String| step.ends_with(" zookeeper.service");
-        let shown = |steps: Vec<String>| {
-            let steps = steps.iter().filter(is_shown).map(|step| step.trim_end_matches(" zookeeper.service"));
-            steps.collect::<Vec<_>>().join(", ")
-        };
-        rounds(&plans, &graph).into_values().map(shown).filter(|round| !round.is_empty()).collect::<Vec<_>>()
-    };
-    let restarts = "m1: restart, m2: restart, m3: restart";
-    assert_eq!(order(2, &[1, 2, 3], &[4, 5]), ["m4: stop and disable", restarts, "m5: stop and disable"]);
-    assert_eq!(
-        order(5, &[1, 2, 3], &[4, 5]),
-        ["m4: stop and disable", "m5: restart", restarts, "m5: stop and disable"]
-    );
-    // A single server takes no followers.
-    assert_eq!(order(3, &[1], &[2, 3]), ["m2: stop and disable, m3: stop and disable", "m1: restart"]);
+fn hosts_that_leave_the_ensembles_which_others_keep_do_not_wait_for_each_other() {
+    let all = "\"zookeeper\", \"etcd\", \"mesos-master\"";
+    let together = with_roles(&[(1, all), (2, all), (3, all)]);
+    let apart = with_roles(&[(1, "\"zookeeper\""), (2, "\"etcd\""), (3, "\"mesos-master\"")]);
+    for (before, after) in [(&together, &apart), (&apart, &together)] {
+        assert!(comes_to_an_end(&planned(&changed(1, before, after)).1), "{after}");
+    }
 }
 
 #[test]
 fn no_server_gets_the_shorter_list_while_both_leaving_ones_run() {
-    let after = masters(&[1, 2, 3], &[4, 5]);
-    let (plans, _) = ordered(&masters(&[1, 2, 3, 4, 5], &[]), &after);
+    let (plans, _) = planned(&five_to_three(1));
     let desired = learned(&shrinking(&[1, 2, 3], &[])).desired;
     // Checks have excluded them.
     let planned = |(desired, plan)| PlannedHost { desired, plan: Some(plan) };
     let mut hosts: Vec<PlannedHost<'_>> = desired.iter().zip(&plans).map(planned).collect();
     (hosts[3].plan, hosts[4].plan) = (None, None);
-    let graph = plan::graph(&hosts, Rollout::default());
+    let graph = rollout::graph(&hosts, Rollout::default());
     let restarts = |node: &&Node| {
         node.steps
             .iter()
@@ -245,8 +196,7 @@ fn the_spare_waits_for_no_server_that_waits_for_its_mirror() {
     bench.desired[1].set_mirrors(Mirrors { role, servers: vec!["10.0.0.5:8008".to_owned()] });
     bench.facts("m2").packages.remove("zookeeper");
     stop(&mut bench, "m2", "enabled");
-    let (plans, graph) = planned(&bench);
-    assert_eq!(rounds(&plans, &graph).remove(&usize::MAX), None);
+    assert!(comes_to_an_end(&planned(&bench).1));
 }
 
 /// Five masters, of which `stay` keep their role, and these are empty.
@@ -277,11 +227,9 @@ fn shrinking(stay: &[u8], empty: &[u8]) -> Bench {
 #[test]
 fn an_emptied_member_is_repaired_with_the_old_members_before_others_leave() {
     let repair = |bench: &Bench| {
-        let hosts = bench.cluster.hosts.iter();
-        let facts = hosts.map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
-        let deferred = Repair::needed(&bench.cluster, &facts).into_iter().flat_map(|repair| repair.deferred);
-        let learned = cluster::membership::learned(&bench.cluster, &facts).unwrap();
-        let of = |role: &str| learned.ensemble(role).unwrap();
+        let round = bench.round();
+        let deferred = bench.cluster.hosts.iter().map(|host| &host.name).filter(|host| round.defers(host));
+        let of = |role: &str| &round.ensembles[role];
         format!(
             "deferred {:?}, servers {:?}, quorum {}, {} leave etcd",
             deferred.map(|host| host.to_string()).collect::<Vec<_>>().join(" "),
@@ -356,10 +304,9 @@ fn an_ensemble_that_has_lost_all_data_begins_anew_with_a_warning() {
 
 /// The hosts as they are rendered with the existing members.
 fn learned(bench: &Bench) -> Bench {
-    let facts =
-        bench.cluster.hosts.iter().map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
-    let learned = Bench::of(cluster::membership::learned(&bench.cluster, &facts).unwrap());
-    Bench { facts: bench.facts.clone(), ..learned }
+    let mut cluster = bench.cluster.clone();
+    cluster.ensembles = bench.round().ensembles;
+    Bench { facts: bench.facts.clone(), ..Bench::of(cluster) }
 }
 
 #[test]
@@ -395,15 +342,12 @@ fn an_interrupted_shrink_goes_on_with_its_spare() {
     // No file has the old list, with which the leader still runs.
     bench.fact("m1", "zookeeper_member", &format!("member follower number=1{}", list(3)));
     bench.fact("m3", "zookeeper_member", &format!("member leader outdated number=3{}", list(3)));
-    assert_eq!(
-        learned(&bench).cluster.ensemble("zookeeper").unwrap().spare.as_ref().unwrap().0.as_str(),
-        "m5"
-    );
+    assert_eq!(bench.round().ensembles["zookeeper"].leaves_last.as_ref().unwrap().0.as_str(), "m5");
 }
 
 #[test]
 fn there_is_no_spare_beside_a_leaving_server_that_may_come_back() {
-    let has_spare = |bench: &Bench| learned(bench).cluster.ensemble("zookeeper").unwrap().spare.is_some();
+    let has_spare = |bench: &Bench| bench.round().ensembles["zookeeper"].leaves_last.is_some();
     let mut bench = shrinking(&[1, 2, 3], &[]);
     assert!(has_spare(&bench));
     bench.facts("m4").receipt = None;
@@ -417,7 +361,7 @@ fn a_server_that_an_interrupted_run_has_started_is_not_stopped_again() {
         let said = format!("member follower outdated number={number} 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3");
         bench.fact(&format!("m{number}"), "zookeeper_member", if number > 3 { "empty" } else { &said });
     }
-    let servers = |bench: &Bench| learned(bench).cluster.ensemble("zookeeper").unwrap().members.len();
+    let servers = |bench: &Bench| bench.round().ensembles["zookeeper"].members.len();
     assert_eq!(servers(&bench), 3, "the restarts may be those for the third server");
     let unit: model::UnitName = "zookeeper.service".parse().unwrap();
     let facts = bench.facts("m4");

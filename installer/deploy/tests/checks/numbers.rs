@@ -12,7 +12,7 @@ fn a_member_that_is_listed_under_another_address_is_no_stranger() {
         }
         let facts =
             bench.cluster.hosts.iter().map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
-        let mut all = cluster::membership::Membership::all(&bench.cluster, &facts);
+        let mut all = cluster::ensemble::Roster::all(&bench.cluster, &facts).into_iter();
         let ensemble = all.find(|ensemble| ensemble.role.name.as_str() == role).unwrap();
         ensemble.leaving().into_iter().map(|known| known.address.clone()).collect::<Vec<_>>()
     };
@@ -59,11 +59,7 @@ fn a_member_keeps_its_number() {
         Bench::with(&INVENTORY.replace(first, &hosts.concat()))
     };
     let numbers = |bench: &Bench| {
-        let facts =
-            bench.cluster.hosts.iter().map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
-        let learned = cluster::membership::learned(&bench.cluster, &facts);
-        let cluster = learned.as_ref().unwrap_or(&bench.cluster);
-        cluster.ensemble("zookeeper").unwrap().members.iter().map(|member| member.number).collect::<Vec<_>>()
+        bench.round().ensembles["zookeeper"].members.iter().map(|member| member.number).collect::<Vec<_>>()
     };
     // The first of three members died and was replaced by another host, which gets the free
     // number. The others keep theirs.
@@ -102,11 +98,7 @@ fn a_member_keeps_its_number() {
     // stopped member stays a member.
     let mut bench = with(&["m1", "m2", "m3"].map(|host| of(host, "")));
     let new = |bench: &Bench| {
-        let facts =
-            bench.cluster.hosts.iter().map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
-        let learned = cluster::membership::learned(&bench.cluster, &facts);
-        let names = learned.iter().flat_map(|cluster| &cluster.ensemble("zookeeper").unwrap().new);
-        names.map(ToString::to_string).collect::<Vec<_>>()
+        bench.round().ensembles["zookeeper"].new.iter().map(ToString::to_string).collect::<Vec<_>>()
     };
     let three = "1@10.0.0.1 2@10.0.0.2 3@10.0.0.3";
     bench.fact("m1", "zookeeper_member", "member leader number=1");

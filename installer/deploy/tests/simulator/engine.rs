@@ -69,13 +69,15 @@ impl Inventory {
         let templates = TEMPLATES.get_or_init(|| Templates::load(&Data::built_in(), &cluster.roles).unwrap());
         // Hundreds of runs render the same few lists of members.
         let known: Mutex<BTreeMap<String, Vec<Arc<DesiredHost>>>> = Mutex::default();
-        let render: Box<Render> = Box::new(move |cluster| {
-            let render = || render::render(cluster, templates).unwrap().into_iter().map(reduced).collect();
-            Ok(known.lock().unwrap().entry(format!("{:?}", cluster.ensembles)).or_insert_with(render).clone())
+        let render: Box<Render> = Box::new(move |cluster, round| {
+            let render = || {
+                render::render_round(cluster, round, templates).unwrap().into_iter().map(reduced).collect()
+            };
+            Ok(known.lock().unwrap().entry(format!("{round:?}")).or_insert_with(render).clone())
         });
         let names = checks::all(&cluster.roles).into_iter().map(|check| check.name);
         let skip = names.filter(|name| !CHECKS.contains(&name.as_str()) || skipped.contains(&name.as_str()));
-        Self { skip: skip.collect(), desired: render(&cluster).unwrap(), render, cluster }
+        Self { skip: skip.collect(), desired: render(&cluster, &cluster.ensembles).unwrap(), render, cluster }
     }
 
     /// Runs `apply` with one thread, so that the order of steps is the same each time.

@@ -18,7 +18,7 @@ use super::{Templates, former_names, mirrors, system};
 use crate::desired::{
     DesiredHost, DesiredPackage, FlagFolder, HostFact, ManagedBlock, ManagedFile, ManagedUnit, Text,
 };
-use crate::resolve::{Cluster, ClusterContext, ClusterHost, HostContext};
+use crate::resolve::{Cluster, ClusterContext, ClusterHost, Ensembles, HostContext};
 use crate::roles::requires::Requirement;
 use crate::roles::verify::VerifyRule;
 use crate::roles::{Role, RoleFlagFolder, applies};
@@ -95,6 +95,24 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
     }
     units::add_left(cluster, &mut hosts);
     mistakes.or(hosts)
+}
+
+/// Renders all hosts with the members of one round of a change.
+///
+/// # Errors
+/// All mistakes on all hosts.
+pub fn render_round(
+    cluster: &Cluster,
+    round: &Ensembles,
+    templates: &Templates,
+) -> Result<Vec<DesiredHost>, Mistakes> {
+    let mut seen = Cluster { ensembles: round.clone(), ..cluster.clone() };
+    for host in &mut seen.hosts {
+        for (role, number) in &mut host.numbers {
+            *number = round.get(role).and_then(|it| it.number(&host.name)).unwrap_or(*number);
+        }
+    }
+    render(&seen, templates)
 }
 
 /// `exports` in the context: the cluster's exports and this host's.

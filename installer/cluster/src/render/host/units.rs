@@ -39,9 +39,13 @@ pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
         for (unit, list) in known.iter().filter(|(unit, _)| !host.roles.contains(&unit.role)) {
             let here = |check: &HealthCheck| HealthCheck { address: host.address, ..check.clone() };
             let health = unit.health.iter().map(here).collect();
-            let spare = cluster.ensemble(unit.role.as_str()).and_then(|ensemble| ensemble.spare.as_ref());
-            let spare = spare.filter(|(name, _)| unit.quorum && *name == host.host).map(|(_, spare)| *spare);
-            host.left.push(ManagedUnit { health, spare, ..unit.clone() });
+            let ensemble = cluster.ensemble(unit.role.as_str());
+            let last = ensemble.and_then(|ensemble| ensemble.leaves_last.as_ref());
+            let leaves_last =
+                last.filter(|(name, _)| unit.quorum && *name == host.host).map(|(_, last)| *last);
+            if ensemble.is_none_or(|ensemble| !ensemble.strangers.contains(&host.host)) {
+                host.left.push(ManagedUnit { health, leaves_last, ..unit.clone() });
+            }
             host.facts.extend(list.clone());
         }
         host.left.shrink_to_fit();
@@ -82,12 +86,8 @@ impl<'a> Work<'_, 'a> {
             reads,
             needs: self.needs(role, &read),
             quorum: unit.quorum,
-            leaves_stopped: role.ensemble.as_ref().is_some_and(|ensemble| ensemble.leaves_stopped),
-            spare: None,
-            counts_majority: role.requires.iter().any(|requirement| {
-                let majority = requirement.majority.as_ref();
-                majority.is_some_and(|majority| majority.of.value == role.name && majority.file.is_some())
-            }),
+            protocol: role.protocol(),
+            leaves_last: None,
             rolling: unit.rolling,
             leader: unit.leader.as_ref().map(|sign| sign.replace("{host}", self.host.name.as_str())),
             leader_has: unit.leader_has.clone(),

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::{Action, HostPlan, Payload};
 use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
+use crate::plan::{Action, HostPlan, Payload};
 use crate::resolve::majority;
 use model::{HostName, UnitName};
 
@@ -18,13 +18,13 @@ struct Peers {
     /// Checks that the unhealthy members listen, as they do while they look for a leader.
     listening: Vec<HealthCheck>,
     /// The health checks of the leaving member that keeps its vote.
-    spare: Vec<HealthCheck>,
-    /// Whether the spare is sure to run during the restarts. It stops earlier if they wait for another service of its host.
-    is_spare_lasting: bool,
+    last: Vec<HealthCheck>,
+    /// Whether it is sure to run during the restarts. It stops earlier if they wait for another service of its host.
+    is_last_sure: bool,
 }
 
 /// Gives each restart of a member, and the files that wait for it, the health checks of the others, which must pass before.
-/// The wait before a member leaves gets those of the remaining ones and of the spare. Without a majority of healthy members
+/// The wait before a member leaves gets those of the remaining ones and of the one that leaves last. Without a majority of healthy members
 /// there is nothing to preserve.
 ///
 /// `hosts` have the addresses at which others reach them; their services may listen at another one.
@@ -44,10 +44,10 @@ pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) 
                 quorum.healthy.push((desired.host.clone(), checks(unit)));
             }
         }
-        let votes = |unit: &&ManagedUnit| unit.spare.is_some_and(|spare| spare.preparation.is_some());
+        let votes = |unit: &&ManagedUnit| unit.leaves_last.is_some_and(|last| last.preparation.is_some());
         for unit in desired.left.iter().filter(votes) {
             let quorum = quorums.entry(unit.name.clone()).or_default();
-            (quorum.spare, quorum.is_spare_lasting) = (checks(unit), desired.units.is_empty());
+            (quorum.last, quorum.is_last_sure) = (checks(unit), desired.units.is_empty());
         }
     }
     for (_, desired, plan) in hosts {
@@ -63,8 +63,8 @@ pub fn wait_for_others(hosts: &mut [(IpAddr, Arc<DesiredHost>, &mut HostPlan)]) 
                         (is_left, quorums.get(&wait.unit), wait.managed.get())
                         && let Some(mut all) = peers.without(&desired.host, own)
                     {
-                        let spare = peers.spare.iter().filter(|_| own.spare.is_none());
-                        all.health.extend(spare.chain(&own.health).cloned());
+                        let last = peers.last.iter().filter(|_| own.leaves_last.is_none());
+                        all.health.extend(last.chain(&own.health).cloned());
                         wait.managed = Payload::new(all);
                     }
                     continue;
@@ -86,10 +86,10 @@ impl Peers {
     /// The unit with the health checks of the other members; `None` if there are none, or no majority.
     fn without(&self, own: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let others = self.healthy.iter().filter(|(host, _)| host != own);
-        // An unhealthy member may be what the spare is waiting for.
+        // An unhealthy member may be what the leaving one is waiting for.
         let is_healthy = self.healthy.iter().any(|(host, _)| host == own);
-        let spare = self.spare.iter().filter(|_| is_healthy && self.is_spare_lasting);
-        let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks).chain(spare).cloned().collect();
+        let last = self.last.iter().filter(|_| is_healthy && self.is_last_sure);
+        let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks).chain(last).cloned().collect();
         let is_needed = self.healthy.len() >= majority(self.members) && !health.is_empty();
         is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })
     }

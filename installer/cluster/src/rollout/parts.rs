@@ -2,49 +2,32 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Action, HostPlan};
 use crate::desired::{DesiredHost, ManagedUnit, Rolling};
+use crate::ensemble::{Move, Voters};
+use crate::plan::{Action, HostPlan, restarts};
 use model::{RoleName, UnitName};
 
-/// The phases of a unit's work, in order.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum PartKind {
-    /// The stop on a host that has lost the role.
-    Leave,
-    /// The steps after which a leaving member that keeps its vote follows a remaining one.
-    Spare,
-    /// The stop of that member, after the restarts of the remaining ones.
-    LeaveLast,
-    /// The settings before a start.
-    Set,
-    /// The start of a unit that is not running.
-    Start,
-    /// A restart that takes no vote from a majority.
-    Again,
-    /// The wait for a healthy unit.
-    Wait,
-    /// A restart within the limits of the role: a majority of an ensemble, or `agents_at_once`, keeps running.
-    Roll,
-    /// The start of a new member, with the wait for it, after the running ones know of the larger majority.
-    Join,
-    /// A setting that the running unit itself stores.
-    SetLater,
+/// The units of all hosts by name. A role has the same `needs` on every host.
+pub(super) type Units<'a> = BTreeMap<&'a UnitName, &'a ManagedUnit>;
+
+pub(super) fn units_of<'a>(hosts: impl Iterator<Item = &'a DesiredHost>) -> Units<'a> {
+    hosts.flat_map(|host| &host.units).map(|unit| (&unit.name, unit)).collect()
 }
 
 /// Steps that run as a whole.
 pub(super) struct Part<'a> {
     /// The unit, or the units that are restarted together.
     pub(super) units: Vec<&'a ManagedUnit>,
-    pub(super) kind: PartKind,
+    pub(super) kind: Move,
     pub(super) steps: Vec<usize>,
     /// Whether the host is out of service once for all restarts of the part.
-    pub(super) is_together: bool,
+    is_together: bool,
 }
 
 /// The order of the parts, the same on all hosts: otherwise two of them could wait for each other.
 pub(super) struct Order<'a> {
     /// How many needs lie below each role.
-    pub(super) levels: BTreeMap<&'a RoleName, usize>,
+    levels: BTreeMap<&'a RoleName, usize>,
     /// The roles of units that restart through the window `agents_at_once`. A host restarts them together, so that it is out of
     /// service once.
     pub(super) together: BTreeSet<&'a RoleName>,
@@ -53,7 +36,7 @@ pub(super) struct Order<'a> {
 }
 
 impl<'a> Order<'a> {
-    pub(super) fn new(units: &BTreeMap<&'a UnitName, &'a ManagedUnit>) -> Self {
+    pub(super) fn new(units: &Units<'a>) -> Self {
         let levels = levels(units);
         let is_rolling = |unit: &&&ManagedUnit| unit.rolling == Rolling::AgentsAtOnce && !unit.quorum;
         let together: BTreeSet<&RoleName> =
@@ -78,7 +61,7 @@ impl<'a> Order<'a> {
         self.together.iter().copied().max_by_key(|role| (self.level(role), *role))
     }
 
-    fn level(&self, role: &RoleName) -> usize {
+    pub(super) fn level(&self, role: &RoleName) -> usize {
         self.levels.get(role).copied().unwrap_or(0)
     }
 
@@ -88,23 +71,17 @@ impl<'a> Order<'a> {
         host: &'a DesiredHost,
         plan: &HostPlan,
         first: usize,
-        quorum_is_lost: impl Fn(&ManagedUnit) -> bool,
-        majority_is_raised: impl Fn(&ManagedUnit) -> bool,
+        voters: &BTreeMap<&UnitName, Voters<'_>>,
     ) -> Vec<Part<'a>> {
-        let restarts: BTreeSet<&UnitName> = plan.steps[first..]
-            .iter()
-            .filter_map(|step| match &step.action {
-                Action::Restart(restart) => Some(&restart.unit),
-                _ => None,
-            })
-            .collect();
+        let is_restarted =
+            |unit: &ManagedUnit| plan.steps[first..].iter().any(|step| restarts(step, &unit.name));
         let is_together = |unit: &ManagedUnit| self.together.contains(&unit.role);
-        let is_away = host.units.iter().any(|unit| is_together(unit) && restarts.contains(&unit.name));
+        let is_away = host.units.iter().any(|unit| is_together(unit) && is_restarted(unit));
         let mut together =
-            Part { units: Vec::new(), kind: PartKind::Roll, steps: Vec::new(), is_together: true };
+            Part { units: Vec::new(), kind: Move::Restart, steps: Vec::new(), is_together: true };
         let mut parts = Vec::new();
         for unit in &host.units {
-            let mut part = |kind: PartKind, steps: Vec<usize>| {
+            let mut part = |kind: Move, steps: Vec<usize>| {
                 if !steps.is_empty() {
                     parts.push(Part { units: vec![unit], kind, steps, is_together: false });
                 }
@@ -113,25 +90,24 @@ impl<'a> Order<'a> {
                 .filter(|step| plan.steps[*step].action.starts_unit() == Some(&unit.name))
                 .peekable();
             let is_set = |step: &usize| matches!(plan.steps[*step].action, Action::Set(_));
-            part(PartKind::Set, std::iter::from_fn(|| steps.next_if(is_set)).collect());
+            part(Move::Prepare, std::iter::from_fn(|| steps.next_if(is_set)).collect());
             let (later, steps): (Vec<usize>, Vec<usize>) = steps.partition(is_set);
-            part(PartKind::SetLater, later);
-            let restarts = restarts.contains(&unit.name);
-            let joins = unit.first_start.as_ref().is_some_and(|first| first.anew);
+            part(Move::Configure, later);
+            let kind =
+                voters[&unit.name].start(unit, is_restarted(unit), plan.unhealthy.contains(&unit.name));
             if is_away && is_together(unit) {
                 if !steps.is_empty() {
                     together.units.push(unit);
                     together.steps.extend(steps);
                 }
-            } else if restarts && !(unit.quorum && quorum_is_lost(unit)) {
-                part(PartKind::Roll, steps);
-            } else if joins && majority_is_raised(unit) {
-                part(PartKind::Join, steps);
+            } else if matches!(kind, Move::Restart | Move::Join) {
+                part(kind, steps);
             } else {
+                // Members become healthy only together, so a start and its wait are apart.
                 let is_wait = |step: &usize| matches!(plan.steps[*step].action, Action::AwaitHealthy(_));
                 let (waits, starts): (Vec<usize>, Vec<usize>) = steps.into_iter().partition(is_wait);
-                part(if restarts { PartKind::Again } else { PartKind::Start }, starts);
-                part(PartKind::Wait, waits);
+                part(kind, starts);
+                part(Move::AwaitHealthy, waits);
             }
         }
         together.steps.sort_unstable();
@@ -146,10 +122,7 @@ impl<'a> Order<'a> {
 }
 
 /// All roles that a unit relies on, directly or indirectly.
-pub(super) fn relies_on<'a>(
-    unit: &'a ManagedUnit,
-    units: &BTreeMap<&'a UnitName, &'a ManagedUnit>,
-) -> BTreeSet<&'a RoleName> {
+pub(super) fn relies_on<'a>(unit: &'a ManagedUnit, units: &Units<'a>) -> BTreeSet<&'a RoleName> {
     let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(&unit.needs));
     while let Some(role) = open.pop() {
         if found.insert(role) {
@@ -160,7 +133,7 @@ pub(super) fn relies_on<'a>(
 }
 
 /// How many needs lie below each role, at the longest.
-pub(super) fn levels<'a>(units: &BTreeMap<&'a UnitName, &'a ManagedUnit>) -> BTreeMap<&'a RoleName, usize> {
+pub(super) fn levels<'a>(units: &Units<'a>) -> BTreeMap<&'a RoleName, usize> {
     let mut levels: BTreeMap<&RoleName, usize> = BTreeMap::new();
     // The roles were checked for cycles, so as many rounds as units are sufficient.
     for _ in 0..units.len() {

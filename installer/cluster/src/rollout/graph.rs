@@ -94,7 +94,9 @@ pub struct Window {
 }
 
 impl Graph {
-    pub(super) fn push(&mut self, host: usize, steps: Vec<usize>, after: Option<NodeId>) -> NodeId {
+    /// Adds a node behind the last one of its host. The nodes of a host are added in a row.
+    pub(super) fn push(&mut self, host: usize, steps: Vec<usize>) -> NodeId {
+        let after = self.nodes.len().checked_sub(1).filter(|id| self.nodes[*id].host == host);
         self.nodes.push(Node { host, steps, after, gates: Vec::new(), window: None, if_leader: None });
         self.nodes.len() - 1
     }
@@ -124,8 +126,13 @@ impl Graph {
         false
     }
 
-    pub(super) fn push_window(&mut self, window: Window) -> usize {
-        self.windows.push(window);
-        self.windows.len() - 1
+    /// Has nodes wait for gates. Several units may share a node, and a gate.
+    pub(super) fn hold(&mut self, nodes: &[NodeId], gates: impl IntoIterator<Item = GateId>) {
+        for gate in gates {
+            for id in nodes {
+                let known = &mut self.nodes[*id].gates;
+                known.extend((!known.contains(&gate)).then_some(gate));
+            }
+        }
     }
 }

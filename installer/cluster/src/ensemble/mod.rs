@@ -1,0 +1,64 @@
+//! Decides how the members of ensembles change.
+//!
+//! ```text
+//! facts → Roster → decide → Round → render → plan → Voters::stages → rollout → execute → facts …
+//! ```
+//!
+//! The inventory has the desired members, and a [`Roster`] the existing ones. A [`Round`] is one plan of a run, and [`Stage`]s are
+//! its order. Each protocol has a file with its order and its refusals: `shared_list`, `own_lists` and `fixed_quorum`.
+
+mod fixed_quorum;
+mod own_lists;
+mod refusal;
+mod repair;
+mod report;
+mod roster;
+mod round;
+mod shared_list;
+mod stage;
+
+pub use own_lists::departure;
+pub use refusal::Refusal;
+pub use report::has_joined;
+pub use roster::{Roster, in_receipt};
+pub use round::{Round, decide};
+pub use stage::{After, Move, Stage, Voters};
+
+use crate::desired::{ManagedUnit, Protocol};
+
+impl Voters<'_> {
+    /// The order of the moves of a unit across its hosts. `count` gives the number of hosts that make a move.
+    pub fn stages(&self, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
+        // The healthy members may be a quorum only together.
+        let otherwise = "another member is not healthy and did not recover, so this one is left running";
+        let healed = Stage(&[Move::Restart], After::Done(&[Move::Heal], otherwise));
+        let is_fixed = matches!(self.unit.protocol, Protocol::FixedQuorum { .. });
+        let growth = if is_fixed { fixed_quorum::stages(self) } else { Vec::new() };
+        let is_shared = is_removed_first(self.unit);
+        let shrink = if is_shared { shared_list::stages() } else { own_lists::stages(self, count) };
+        let healed = self.unit.quorum.then_some(healed);
+        healed.into_iter().chain(growth).chain(shrink).chain(self.keep_quorum(count)).collect()
+    }
+}
+
+/// Whether the others remove a leaving member while it runs. Otherwise it stops before they do.
+pub fn is_removed_first(unit: &ManagedUnit) -> bool {
+    !unit.protocol.leaves_stopped()
+}
+
+impl Roster<'_> {
+    /// Why the members cannot be changed to those of the inventory. There must be existing ones.
+    pub fn refusal(&self) -> Option<Refusal> {
+        refusal::several_moved(self).or_else(|| {
+            let about = self.joining().into_iter().next();
+            let about = about.or_else(|| self.leaving().first().and(self.old().first().copied()))?;
+            let remedy = |service| match self.protocol {
+                Protocol::SharedList => shared_list::refuses(self, service),
+                Protocol::OwnLists => own_lists::refuses(self, service),
+                Protocol::FixedQuorum { .. } => fixed_quorum::refuses(self),
+            };
+            let remedy = crate::components::with_known_limits(&self.role.name).and_then(remedy);
+            refusal::alone(self, about).or_else(|| Some(refusal::not_this_change(self, about, remedy?)))
+        })
+    }
+}

@@ -1,0 +1,137 @@
+//! Each server has its own list of all servers and reads it at its start, as in ZooKeeper.
+//!
+//! Two lists can be in use at the same time only if each majority of one shares a server with each majority of the other.
+//!
+//! **Three to five** takes two rounds with one new server each. It starts first; then the others restart with the longer list. From
+//! one server to three, `db.autocreate=false` gives only one of the new servers a vote, so there is no majority without the old one.
+//!
+//! **Five to three** takes one round, see [`stages`]. Three of five servers have no majority while one of them restarts. So one of
+//! the leaving servers, the spare, keeps its vote until the end. Only four servers run then, and so any two majorities share one.
+
+use super::report::Report;
+use super::roster::{Former, Roster, State, list, names};
+use super::stage::Move::{AwaitHealthy, HandOver, Leave, LeaveLast, Restart, RestartAtOnce, Start};
+use super::stage::{After, Move, Stage, Voters, remaining_are_ready};
+use crate::desired::{LeavesLast, ManagedUnit, Preparation};
+use crate::resolve::{ListedMember, Member, majority};
+use model::HostName;
+
+/// The order of a shrink. Without a spare, all leaving servers stop in the first stage.
+pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
+    let still_runs = "a member that leaves could not be stopped, so this one keeps its list of members";
+    let others_have_left = || match voters.last {
+        // One without a plan would be a majority with the spare and a server with the old list.
+        Some(spare) if count(Leave) < spare.stopped_before => After::Never(still_runs.to_owned()),
+        _ => After::Done(&[Leave], still_runs),
+    };
+    let not_started = "a remaining member could not be started, so this one keeps running";
+    let not_ready = "the leaving member that keeps its vote is not ready, so this one is left running";
+    vec![
+        // 1. The leaving servers stop, except for the spare.
+        Stage(&[Leave], remaining_are_ready()),
+        // 2. The spare hands the leadership over to a remaining server. The election needs all of them.
+        Stage(&[HandOver], others_have_left()),
+        Stage(&[HandOver], After::Ready(&[Start, RestartAtOnce], not_started)),
+        // 3. The remaining servers restart with their new list, one at a time and the leader last.
+        Stage(&[Restart], After::Done(&[HandOver], not_ready)),
+        Stage(Move::STARTS, others_have_left()),
+        // 4. The spare stops.
+        Stage(&[LeaveLast], remaining_are_ready()),
+    ]
+}
+
+/// The steps of a member on a host that has lost the role, with their reasons. It stops while it is healthy: then the others have
+/// all its data.
+pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Move, &'static str)] {
+    const STOP: (Move, &str) = (Leave, "no role of this host requires it any more");
+    const VOTE: (Move, &str) = (AwaitHealthy, "it has a vote while the remaining members restart");
+    const LAST: (Move, &str) = (LeaveLast, "the remaining members have their new list then");
+    let Some(unit) = unit.filter(|unit| unit.protocol.leaves_stopped()) else { return &[STOP] };
+    match (unit.leaves_last.map(|spare| spare.preparation), is_running) {
+        (None, true) => &[(AwaitHealthy, "the other members have its data then"), STOP],
+        (None, false) => &[STOP],
+        (Some(None), _) => &[LAST],
+        (Some(Some(_)), false) => &[(Start, "an interrupted run did not complete its restart"), VOTE, LAST],
+        (Some(Some(Preparation::Follow)), true) => &[VOTE, LAST],
+        (Some(Some(Preparation::StepDown)), true) => {
+            &[(HandOver, "a leaving member leads, and a remaining one is to be elected"), VOTE, LAST]
+        }
+    }
+}
+
+/// The spare with its host; none if the leaving servers all stop before the others restart.
+pub(super) fn leaves_last(roster: &Roster<'_>) -> Option<(HostName, LeavesLast)> {
+    // A single server takes no followers, and a new one has the vote of the server that it replaces.
+    let is_of_use = roster.changes_by_one() && roster.seats.len() > 1 && roster.with(State::New).is_empty();
+    let can_restart = roster.unreachable().is_empty() && roster.old().len() >= roster.wanted.quorum;
+    if !(is_of_use && can_restart && roster.protocol.leaves_stopped()) {
+        return None;
+    }
+    let listed = roster.known().into_iter().filter(|known| !roster.is_wanted(known));
+    // A leaving server on an unreachable host may come back, and form a second majority with the spare.
+    let leaving = listed.map(|known| roster.former.iter().find(|former| known.is_on(former.host)));
+    let leaving: Vec<&Former<'_>> = leaving.collect::<Option<_>>()?;
+    let any = |is_it: fn(&Report) -> bool| roster.reports().any(|(_, report)| is_it(report));
+    if leaving.is_empty() {
+        // A server has the new list in its file, and runs with the old one. Any host can claim to be its spare, so none waits for it.
+        let mut running = roster.former.iter().filter(|former| former.may_run && any(|it| it.is_outdated));
+        let (Some(spare), None) = (running.next(), running.next()) else { return None };
+        return Some((spare.host.name.clone(), LeavesLast { stopped_before: 0, preparation: None }));
+    }
+    // Elections prefer the highest number. If the leader is the spare, a single election makes it a follower.
+    let last = |is_it: fn(&&&Former<'_>) -> bool| leaving.iter().rfind(is_it);
+    let spare = last(|former| former.is_running).or_else(|| last(|former| former.is_between_starts))?;
+    let follow = any(|report| report.leads).then_some(Preparation::Follow);
+    let preparation = follow.or(any(|report| report.serves).then_some(Preparation::StepDown));
+    let others = leaving.iter().filter(|former| former.may_run && former.host.name != spare.host.name);
+    Some((spare.host.name.clone(), LeavesLast { stopped_before: others.count(), preparation }))
+}
+
+/// The new servers that join in later rounds.
+pub(super) fn deferred<'a>(roster: &Roster<'a>) -> Vec<&'a Member> {
+    let (old, new) = (roster.old(), roster.with(State::New));
+    if !roster.changes_by_one() || old.len() < 2 {
+        return Vec::new();
+    }
+    // A run starts a server only beside settled ones, so their pending restarts are those for this server.
+    let is_begun = roster.seats.iter().any(|seat| seat.is_started && new.first() == Some(&seat.member));
+    let is_settled = |it: &Report| (is_begun || !it.is_outdated) && old.iter().all(|member| it.lists(member));
+    let is_settled = roster.trusted().into_iter().all(is_settled) && roster.with(State::Emptied).is_empty();
+    new.into_iter().skip(usize::from(is_settled)).collect()
+}
+
+/// The remedy for a change that is not safe.
+pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
+    let (old, joining, leaving) = (roster.old().len(), roster.joining(), roster.leaving());
+    let (new, unhealthy) = (roster.with(State::New).len(), roster.with(State::Unhealthy));
+    // A server that is in the lists already has no vote until it has the data, so the run only has to give the others their
+    // majority. The only server with data may be waiting for it, after an interrupted growth.
+    let can_recover = roster.unreachable().is_empty() && (old == 1 || old >= roster.wanted.quorum);
+    let grows = new > deferred(roster).len();
+    if !unhealthy.is_empty() && !joining.is_empty() && (grows || !can_recover) {
+        return Some(format!("Repair {} first: new servers copy its data.", names(&unhealthy)));
+    }
+    // Each write is stored on a majority of a list. Disabled servers have no writes of their own: a run stops a server only
+    // while the remaining ones are healthy.
+    let is_disabled =
+        |it: &ListedMember| roster.former.iter().any(|former| !former.may_run && it.is_on(former.host));
+    let lost: Vec<&ListedMember> = leaving.iter().copied().filter(|known| !is_disabled(known)).collect();
+    let is_gone =
+        |known: &&ListedMember| lost.contains(known) || joining.iter().any(|member| known.is(member));
+    let is_outvoted =
+        |(_, it): (_, &Report)| it.knows.iter().filter(is_gone).count() >= majority(it.knows.len());
+    if unhealthy.len() == old && !joining.is_empty() && !lost.is_empty() && roster.reports().any(is_outvoted)
+    {
+        let lost = list(lost.iter().map(|known| &known.address));
+        return Some(format!(
+            "Start {service} on {lost}: the latest writes may be only there. To go on without them, add `--skip-check membership`."
+        ));
+    }
+    let remedy = match (old, new, leaving.len()) {
+        // Removed servers were stopped one after another (check `left-members`), so the others have all data.
+        (_, 0, _) | (1, 2, 0) | (2.., 1, 1) | (2.., _, 0) => return None,
+        (1, _, 0) => "Grow to three servers first, and from there by two at a time.",
+        _ => "Replace one server at a time, and neither add nor take out others in the same run.",
+    };
+    Some(remedy.to_owned())
+}

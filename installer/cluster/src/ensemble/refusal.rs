@@ -1,0 +1,155 @@
+//! The states in which no protocol changes members.
+
+use std::collections::BTreeMap;
+
+use super::own_lists;
+use super::report::Report;
+use super::roster::{Roster, Seat, State, list, names};
+use crate::resolve::{Member, majority};
+use model::HostName;
+
+/// Why a run must not change an ensemble.
+#[derive(Debug)]
+pub struct Refusal {
+    /// The host that it is reported for.
+    pub host: HostName,
+    /// The observation.
+    pub seen: String,
+    /// What the operator can do.
+    pub remedy: String,
+}
+
+fn refusal(about: &Member, seen: String, remedy: impl Into<String>) -> Refusal {
+    Refusal { host: about.name.clone(), seen, remedy: remedy.into() }
+}
+
+impl Roster<'_> {
+    /// The contradictions among the members, and between their numbers and the inventory's.
+    pub fn conflicts(&self) -> Vec<Refusal> {
+        let renumbered = |seat: &Seat<'_>| {
+            let (role, has) = (&self.role.name, self.own_number(seat)?);
+            let given = self.given(seat.host).filter(|given| *given != has)?;
+            let seen = format!("it is number {has} of {role}, and the inventory would make it {given}");
+            let remedy = format!("Give it the number {has}: a member keeps its number as long as it lives.");
+            Some(refusal(seat.member, seen, remedy))
+        };
+        split(self).into_iter().chain(self.seats.iter().filter_map(renumbered)).collect()
+    }
+
+    /// The refusal of a mission that cannot change members, if they are not the inventory's.
+    pub fn other_members(&self) -> Option<Refusal> {
+        let (unreachable, leaving) = (self.unreachable(), self.leaving());
+        let new = self.joining().into_iter().filter(|member| !unreachable.contains(member));
+        let witnesses = self.reports().filter(|(_, report)| {
+            report.quorum.is_some_and(|quorum| usize::from(quorum) != self.wanted.quorum)
+                || report.knows.iter().any(|known| leaving.contains(&known))
+        });
+        let about = new.chain(self.moved.clone()).chain(witnesses.map(|(member, _)| member)).next()?;
+        let remedy = "Run `apply`, which changes members one after another: with earlier files the ensemble could split.";
+        Some(refusal(about, format!("{} has other members than the inventory", self.role.name), remedy))
+    }
+
+    /// The refusal to stop the running members on the `leaving` hosts, if the remaining ones cannot do without them.
+    pub fn still_needs(&self, leaving: &[&HostName], planned: &[&HostName]) -> Option<Refusal> {
+        let (host, role, old) = ((*leaving.first()?).clone(), &self.role.name, self.old());
+        let has_lists = self.protocol.leaves_stopped();
+        // The last one stops only after all remaining members are healthy, and some may wait for their new list.
+        let is_last = own_lists::leaves_last(self)
+            .is_some_and(|(host, last)| last.stopped_before == 0 && leaving == [&host]);
+        let is_ready = |seat: &Seat<'_>| seat.report.is_some() && (is_last || seat.state != State::Unhealthy);
+        let missing = names(&self.those(|seat| !is_ready(seat) || !planned.contains(&&seat.host.name)));
+        let before = self.known().len().max(old.len() + leaving.len());
+        // Several remaining members restart one after another, and must be able to follow a leader with the old list.
+        let too_few = old.len() + 1 < majority(before) || (2..majority(before)).contains(&self.seats.len());
+        let (why, remedy) = if !missing.is_empty() {
+            let remedy = format!(
+                "Repair {missing}, and run without `--limit`. If it waits for members that were stopped, give their hosts the role \
+                 back for one run."
+            );
+            (format!("{missing} does not serve or was not asked"), remedy)
+        } else if is_last {
+            return None;
+        } else if old.is_empty() || has_lists && too_few {
+            // The last one leaves while it is healthy, which takes a majority of the old members.
+            let remedy = "Take at most two hosts away at a time, and only after new members have joined: give the others the role \
+                          back for now.";
+            (format!("only {} of {before} members would remain", old.len()), remedy.to_owned())
+        } else {
+            // A repair cannot come first, and the others are no majority of the members that they know.
+            let emptied = self.with(State::Emptied).into_iter().next();
+            let emptied = &emptied.filter(|_| has_lists && old.len() < majority(before))?.name;
+            let remedy =
+                format!("Give the leaving hosts their roles back for one run, which repairs {emptied}.");
+            (format!("{emptied} has lost its data"), remedy)
+        };
+        let seen = format!("{role} would be stopped on {}, and {why}", list(leaving));
+        Some(Refusal { host, seen, remedy })
+    }
+}
+
+pub(super) fn several_moved(roster: &Roster<'_>) -> Option<Refusal> {
+    let [first, _, ..] = roster.moved[..] else { return None };
+    let (moved, role) = (names(&roster.moved), &roster.role.name);
+    let seen = format!("{moved} have other addresses in the inventory than in the running {role} ensemble");
+    let remedy = "Change the address of one member, run `apply`, and then change the next one: with new addresses on \
+                  several of them, the members could not find one another.";
+    (roster.protocol.leaves_stopped() && !roster.with(State::Serving).is_empty())
+        .then(|| refusal(first, seen, remedy))
+}
+
+/// A single member pauses until the new ones serve with it, so all of them must be reachable.
+pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
+    let (role, unreachable) = (&roster.role.name, names(&roster.unreachable()));
+    let [Member { name, .. }] = roster.old()[..] else { return None };
+    let seen = format!(
+        "{role} runs on {name} alone and pauses until the new members serve with it, and there is no report from {unreachable}"
+    );
+    let remedy = format!("Repair {unreachable}, and run without `--limit`.");
+    (roster.protocol.leaves_stopped() && !unreachable.is_empty()).then(|| refusal(about, seen, remedy))
+}
+
+/// The refusal for the remedy of a protocol.
+pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: String) -> Refusal {
+    if roster.with(State::Serving).len() > 1 {
+        remedy += " If several members are lost for good, go on with the others first: take the lost ones out of the inventory, \
+                   run `apply` with `--skip-check quorum`, and add new members afterwards.";
+    }
+    let known = Some(list(roster.known().iter().map(|known| &known.address))).filter(|it| !it.is_empty());
+    let (role, known) = (&roster.role.name, known.as_deref().unwrap_or("none"));
+    let wanted = list(roster.wanted.members.iter().map(|member| &member.address));
+    refusal(about, format!("{role} runs with the members {known}, and the inventory has {wanted}"), remedy)
+}
+
+/// The leader and a follower of another one: neither has the other in the list that it runs with.
+fn strangers<'a>(roster: &Roster<'a>) -> Option<[&'a HostName; 2]> {
+    let reports = roster.seats.iter().filter_map(|seat| Some((seat.member, seat.report.as_ref()?)));
+    let mut serving = reports.filter(|(_, report)| report.serves && !report.is_outdated);
+    let (leader, of_leader) = serving.clone().find(|(_, report)| report.leads)?;
+    let is_stranger = |(member, report): &(&Member, &Report)| {
+        !report.leads && report.lists(member) && !report.lists(leader) && !of_leader.lists(member)
+    };
+    Some([&leader.name, &serving.find(is_stranger)?.0.name])
+}
+
+/// A split ensemble: each part may be healthy by itself.
+fn split(roster: &Roster<'_>) -> Option<Refusal> {
+    let role = &roster.role.name;
+    let mut parts: BTreeMap<&str, Vec<&Member>> = BTreeMap::new();
+    for (member, report) in roster.reports() {
+        parts.entry(report.cluster.as_deref().unwrap_or_default()).or_default().push(member);
+    }
+    parts.remove("");
+    let leaders = roster.those(|seat| seat.report.as_ref().is_some_and(|it| it.is_member && it.leads));
+    let seen = if parts.len() > 1 {
+        let parts: Vec<_> = parts.iter().map(|(id, part)| format!("{} in {id}", names(part))).collect();
+        format!("{role} is split into clusters that do not know one another: {}", parts.join("; "))
+    } else if leaders.len() > 1 {
+        format!("{role} is split: {} lead at once", names(&leaders))
+    } else {
+        let [leader, other] = strangers(roster)?;
+        format!("{role} is split: {other} serves, and it and the leader {leader} do not know each other")
+    };
+    let remedy = "Find out which part has the data that clients need, stop the service on the others, move their data away, and \
+                  run again: they join as new members.";
+    Some(refusal(roster.reports().next()?.0, seen, remedy))
+}

@@ -1,0 +1,85 @@
+//! What a host says about its membership.
+
+use std::collections::BTreeMap;
+
+use crate::resolve::{ListedMember, Member};
+use model::HostName;
+
+/// The membership of a host, from the fact in `[ensemble] member` of the role.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Report {
+    /// Whether it has data of the ensemble and is a full member.
+    pub(super) is_member: bool,
+    /// Whether it serves clients, which requires a majority.
+    pub(super) serves: bool,
+    /// Whether it leads.
+    pub(super) leads: bool,
+    /// The id of the ensemble, if it has one.
+    pub(super) cluster: Option<String>,
+    /// Its own number.
+    pub(super) number: Option<u32>,
+    /// Its own id in its list, if that is not its number.
+    pub(super) id: Option<String>,
+    /// Its list of members, including itself.
+    pub(super) knows: Vec<ListedMember>,
+    /// The ids of the members in its list by their names, if the service keeps names.
+    pub(super) ids: BTreeMap<String, String>,
+    /// Whether it uses an older list until a pending restart.
+    pub(super) is_outdated: bool,
+    /// The quorum that it was started with, if members do not know one another.
+    pub(super) quorum: Option<u16>,
+}
+
+impl Report {
+    /// Parses the fact; unknown words are ignored.
+    pub(super) fn parse(text: &str) -> Self {
+        let mut report = Self::default();
+        for word in text.split_whitespace() {
+            match word {
+                "member" => report.is_member = true,
+                "follower" => report.serves = true,
+                "leader" => (report.serves, report.leads) = (true, true),
+                "outdated" => report.is_outdated = true,
+                _ => {
+                    if let Some(id) = word.strip_prefix("cluster=") {
+                        report.cluster = Some(id.to_owned());
+                    } else if let Some(number) = word.strip_prefix("number=") {
+                        report.number = number.parse().ok();
+                    } else if let Some(quorum) = word.strip_prefix("quorum=") {
+                        report.quorum = quorum.parse().ok();
+                    } else if let Some(id) = word.strip_prefix("id=") {
+                        report.id = Some(id.to_owned());
+                    } else if let Some((id, name)) = word.split_once(':') {
+                        report.ids.insert(name.to_owned(), id.to_owned());
+                    } else if let Some((id, address)) = word.split_once('@')
+                        && id.chars().all(|c| c.is_ascii_alphanumeric())
+                        && address.parse::<HostName>().is_ok()
+                    {
+                        // Both become part of scripts, so only harmless characters are accepted.
+                        report.knows.push(ListedMember { id: id.to_owned(), address: address.to_owned() });
+                    }
+                }
+            }
+        }
+        report
+    }
+
+    /// Its own entry in its list.
+    pub(super) fn own(&self) -> Option<&ListedMember> {
+        self.entry(&self.id.clone().or_else(|| Some(self.number?.to_string()))?)
+    }
+
+    pub(super) fn entry(&self, id: &str) -> Option<&ListedMember> {
+        self.knows.iter().find(|known| known.id == id)
+    }
+
+    pub(super) fn lists(&self, member: &Member) -> bool {
+        self.knows.iter().any(|known| known.is(member))
+    }
+}
+
+/// Whether a host with this fact needs no first start. The data of a `new` member counts only if it serves.
+pub fn has_joined(fact: &str, is_new: bool) -> bool {
+    let report = Report::parse(fact);
+    report.is_member && (report.serves || !is_new)
+}

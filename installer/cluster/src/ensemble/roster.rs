@@ -1,0 +1,309 @@
+//! The existing members of an ensemble, from the reports of its hosts. A report can be outdated or a lie, so reports are outvoted.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use super::report::Report;
+use crate::desired::Protocol;
+use crate::facts::{Facts, UnitFacts};
+use crate::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
+use crate::roles::Role;
+use model::{HostName, UnitName};
+
+/// The desired and the existing members of an ensemble.
+#[derive(Debug)]
+pub struct Roster<'a> {
+    /// The role.
+    pub role: &'a Role,
+    /// The desired members.
+    pub wanted: &'a Ensemble,
+    pub(super) cluster: &'a Cluster,
+    pub(super) protocol: Protocol,
+    /// The hosts of the desired members.
+    pub(super) seats: Vec<Seat<'a>>,
+    /// The hosts without the role whose receipts have it.
+    pub(super) former: Vec<Former<'a>>,
+    /// The members that are listed with another IP address than the inventory's.
+    pub(super) moved: Vec<&'a Member>,
+}
+
+/// A desired member.
+#[derive(Debug)]
+pub(super) struct Seat<'a> {
+    pub(super) host: &'a ClusterHost,
+    pub(super) member: &'a Member,
+    pub(super) state: State,
+    /// None if the host is unreachable or was not asked. Its state is then what the others say.
+    pub(super) report: Option<Report>,
+    /// Whether its unit is up and in its receipt.
+    pub(super) is_started: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
+    /// It has the data and serves.
+    Serving,
+    /// It has the data and does not serve.
+    Unhealthy,
+    /// It is in a list and has no data: it has lost it, or has begun to join.
+    Emptied,
+    /// It is in no list.
+    New,
+    /// No member exists yet.
+    Founding,
+}
+
+/// A host that has lost a role, with the state of its member.
+#[derive(Debug)]
+pub(super) struct Former<'a> {
+    pub(super) host: &'a ClusterHost,
+    pub(super) is_running: bool,
+    /// Whether it is up, or starts at the next boot.
+    pub(super) may_run: bool,
+    /// Whether systemd is starting it, or an interrupted run has stopped it for a moment.
+    pub(super) is_between_starts: bool,
+}
+
+impl<'a> Former<'a> {
+    /// `None` unless the host lacks the role, and its receipt has a unit of it.
+    fn new(host: &'a ClusterHost, facts: &Facts, role: &Role) -> Option<Self> {
+        in_receipt(facts, role).next().filter(|_| !host.has(role.name.as_str()))?;
+        let units = || role.units.iter().filter_map(|unit| facts.units.get(unit.name.as_str()));
+        let is_pending = role.units.iter().any(|unit| facts.pending.contains(&unit.name.value));
+        Some(Self {
+            host,
+            is_running: units().any(UnitFacts::is_running),
+            may_run: units().any(UnitFacts::may_run),
+            is_between_starts: units().any(|unit| unit.is_starting() || is_pending && unit.is_enabled()),
+        })
+    }
+}
+
+/// The units of the role that are in the host's receipt.
+pub fn in_receipt<'f>(facts: &'f Facts, role: &Role) -> impl Iterator<Item = &'f UnitName> {
+    let all = facts.receipt.iter().flat_map(|receipt| &receipt.units);
+    all.filter(|name| role.units.iter().any(|unit| unit.name.value == **name))
+}
+
+/// A list for a message.
+pub(super) fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+pub(super) fn names(members: &[&Member]) -> String {
+    list(members.iter().map(|member| &member.name))
+}
+
+impl<'a> Roster<'a> {
+    /// All ensembles whose hosts report their membership. `facts` contains the hosts that answered.
+    pub fn all(cluster: &'a Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Vec<Self> {
+        let of_role = |role: &'a Role| {
+            let fact = &role.ensemble.as_ref()?.member.as_ref()?.value;
+            let wanted = cluster.ensemble(role.name.as_str()).filter(|ensemble| !ensemble.external)?;
+            let is_up = |facts: &&Facts| {
+                in_receipt(facts, role).filter_map(|name| facts.units.get(name)).any(UnitFacts::is_up)
+            };
+            let seat = |(host, member): (&'a ClusterHost, &'a Member)| {
+                let facts = facts.get(&host.name);
+                let report = facts.and_then(|facts| facts.values.get(fact)).map(|said| Report::parse(said));
+                Seat { host, member, state: State::Founding, report, is_started: facts.is_some_and(is_up) }
+            };
+            let seats = cluster.with_role(role.name.as_str()).zip(&wanted.members).map(seat).collect();
+            let former = |host: &'a ClusterHost| Former::new(host, facts.get(&host.name)?, role);
+            let (former, protocol) = (cluster.hosts.iter().filter_map(former).collect(), role.protocol());
+            Some(Self { role, wanted, cluster, protocol, seats, former, moved: Vec::new() })
+        };
+        cluster.roles.iter().filter_map(of_role).map(|it| it.with_own_addresses().with_states()).collect()
+    }
+
+    /// Gives each host the inventory's address in all lists. A member may be listed under a full name, under an address that it no
+    /// longer has, or as `localhost` after its data was restored.
+    fn with_own_addresses(mut self) -> Self {
+        let trusted = self.trusted();
+        let own = self.seats.iter().filter_map(|Seat { member, report, .. }| {
+            // Without its old address a member cannot serve, and may not even tell its id.
+            let by_name = || {
+                let mut named = trusted.iter().filter_map(|it| it.entry(it.ids.get(member.name.as_str())?));
+                let all = named.clone();
+                named.find(|own| all.clone().filter(|other| other == own).count() >= majority(trusted.len()))
+            };
+            let own = report.as_ref().filter(|report| report.is_member)?.own().or_else(by_name)?;
+            let is_listed = trusted.iter().any(|report| report.knows.contains(own));
+            (is_listed && !self.is_wanted(own)).then(|| (own.clone(), *member))
+        });
+        let own: Vec<(ListedMember, &Member)> = own.collect();
+        // A single member needs its address only when others join.
+        let has_peers = trusted.iter().any(|report| report.knows.len() > 1);
+        let is_elsewhere = |address: IpAddr| has_peers && !address.is_loopback() && !address.is_unspecified();
+        let moved = own.iter().filter(|(known, _)| known.address.parse().is_ok_and(is_elsewhere));
+        self.moved = moved.map(|(_, member)| *member).collect();
+        for known in self.seats.iter_mut().flat_map(|seat| &mut seat.report).flat_map(|it| &mut it.knows) {
+            if let Some((_, member)) = own.iter().find(|(own, _)| own == known) {
+                known.address.clone_from(&member.address);
+            }
+        }
+        self
+    }
+
+    fn with_states(mut self) -> Self {
+        let (trusted, known) = (self.trusted(), self.known());
+        let state = |seat: &Seat<'_>| match &seat.report {
+            Some(report) if report.is_member && report.serves => State::Serving,
+            Some(report) if trusted.contains(&report) => State::Unhealthy,
+            _ if !known.iter().any(|known| known.is(seat.member)) => State::New,
+            Some(report) if !report.is_member => State::Emptied,
+            _ => State::Unhealthy,
+        };
+        if !trusted.is_empty() {
+            let states: Vec<State> = self.seats.iter().map(state).collect();
+            self.seats.iter_mut().zip(states).for_each(|(seat, state)| seat.state = state);
+        }
+        self
+    }
+
+    pub(super) fn those(&self, is_it: impl Fn(&Seat<'a>) -> bool) -> Vec<&'a Member> {
+        self.seats.iter().filter(|seat| is_it(seat)).map(|seat| seat.member).collect()
+    }
+
+    pub(super) fn with(&self, state: State) -> Vec<&'a Member> {
+        self.those(|seat| seat.state == state)
+    }
+
+    /// The desired members that exist and have the data.
+    pub fn old(&self) -> Vec<&'a Member> {
+        self.those(|seat| matches!(seat.state, State::Serving | State::Unhealthy))
+    }
+
+    /// The desired members that join them.
+    pub(super) fn joining(&self) -> Vec<&'a Member> {
+        self.those(|seat| matches!(seat.state, State::Emptied | State::New))
+    }
+
+    /// The desired members that were not asked or did not answer.
+    pub fn unreachable(&self) -> Vec<&'a Member> {
+        self.those(|seat| seat.report.is_none())
+    }
+
+    /// The desired members that say nothing but `empty`.
+    pub fn empty(&self) -> Vec<&'a Member> {
+        self.those(|seat| seat.report == Some(Report::default()))
+    }
+
+    pub(super) fn is_wanted(&self, known: &ListedMember) -> bool {
+        self.wanted.members.iter().any(|member| known.is(member))
+    }
+
+    pub(super) fn changes_by_one(&self) -> bool {
+        self.role.ensemble.as_ref().is_some_and(|declared| declared.changes_by_one)
+    }
+
+    /// The reports of the hosts with data.
+    pub(super) fn reports(&self) -> impl Iterator<Item = (&'a Member, &Report)> + Clone {
+        let said = self.seats.iter().filter_map(|seat| Some((seat.member, seat.report.as_ref()?)));
+        said.filter(|(_, report)| report.is_member)
+    }
+
+    /// The reports of the serving members, or of all if none serves. Data on a host that does not serve may be outdated.
+    pub(super) fn trusted(&self) -> Vec<&Report> {
+        let serve = self.reports().any(|(_, report)| report.serves);
+        self.reports().map(|(_, report)| report).filter(|report| report.serves == serve).collect()
+    }
+
+    /// The lists of these reports.
+    fn lists(&self) -> Vec<&Vec<ListedMember>> {
+        let trusted = self.trusted();
+        // A single serving member does not use its new list before its restart, so the members in it still join as new ones.
+        let counts = |report: &&&Report| !report.is_outdated || !report.serves || trusted.len() > 1;
+        trusted.iter().filter(counts).map(|report| &report.knows).collect()
+    }
+
+    /// The members in these lists.
+    pub(super) fn known(&self) -> BTreeSet<&ListedMember> {
+        self.lists().into_iter().flatten().collect()
+    }
+
+    /// The existing members that are not in the inventory.
+    pub fn leaving(&self) -> Vec<&ListedMember> {
+        let lists: Vec<_> = self.lists().into_iter().filter(|list| !list.is_empty()).collect();
+        // No member can invent one. Members with lists of their own may not all have the new one yet.
+        let least = if self.protocol.leaves_stopped() {
+            lists.len().div_ceil(2).min(2)
+        } else {
+            majority(lists.len())
+        };
+        let is_usual =
+            |known: &&ListedMember| lists.iter().filter(|list| list.contains(known)).count() >= least;
+        self.known().into_iter().filter(|known| !self.is_wanted(known)).filter(is_usual).collect()
+    }
+
+    /// The leaving members that must not run once the others have their new list.
+    pub fn must_stop(&self) -> Vec<&ListedMember> {
+        if self.protocol.leaves_stopped() { self.leaving() } else { Vec::new() }
+    }
+
+    /// Whether a host without the role can be one of the existing members, as its receipt says. The serving members know better.
+    pub(super) fn can_have(&self, host: &ClusterHost) -> bool {
+        let serving: Vec<&Report> = self.trusted().into_iter().filter(|report| report.serves).collect();
+        if let Some(quorum) = serving.iter().filter_map(|report| report.quorum).max() {
+            return serving.len() + 1 < 2 * usize::from(quorum);
+        }
+        // An adopted member can be listed under a name that the inventory does not have.
+        let is_it =
+            |it: &ListedMember| it.is_on(host) || !self.cluster.hosts.iter().any(|host| it.is_on(host));
+        serving.is_empty() || serving.iter().any(|report| report.knows.iter().any(is_it))
+    }
+
+    /// The number of a host in the inventory.
+    pub(super) fn given(&self, host: &ClusterHost) -> Option<u32> {
+        let name = self.role.ensemble.as_ref()?.number.as_ref()?;
+        u32::try_from(host.vars.get(&name.value)?.as_u64()?).ok().filter(|number| *number > 0)
+    }
+
+    /// The number that an existing member says it has.
+    pub(super) fn own_number(&self, seat: &Seat<'_>) -> Option<u32> {
+        seat.report.as_ref().filter(|_| self.old().contains(&seat.member))?.number
+    }
+
+    /// The number that most lists give to a member, and whether these are a majority. Only a majority outvotes its own word.
+    fn listed_number(&self, member: &Member) -> Option<(u32, bool)> {
+        let mut votes: BTreeMap<u32, usize> = BTreeMap::new();
+        for list in self.lists() {
+            let number = list.iter().find(|known| known.is(member)).and_then(|known| known.id.parse().ok());
+            number.into_iter().for_each(|number| *votes.entry(number).or_default() += 1);
+        }
+        let all: usize = votes.values().sum();
+        let (number, count) = votes.into_iter().rev().max_by_key(|(_, count)| *count)?;
+        Some((number, 2 * count > all))
+    }
+
+    /// The desired members with their numbers: from the inventory, else the existing number, else the place in the inventory, else
+    /// the first free number.
+    pub(super) fn numbered(&self) -> Vec<Member> {
+        if self.role.ensemble.as_ref().is_none_or(|ensemble| ensemble.number.is_none()) {
+            return self.wanted.members.clone();
+        }
+        let fixed = |is_listed_first: bool| -> Vec<Option<u32>> {
+            let numbers = self.seats.iter().map(|seat| {
+                let listed = self.listed_number(seat.member);
+                let agreed = listed.filter(|(_, is_agreed)| *is_agreed && is_listed_first);
+                let number = |(number, _)| number;
+                self.given(seat.host).or(agreed.map(number)).or(self.own_number(seat)).or(listed.map(number))
+            });
+            numbers.collect()
+        };
+        let is_clear = |numbers: &Vec<Option<u32>>| {
+            let all = || numbers.iter().flatten();
+            all().collect::<BTreeSet<_>>().len() == all().count()
+        };
+        // After a change of several addresses, the lists can give two members the same number.
+        let fixed = Some(fixed(true)).filter(is_clear).unwrap_or_else(|| fixed(false));
+        let mut taken: BTreeSet<u32> = fixed.iter().flatten().copied().collect();
+        let numbered = |((fixed, place), member): ((Option<u32>, u32), &Member)| {
+            let free = || std::iter::once(place).chain(1..).find(|number| !taken.contains(number));
+            let number = fixed.or_else(free).unwrap_or(place);
+            taken.insert(number);
+            Member { number, ..member.clone() }
+        };
+        fixed.into_iter().zip(1..).zip(&self.wanted.members).map(numbered).collect()
+    }
+}

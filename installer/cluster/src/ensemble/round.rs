@@ -1,0 +1,115 @@
+//! The members of all ensembles in one plan of a run.
+
+use std::collections::BTreeMap;
+
+use super::own_lists;
+use super::repair::{self, Repair};
+use super::roster::{Roster, list};
+use crate::facts::Facts;
+use crate::resolve::{Cluster, Ensemble, Ensembles, Member, majority};
+use model::{Digest, HostName};
+
+/// The members in one plan of a run: an input of rendering, like certificates.
+#[derive(Debug)]
+pub struct Round {
+    /// The ensembles as templates see them.
+    pub ensembles: Ensembles,
+    repair: Option<Repair>,
+}
+
+/// The next round. `facts` contains the hosts that answered. Checks ask each [`Roster`] for refusals, and can be skipped.
+pub fn decide(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Round {
+    let rosters = Roster::all(cluster, facts);
+    let (repair, mut ensembles) = (repair::needed(&rosters), cluster.ensembles.clone());
+    ensembles.extend(rosters.iter().map(|it| (it.role.name.clone(), of_roster(it, repair.is_some()))));
+    Round { ensembles, repair }
+}
+
+fn hosts<'a>(members: impl IntoIterator<Item = &'a Member>) -> Vec<HostName> {
+    members.into_iter().map(|member| member.name.clone()).collect()
+}
+
+fn of_roster(roster: &Roster<'_>, is_repair: bool) -> Ensemble {
+    let kept = if is_repair { repair::kept(roster) } else { Vec::new() };
+    let last = own_lists::leaves_last(roster);
+    let is_last = |name: &HostName| last.as_ref().is_some_and(|(last, _)| last == name);
+    let strangers = roster.former.iter().filter(|it| !roster.can_have(it.host) && !is_last(&it.host.name));
+    let ensemble = Ensemble {
+        members: roster.numbered(),
+        new: hosts(roster.joining()),
+        moved: hosts(roster.moved.iter().copied()),
+        leaving: roster.leaving().into_iter().filter(|known| !kept.contains(known)).cloned().collect(),
+        strangers: strangers.map(|former| former.host.name.clone()).collect(),
+        leaves_last: last.filter(|_| !is_repair),
+        kept,
+        ..roster.wanted.clone()
+    };
+    let (old, deferred) = (hosts(roster.old()), hosts(own_lists::deferred(roster)));
+    match is_repair {
+        true => repair::with_kept(roster, changing(ensemble, old, &deferred)),
+        false if is_settled(&ensemble, roster.wanted) => ensemble,
+        false => changing(ensemble, old, &deferred),
+    }
+}
+
+/// Whether the members are those of the inventory, with its numbers.
+fn is_settled(ensemble: &Ensemble, wanted: &Ensemble) -> bool {
+    let Ensemble { members, new, moved, leaving, leaves_last, .. } = ensemble;
+    let is_changed = new.len() + moved.len() + leaving.len() > 0 || leaves_last.is_some();
+    !is_changed && *members == wanted.members
+}
+
+/// The ensemble with its existing members and the name of its change, and without the `deferred` members.
+fn changing(mut ensemble: Ensemble, old: Vec<HostName>, deferred: &[HostName]) -> Ensemble {
+    let comes = ensemble.new.iter().map(|name| format!("with-{name}"));
+    let goes = ensemble.leaving.iter().map(|known| format!("without-{}", known.address));
+    let moves = ensemble.moved.iter().map(|name| format!("moving-{name}"));
+    let change = comes.chain(goes).chain(moves).collect::<Vec<_>>().join("-");
+    // It is part of the names of folders, which have at most 255 bytes.
+    let change = if change.len() > 200 { Digest::of(&change).to_string() } else { change };
+    ensemble.new.retain(|name| !deferred.contains(name));
+    let (deferred, members): (_, Vec<_>) =
+        ensemble.members.into_iter().partition(|it| deferred.contains(&it.name));
+    Ensemble { quorum: majority(members.len()), members, deferred, old, change, ..ensemble }
+}
+
+impl Round {
+    /// The members of the inventory, before any host is asked.
+    pub fn of(cluster: &Cluster) -> Self {
+        Self { ensembles: cluster.ensembles.clone(), repair: None }
+    }
+
+    /// The members that call for another round: they join in it, or others leave in it after their repair.
+    pub fn waiting(&self) -> Vec<HostName> {
+        let emptied = self.repair.iter().flat_map(|repair| repair.emptied.iter().cloned());
+        self.ensembles.values().flat_map(|ensemble| hosts(&ensemble.deferred)).chain(emptied).collect()
+    }
+
+    /// Whether the host is left unchanged until the next round.
+    pub fn defers(&self, host: &HostName) -> bool {
+        self.repair.as_ref().is_some_and(|repair| repair.deferred.contains(host))
+    }
+
+    /// The round that follows if this one succeeds, and the reason for it.
+    pub fn next(&self, cluster: &Cluster) -> Option<(Self, String)> {
+        let (mut next, mut joins) = (Self::of(cluster), Vec::new());
+        for (role, now) in self.ensembles.iter().filter(|(_, ensemble)| !ensemble.external) {
+            let (wanted, new) = (&cluster.ensembles[role], hosts(&now.deferred));
+            let mut changed = Ensemble { new: new.clone(), leaving: now.kept.clone(), ..wanted.clone() };
+            changed.members.iter_mut().for_each(|it| it.number = now.number(&it.name).unwrap_or(it.number));
+            if !is_settled(&changed, wanted) {
+                let old = hosts(wanted.members.iter().filter(|member| !new.contains(&member.name)));
+                next.ensembles.insert(role.clone(), changing(changed, old, new.get(1..).unwrap_or_default()));
+            }
+            joins.extend((!new.is_empty()).then(|| format!("{} joins {role}", list(&new))));
+        }
+        let reason = match self.repair.as_ref().map(|it| (list(&it.emptied), list(&it.deferred))) {
+            Some((emptied, hosts)) => {
+                format!("the members on {hosts} leave after this plan, which gives {emptied} its lost data")
+            }
+            None if joins.is_empty() => return None,
+            None => format!("{} after this plan, since members join one at a time", joins.join(" and ")),
+        };
+        Some((next, reason))
+    }
+}

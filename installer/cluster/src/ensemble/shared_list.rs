@@ -1,0 +1,18 @@
+//! The service stores one list of members, as etcd does. The role's scripts change it: a new member adds itself at its first start,
+//! and a setting removes the leaving ones.
+
+use super::roster::{Roster, State, names};
+use super::stage::{Move, Stage, remaining_are_ready};
+
+/// A leaving member stops after the others have removed it.
+pub(super) fn stages() -> Vec<Stage> {
+    vec![Stage(&[Move::Leave], remaining_are_ready())]
+}
+
+/// The remedy for a change that the strict check of etcd 3.4 would refuse (server/etcdserver at v3.4.23).
+pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
+    let unhealthy = Some(names(&roster.with(State::Unhealthy))).filter(|names| !names.is_empty())?;
+    Some(format!(
+        "Repair {unhealthy} first: {service} adds and removes members only while the others are healthy."
+    ))
+}

@@ -1,0 +1,30 @@
+//! The order of work across hosts: which part of a host's plan waits for which parts of others.
+//!
+//! `nodes` cuts the plans into nodes, and each of the `rules` adds gates or windows to them. The order within an ensemble comes
+//! from [`crate::ensemble`] as stages.
+
+mod graph;
+mod nodes;
+mod others;
+mod parts;
+mod rules;
+mod stages;
+mod teardown;
+
+pub use graph::{Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
+pub use nodes::PlannedHost;
+pub use others::wait_for_others;
+pub use teardown::teardown;
+
+use crate::inventory::Rollout;
+
+/// Orders the plans of all hosts that could be planned. `hosts` include those without a plan, because they count for majorities.
+pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
+    let mut work = nodes::Work::new(hosts);
+    work.mirrors_first();
+    work.dependencies_first();
+    work.windows(rollout);
+    work.leader_last();
+    work.stages();
+    work.graph
+}

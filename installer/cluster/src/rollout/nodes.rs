@@ -1,0 +1,161 @@
+//! Cuts the plan of each host into nodes: the members that leave, everything before its units, and the moves of each unit.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::graph::{Graph, NodeId};
+use super::parts::{Order, Units, units_of};
+use crate::desired::{DesiredHost, ManagedUnit};
+use crate::ensemble::{Move, Voters, is_removed_first};
+use crate::plan::{Action, HostPlan, Step, restarts, stops};
+use model::{RoleName, UnitName};
+
+/// A host of a run with the data that determine the order of work.
+#[derive(Debug, Clone, Copy)]
+pub struct PlannedHost<'a> {
+    /// Its desired state.
+    pub desired: &'a DesiredHost,
+    /// Its plan; `None` if the host could not be reached or planned.
+    pub plan: Option<&'a HostPlan>,
+}
+
+/// A graph under construction.
+pub(super) struct Work<'a> {
+    pub(super) graph: Graph,
+    pub(super) hosts: &'a [PlannedHost<'a>],
+    pub(super) units: Units<'a>,
+    pub(super) order: Order<'a>,
+    pub(super) voters: BTreeMap<&'a UnitName, Voters<'a>>,
+    /// The role of the hosts from which others take packages.
+    pub(super) mirrors: Option<&'a RoleName>,
+    /// For each host: the last node before those of its units.
+    pub(super) prepared: BTreeMap<usize, NodeId>,
+    moves: BTreeMap<(&'a UnitName, &'a RoleName, Move), Vec<NodeId>>,
+}
+
+/// The places of the hosts that have a unit of a role.
+pub(super) fn with_role(hosts: &[PlannedHost<'_>], is_it: impl Fn(&RoleName) -> bool) -> Vec<usize> {
+    (0..hosts.len()).filter(|host| hosts[*host].desired.units.iter().any(|unit| is_it(&unit.role))).collect()
+}
+
+fn voters<'a>(hosts: &[PlannedHost<'a>], unit: &'a ManagedUnit) -> Voters<'a> {
+    let members = with_role(hosts, |role| *role == unit.role);
+    let plans = || members.iter().filter_map(|host| hosts[*host].plan);
+    let left = hosts.iter().flat_map(|host| &host.desired.left);
+    let is_held = |step: &Step| step.action.held_by() == Some(&unit.name);
+    Voters {
+        unit,
+        members: members.len(),
+        healthy: plans().filter(|plan| !plan.unhealthy.contains(&unit.name)).count(),
+        unreachable: members.len() - plans().count(),
+        is_reconfigured: plans().any(|plan| plan.steps.iter().any(is_held)),
+        last: left.filter(|left| left.name == unit.name).find_map(|left| left.leaves_last),
+    }
+}
+
+impl<'a> Work<'a> {
+    pub(super) fn new(hosts: &'a [PlannedHost<'a>]) -> Self {
+        let units = units_of(hosts.iter().map(|host| host.desired));
+        let voters = units.iter().map(|(name, unit)| (*name, voters(hosts, unit))).collect();
+        let mirrors = hosts.iter().find_map(|host| host.desired.mirrors.as_ref()).map(|it| &it.role);
+        let (graph, prepared, moves) = Default::default();
+        let mut work =
+            Self { graph, hosts, order: Order::new(&units), units, voters, mirrors, prepared, moves };
+        for (host, PlannedHost { desired, plan }) in hosts.iter().enumerate() {
+            plan.iter().for_each(|plan| work.cut(host, desired, plan));
+        }
+        work
+    }
+
+    /// The nodes with these moves of the units whose name and role are accepted.
+    fn nodes(&self, moves: &[Move], is_it: impl Fn(&UnitName, &RoleName) -> bool) -> Vec<NodeId> {
+        let found =
+            self.moves.iter().filter(|((unit, role, kind), _)| moves.contains(kind) && is_it(unit, role));
+        found.flat_map(|(_, nodes)| nodes).copied().collect()
+    }
+
+    pub(super) fn of(&self, unit: &ManagedUnit, moves: &[Move]) -> Vec<NodeId> {
+        self.nodes(moves, |name, _| *name == unit.name)
+    }
+
+    pub(super) fn of_role(&self, role: &RoleName, moves: &[Move]) -> Vec<NodeId> {
+        self.nodes(moves, |_, of| of == role)
+    }
+
+    fn cut(&mut self, host: usize, desired: &'a DesiredHost, plan: &HostPlan) {
+        let rest = self.cut_leaving(host, desired, plan);
+        let first = first_of_units(plan);
+        let is_later = |unit: &&UnitName| plan.steps[first..].iter().any(|step| restarts(step, unit));
+        let held_by = |index: &usize| plan.steps[*index].action.held_by().filter(is_later);
+        let (held, rest): (Vec<_>, Vec<_>) = rest.into_iter().partition(|index| held_by(index).is_some());
+        if !rest.is_empty() {
+            self.prepared.insert(host, self.graph.push(host, rest));
+        }
+        let mut parts = self.order.parts(desired, plan, first, &self.voters);
+        // Other hosts wait for a mirror, so it waits for none of them.
+        parts.sort_by_key(|part| Some(&part.units[0].role) != self.mirrors);
+        for mut part in parts {
+            for index in &held {
+                let is_restart =
+                    |step: &usize| held_by(index).is_some_and(|unit| restarts(&plan.steps[*step], unit));
+                if let Some(at) = part.steps.iter().position(is_restart) {
+                    part.steps.insert(at, *index);
+                }
+            }
+            let id = self.graph.push(host, part.steps);
+            for ManagedUnit { name, role, .. } in part.units {
+                let heals = part.kind == Move::Restart && plan.unhealthy.contains(name);
+                let kind = if heals { Move::Heal } else { part.kind };
+                self.moves.entry((name, role, kind)).or_default().push(id);
+            }
+        }
+    }
+
+    /// Adds the nodes of the members that leave, and returns the other steps before those of units. Services stop before those that they
+    /// need, and members that are removed from their ensemble while they run come last.
+    fn cut_leaving(&mut self, host: usize, desired: &'a DesiredHost, plan: &HostPlan) -> Vec<usize> {
+        // A rollback may bring one back.
+        let is_left = |name: &UnitName| desired.units.iter().all(|own| own.name != *name);
+        let mut parts = Vec::new();
+        for unit in desired.left.iter().filter(|unit| unit.quorum && is_left(&unit.name)) {
+            for kind in [Move::Leave, Move::HandOver, Move::LeaveLast] {
+                let is_in = |index: &usize| leaving_move(unit, &plan.steps[*index]) == Some(kind);
+                let steps: Vec<usize> = (0..plan.steps.len()).filter(is_in).collect();
+                parts.extend((!steps.is_empty()).then_some((unit, kind, steps)));
+            }
+        }
+        parts.sort_by_key(|(unit, ..)| (is_removed_first(unit), Reverse(self.order.level(&unit.role))));
+        // Units that rely on leaving members stop first.
+        let is_early = |index: &usize| match &plan.steps[*index].action {
+            Action::Stop(_) => !parts.is_empty(),
+            Action::Drain(drain) => !parts.is_empty() && is_left(&drain.unit),
+            _ => false,
+        };
+        let is_other = |index: &usize| parts.iter().all(|(.., steps)| !steps.contains(index));
+        let (early, rest): (Vec<_>, _) = (0..first_of_units(plan)).filter(is_other).partition(is_early);
+        if !early.is_empty() {
+            self.graph.push(host, early);
+        }
+        for (unit, kind, steps) in parts {
+            let id = self.graph.push(host, steps);
+            self.moves.entry((&unit.name, &unit.role, kind)).or_default().push(id);
+            self.prepared.insert(host, id);
+        }
+        rest
+    }
+}
+
+/// The place from which all steps are those of units. Restarts of units that connections to the host depend on come earlier.
+fn first_of_units(plan: &HostPlan) -> usize {
+    plan.steps.iter().rposition(|step| step.action.starts_unit().is_none()).map_or(0, |last| last + 1)
+}
+
+/// The move of a leaving member that a step belongs to.
+fn leaving_move(unit: &ManagedUnit, step: &Step) -> Option<Move> {
+    let is_stop = stops(step, &unit.name);
+    (is_stop || step.action.starts_unit() == Some(&unit.name)).then_some(match unit.leaves_last {
+        None => Move::Leave,
+        Some(_) if is_stop => Move::LeaveLast,
+        Some(_) => Move::HandOver,
+    })
+}

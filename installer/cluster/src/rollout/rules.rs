@@ -1,0 +1,133 @@
+//! The rules of the order that hold for all services.
+
+use std::collections::BTreeMap;
+
+use super::graph::{GateId, IfLeader, NodeId, Opens, Window};
+use super::nodes::{PlannedHost, Work, with_role};
+use super::parts::relies_on;
+use crate::desired::{ManagedUnit, Rolling};
+use crate::ensemble::Move::{self, AwaitHealthy, Configure, Heal, Join, Leave, Prepare, Restart};
+use crate::inventory::Rollout;
+use crate::plan::{Action, Step};
+use crate::resolve::majority;
+use model::RoleName;
+
+/// The moves after which a unit is healthy.
+const SETTLING: &[Move] = &[AwaitHealthy, Join, Heal, Restart];
+
+impl Work<'_> {
+    /// The last of these nodes on each host.
+    fn by_host(&self, mut nodes: Vec<NodeId>) -> BTreeMap<usize, NodeId> {
+        nodes.sort_unstable();
+        nodes.into_iter().map(|id| (self.graph.nodes[id].host, id)).collect()
+    }
+
+    /// The nodes after which a role is healthy. Units that restart together serve until then, and no other unit may wait for them.
+    fn ready(&self, role: &RoleName) -> BTreeMap<usize, NodeId> {
+        let moves = if self.order.together.contains(role) { &[AwaitHealthy, Join] } else { SETTLING };
+        self.by_host(self.of_role(role, moves))
+    }
+
+    /// Hosts fetch packages once the mirrors have them and run.
+    pub(super) fn mirrors_first(&mut self) {
+        let Some(role) = self.mirrors else { return };
+        let mirrors = with_role(self.hosts, |of| of == role);
+        let uploads = mirrors.iter().filter_map(|host| self.prepared.get(host).copied());
+        let gate = self.graph.over(self.ready(role).into_values().chain(uploads).collect());
+        let is_upload = |step: &Step| matches!(step.action, Action::Upload(_));
+        for (host, id) in &self.prepared {
+            let PlannedHost { desired, plan } = self.hosts[*host];
+            if desired.mirrors.is_some() && plan.is_some_and(|plan| plan.steps.iter().any(is_upload)) {
+                self.graph.hold(&[*id], gate);
+            }
+        }
+    }
+
+    /// A unit starts once the roles that it needs are healthy and have their settings. It restarts, or gets its own settings, after
+    /// all roles that it relies on have settled. Hosts do not wait for each other with what they restart together.
+    pub(super) fn dependencies_first(&mut self) {
+        let mut gates: BTreeMap<&RoleName, [Option<GateId>; 3]> = BTreeMap::new();
+        for role in self.units.clone().into_values().map(|unit| &unit.role) {
+            gates.entry(role).or_insert_with(|| {
+                let set = self.graph.over(self.of_role(role, &[Prepare, Configure]));
+                [self.healthy(role), set, self.graph.over(self.of_role(role, SETTLING))]
+            });
+        }
+        for unit in self.units.values() {
+            let needed = unit.needs.iter().filter_map(|role| gates.get(role));
+            let starts = [self.of(unit, Move::STARTS), self.of(unit, &[Prepare])].concat();
+            self.graph.hold(&starts, needed.flat_map(|[healthy, set, _]| [*healthy, *set]).flatten());
+            let is_apart =
+                |role: &&RoleName| [*role, &unit.role].iter().any(|it| !self.order.together.contains(it));
+            let below = relies_on(unit, &self.units).into_iter().filter(is_apart);
+            let settled = below.filter_map(|role| gates.get(role).and_then(|[.., settled]| *settled));
+            self.graph.hold(&self.of(unit, &[Prepare, Heal, Restart]), settled);
+        }
+    }
+
+    /// The gate that opens once a role is healthy on a majority of its hosts; `None` if this is the case already.
+    fn healthy(&mut self, role: &RoleName) -> Option<GateId> {
+        let (hosts, ready) = (with_role(self.hosts, |of| of == role), self.ready(role));
+        let is_healthy = |host: &&usize| !ready.contains_key(host) && self.hosts[**host].plan.is_some();
+        let at_least = majority(hosts.len()).saturating_sub(hosts.iter().filter(is_healthy).count());
+        let opens = Opens::Role { role: role.clone(), at_least, hosts: hosts.len() };
+        (at_least > 0).then(|| self.graph.gate(ready.into_values().collect(), opens))
+    }
+
+    /// Running units restart and leave through the window of their role. The roles that restart together share one.
+    pub(super) fn windows(&mut self, rollout: Rollout) {
+        for unit in self.units.values() {
+            let nodes = self.of(unit, &[Leave, Heal, Restart]);
+            if nodes.is_empty() {
+                continue;
+            }
+            let last = self.order.last_together().filter(|_| self.order.together.contains(&unit.role));
+            let window =
+                last.map_or_else(|| self.own_window(unit, rollout), |it| self.agents_window(it, rollout));
+            let known = self.graph.windows.iter().position(|known| known.role == window.role);
+            let place = known.unwrap_or(self.graph.windows.len());
+            self.graph.windows.extend(known.is_none().then_some(window));
+            nodes.into_iter().for_each(|id| self.graph.nodes[id].window = Some(place));
+        }
+    }
+
+    fn own_window(&self, unit: &ManagedUnit, rollout: Rollout) -> Window {
+        let at_once = match unit.rolling {
+            Rolling::One => 1,
+            Rolling::AgentsAtOnce => rollout.agents_at_once.of(self.voters[&unit.name].members),
+        };
+        let max_failures = if unit.quorum { 0 } else { rollout.max_failures as usize };
+        Window { role: unit.role.clone(), at_once, max_failures, away: 0, returning: Vec::new() }
+    }
+
+    /// The window of the hosts that restart several units together. Those that are out of service already count against it.
+    fn agents_window(&self, role: &RoleName, rollout: Rollout) -> Window {
+        let together = &self.order.together;
+        let is_away = |host: &&usize| {
+            let mut units =
+                self.hosts[**host].desired.units.iter().filter(|unit| together.contains(&unit.role));
+            self.hosts[**host].plan.is_none_or(|plan| units.any(|unit| plan.unhealthy.contains(&unit.name)))
+        };
+        let agents = with_role(self.hosts, |role| together.contains(role));
+        let back = self.by_host(together.iter().flat_map(|role| self.of_role(role, SETTLING)).collect());
+        Window {
+            role: role.clone(),
+            at_once: rollout.agents_at_once.of(agents.len()),
+            max_failures: rollout.max_failures as usize,
+            away: agents.iter().filter(is_away).count(),
+            returning: agents.iter().filter(is_away).filter_map(|host| back.get(host).copied()).collect(),
+        }
+    }
+
+    /// The leader restarts after the other members, so that there is a single election.
+    pub(super) fn leader_last(&mut self) {
+        for unit in self.units.values().filter(|unit| unit.leader.is_some()) {
+            let gate = self.graph.gate(self.of(unit, Move::ROLLING), Opens::AllButOne);
+            for id in self.of(unit, &[Restart]) {
+                let node = &mut self.graph.nodes[id];
+                let own = self.hosts[node.host].desired.units.iter().find(|own| own.name == unit.name);
+                node.if_leader = own.map(|own| Box::new(IfLeader { unit: own.clone(), gate }));
+            }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! Turns the stages of each unit into gates.
+
+use std::collections::BTreeSet;
+
+use super::graph::{NodeId, Opens};
+use super::nodes::Work;
+use crate::desired::ManagedUnit;
+use crate::ensemble::{After, Move, Stage, is_removed_first};
+
+impl Work<'_> {
+    pub(super) fn stages(&mut self) {
+        let mut all: Vec<(&ManagedUnit, Stage)> = Vec::new();
+        for voters in self.voters.values() {
+            let stages = voters.stages(&|kind| self.of(voters.unit, &[kind]).len());
+            all.extend(stages.into_iter().map(|stage| (voters.unit, stage)));
+        }
+        // `Ready` leaves out what is behind its nodes, so it comes after all other gates. Between ensembles on one host, hand-overs
+        // have priority, and then the members that the others remove first.
+        all.sort_by_key(|(unit, Stage(moves, after))| {
+            matches!(after, After::Ready(..))
+                .then(|| (*moves != [Move::HandOver]).then(|| !is_removed_first(unit)))
+        });
+        for (unit, Stage(moves, after)) in all {
+            let held = self.of(unit, moves);
+            let (nodes, opens) = if held.is_empty() { continue } else { self.condition(unit, after, &held) };
+            if !nodes.is_empty() || matches!(opens, Opens::Never(_) | Opens::Role { .. }) {
+                let gate = self.graph.gate(nodes, opens);
+                self.graph.hold(&held, [gate]);
+            }
+        }
+    }
+
+    /// The gate for the `held` nodes of a unit.
+    fn condition(&self, unit: &ManagedUnit, after: After, held: &[NodeId]) -> (Vec<NodeId>, Opens) {
+        let before = |id: &NodeId| self.graph.nodes[*id].after;
+        match after {
+            After::Ended(moves) => (self.of(unit, moves), Opens::Over),
+            After::Done(moves, otherwise) => (self.of(unit, moves), Opens::Done(otherwise)),
+            After::Reached(moves, otherwise) => {
+                (self.of(unit, moves).iter().filter_map(before).collect(), Opens::Done(otherwise))
+            }
+            After::Ready(moves, otherwise) => {
+                let last_free =
+                    |id| std::iter::successors(Some(id), before).find(|id| !self.graph.is_behind(*id, held));
+                let nodes: BTreeSet<NodeId> =
+                    self.of(unit, moves).into_iter().filter_map(last_free).collect();
+                (nodes.into_iter().collect(), Opens::Done(otherwise))
+            }
+            After::Started(at_least) => {
+                let hosts = self.voters[&unit.name].members;
+                (self.of(unit, &[Move::Start]), Opens::Role { role: unit.role.clone(), at_least, hosts })
+            }
+            After::Never(why) => (Vec::new(), Opens::Never(why)),
+        }
+    }
+}
