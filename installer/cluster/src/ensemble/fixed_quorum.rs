@@ -25,6 +25,12 @@ pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {
 /// The remedy if a running member cannot get the larger quorum.
 pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     let (with_log, quorum) = (roster.reports().count(), roster.wanted.quorum);
+    // An empty master gets its log only from a quorum of others.
+    let is_raised = roster.reports().any(|(_, it)| it.quorum.is_some_and(|own| usize::from(own) < quorum));
+    if is_raised && (2..quorum).contains(&with_log) && roster.unreachable().is_empty() {
+        let remedy = "Repair the emptied master first, with a run without the new ones: the others are too few for the larger quorum.";
+        return Some(remedy.to_owned());
+    }
     let unhealthy = Some(names(&roster.with(State::Unhealthy))).filter(|names| !names.is_empty())?;
     // The run starts a stopped master first, and leaves the others running unless it comes back.
     let serves = roster.with(State::Serving).len() >= majority(with_log);

@@ -65,11 +65,9 @@ const CHANGES: [Change; 7] = [
 ];
 
 /// The rules that a fault of a host does break: the role, the change, a part of the history, and a part of the rule.
-const LIMITS: [[&str; 4]; 9] = [
+const LIMITS: [[&str; 4]; 8] = [
     // Nothing keeps a replaced master from coming back with its log.
     ["mesos-master", "a running member replaced", "m3 is lost", "two majorities"],
-    // Two masters with a log are too few to get the larger quorum first.
-    ["mesos-master", "three to five", "loses its data", "two majorities"],
     // The only remaining master begins a new registry.
     ["mesos-master", "three to one", "m1 loses its data", "lacks the latest write"],
     // A restart waits only for the servers that were healthy when the run began.
