@@ -14,6 +14,8 @@ fn marathon() {
     lab.set_roles("agent-1", &["agent", "marathon"]);
     lab.set("cluster", "containerizers", vec!["mesos"]);
     lab.set("access", "secrets", "secrets.toml");
+    // Long enough to see a lost task.
+    lab.set("vars", "marathon_options", toml::toml! { task_lost_expunge_gc = 75000 });
     lab.apply().exit(0);
 
     a_new_app_has_a_port_unless_it_says_otherwise(&lab);
@@ -106,6 +108,8 @@ fn tasks_of_an_agent_that_left_stay_listed(lab: &Lab) {
         so(is_lost, &app).map(|()| app.clone()).map_err(Value::clone)
     });
     let running = app["tasks"].as_array().unwrap().iter().filter(|task| task["state"] == "TASK_RUNNING");
+    let mut lost = app["tasks"].as_array().unwrap().iter().filter(|task| task["state"] == "TASK_LOST");
+    assert!(lost.all(|task| task["ipAddresses"][0].is_null()), "{app}");
     assert_eq!(app["tasksRunning"], running.count(), "{app}");
     let arguments =
         lab.on("master-1", "xargs -0 </proc/$(systemctl show --value -p MainPID marathon)/cmdline");

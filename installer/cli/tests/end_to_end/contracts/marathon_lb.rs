@@ -15,6 +15,13 @@ pub(crate) fn holds(lab: &Lab) {
         "ports": [20006],
         "portDefinitions": [{"port": 20006}],
         "tasks": [task("TASK_RUNNING", 8080), task("TASK_LOST", 1)],
+    }, {
+        "id": "/own-address",
+        "labels": {"HAPROXY_GROUP": "external"},
+        "healthChecks": [],
+        "portDefinitions": [],
+        "ipAddress": {"discovery": {"ports": [{"number": 8080}]}},
+        "tasks": [{"id": "lost", "host": second, "ipAddresses": []}, task("TASK_RUNNING", 8080)],
     }]});
     let files =
         format!("mkdir -p /srv/listed/v2; cd /srv/listed; echo '{apps}' >v2/apps; echo running >index.html");
@@ -26,6 +33,7 @@ pub(crate) fn holds(lab: &Lab) {
     it_gives_up_at_the_first_marathon_that_refuses(lab);
     it_tries_all_addresses_of_one_name(lab);
     a_lost_task_is_a_server_until_haproxy_checks_it(lab);
+    an_application_is_dropped_while_its_first_task_has_no_address(lab);
     it_routes_by_the_id_of_an_application(lab);
     lab.on("agent-1", "systemctl stop listed");
 }
@@ -53,6 +61,12 @@ fn a_lost_task_is_a_server_until_haproxy_checks_it(lab: &Lab) {
     let servers = format!("curl -sSf 'http://{}:9090/haproxy?stats;csv'", lab.address(103));
     lab.eventually_on("agent-2", "the lost task to be down", &format!("{servers} | grep '_1,.*,DOWN,'"));
     lab.eventually_on("agent-2", "the running task to be up", &format!("{servers} | grep '_8080,.*,UP,'"));
+}
+
+/// So Marathon must not list lost tasks for long.
+fn an_application_is_dropped_while_its_first_task_has_no_address(lab: &Lab) {
+    let config = lab.http("agent-2", 9090, "/_haproxy_getconfig");
+    assert!(config.contains("backend listed_") && !config.contains("backend own-address_"), "{config}");
 }
 
 fn it_routes_by_the_id_of_an_application(lab: &Lab) {
