@@ -72,6 +72,7 @@ fn every_dependency_has_a_documented_reason() {
         fs_err::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/dependencies.md")).unwrap();
     let metadata = metadata();
     let declared = metadata.workspace_packages().into_iter().flat_map(|package| &package.dependencies);
+    let declared = declared.filter(|dependency| dependency.path.is_none());
     let names: BTreeSet<&str> = declared.map(|dependency| dependency.name.as_str()).collect();
     let missing: Vec<&&str> = names.iter().filter(|name| !map.contains(&format!("`{name}`"))).collect();
     assert!(missing.is_empty(), "no reason is given for {missing:?}");

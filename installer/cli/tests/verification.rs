@@ -48,7 +48,16 @@ fn label(question: &Question) -> String {
         Question::Line { send, .. } => send.clone(),
         Question::Datagram { .. } => "dns".to_owned(),
         Question::Script(script) => {
-            let words = ["docker info", "calicoctl status", "/maps", "member list", "/v2/info"];
+            let words = [
+                "docker info",
+                "birdcl",
+                "/maps",
+                "member list",
+                "/v2/info",
+                "members/leader",
+                "inet firewalld",
+                "iptables-save",
+            ];
             words.into_iter().find(|word| script.contains(word)).unwrap_or(script).to_owned()
         }
         other => panic!("{other:?} is not asked"),
@@ -93,7 +102,10 @@ impl World {
         }
         world.says("a1", "/state", http(&agent_state()));
         world.says("a1", "/maps", text(&format!("{LIBRARY}\n")));
-        world.says("a1", "calicoctl status", text("No BGP peers\n"));
+        world.says("a1", "birdcl", text("BIRD 1.5.0 ready.\n"));
+        world.says("a1", "members/leader", text("answered\n"));
+        world.says("a1", "iptables-save", text("open\n"));
+        world.says("a1", "inet firewalld", text("open\n"));
         world
     }
 
@@ -180,6 +192,7 @@ fn a_healthy_cluster_passes_every_check() {
         ("etcd-cluster", 1),
         ("etcd-leader", 1),
         ("etcd-member", 3),
+        ("etcd-relay", 1),
         ("marathon-leader", 1),
         ("marathon-registered", 3),
         ("mesos-agent-containerizers", 1),
@@ -187,6 +200,7 @@ fn a_healthy_cluster_passes_every_check() {
         ("mesos-followers", 1),
         ("mesos-leader", 1),
         ("network-module-active", 1),
+        ("packets-forwarded", 1),
         ("running-version", 7),
         ("strangers-refused", 3),
         ("zookeeper-leader", 1),
@@ -276,8 +290,14 @@ fn without_a_master_among_the_hosts_asked_nothing_is_said_of_agents() {
     world.asked = vec!["a1".to_owned()];
     let mut names: Vec<String> = world.checks().into_iter().map(|check| check.name).collect();
     names.sort();
-    let expected =
-        ["bgp-established", "mesos-agent-containerizers", "network-module-active", "running-version"];
+    let expected = [
+        "bgp-established",
+        "etcd-relay",
+        "mesos-agent-containerizers",
+        "network-module-active",
+        "packets-forwarded",
+        "running-version",
+    ];
     assert_eq!(names, expected);
 }
 
@@ -295,18 +315,21 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
         asked
     };
     let of_master = [
+        "/v2/info",
         ":2181 srvr",
         ":2379/health",
         ":2379/v2/stats/self",
         ":5050/metrics/snapshot",
         ":5050/state",
-        ":8080/v2/info",
         ":8080/v2/leader",
         "dns",
         "member list",
     ];
     assert_eq!(asked("m1"), of_master);
-    assert_eq!(asked("a1"), ["/maps", ":5051/state", "calicoctl status"]);
+    assert_eq!(
+        asked("a1"),
+        ["/maps", ":5051/state", "birdcl", "inet firewalld", "iptables-save", "members/leader"]
+    );
 }
 
 #[test]
@@ -349,7 +372,7 @@ fn names_and_leaders_must_be_those_of_the_cluster() {
 
 #[test]
 fn docker_and_calico_are_judged_by_what_their_programs_print() {
-    let peer = |state: &str| format!("| 10.0.0.12 | node-to-node mesh | {state} | 23:30:04 | {state} |\n");
+    let peer = |state: &str| format!("10.0.0.12 BGP master up 23:30:04 {state}\n");
     let judged = |store: &str, status: &str| -> Vec<String> {
         let mut world = World::of(
             r#"
@@ -363,7 +386,7 @@ fn docker_and_calico_are_judged_by_what_their_programs_print() {
         );
         world.asked = vec!["a1".to_owned(), "a2".to_owned()];
         world.says("a1", "docker info", text(store));
-        world.says("a1", "calicoctl status", text(status));
+        world.says("a1", "birdcl", text(status));
         let about = ["docker-cluster-store", "bgp-established"];
         let broken = world.checks().into_iter().filter(|check| {
             let is_of_a1 = check.host.as_ref().is_some_and(|host| host.as_str() == "a1");
@@ -375,13 +398,13 @@ fn docker_and_calico_are_judged_by_what_their_programs_print() {
     assert_eq!(judged(store, &up), Vec::<String>::new());
     assert_eq!(judged("Containers: 0\n", &up), ["`docker info`: no line begins with `Cluster Store:`"]);
     assert_eq!(judged("Cluster Store: consul://x\n", &up).len(), 1);
-    assert!(judged(store, &peer("Idle"))[0].contains("a2: | 10.0.0.12"));
+    assert!(judged(store, &peer("Idle"))[0].contains("a2: 10.0.0.12 BGP"));
     // An address that only begins with this one belongs to another host.
     let longer = up.replace("10.0.0.12", "10.0.0.121");
-    assert_eq!(judged(store, &longer), ["`calicoctl status`: a2: no line has its address"]);
+    assert_eq!(judged(store, &longer), ["`birdcl show protocols`: a2: no line has its address"]);
     assert_eq!(
-        judged(store, "Couldn't connect to etcd\n"),
-        ["`calicoctl status`: a2: no line has its address"]
+        judged(store, "calico.service is not running\n"),
+        ["`birdcl show protocols`: a2: no line has its address"]
     );
 }
 

@@ -480,8 +480,8 @@ pub enum Probe {
         /// The text that the answer must contain.
         contains: String,
     },
-    /// A script prints a text. Never stored: no script that a host keeps is run.
-    #[serde(skip)]
+    /// A script prints a text. Never read from a record: no script that a host keeps is run.
+    #[serde(skip_deserializing)]
     Script {
         /// The script.
         script: Text,

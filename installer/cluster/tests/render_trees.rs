@@ -72,6 +72,7 @@ fn a_host_with_marathon_lb() {
         [
             "access for 10.0.0.1/32 10.0.0.2/31 10.0.0.4/31",
             "port 9090/tcp for the cluster",
+            "port 9091/tcp for the cluster",
             "port 80/tcp",
             "port 443/tcp",
             "port 20001-29999/tcp",
@@ -276,6 +277,8 @@ fn a_certificate_allows_the_keys_of_the_hosts_roles() {
       "/calico/v1/config/*",
       "/calico/v1/host/both/*",
       "/calico/v1/ipam/*",
+      "/calico/v1/ipam/v4/pool/",
+      "/calico/v1/ipam/v6/pool/",
       "/calico/v1/policy/*",
       "/calico/v1/policy/profile/*",
       "/docker/*"]}}}
@@ -291,6 +294,8 @@ fn a_certificate_allows_the_keys_of_the_hosts_roles() {
       "/calico/v1/Ready",
       "/calico/v1/host/agent-1/*",
       "/calico/v1/ipam/*",
+      "/calico/v1/ipam/v4/pool/",
+      "/calico/v1/ipam/v6/pool/",
       "/calico/v1/policy/profile/*",
       "/docker/*"]}}}
     master-1 {"role":"root",
@@ -418,8 +423,9 @@ roles = ["agent"]
     assert!(etcd.first_start.as_ref().unwrap().script.contains(
         "begin etcd-1=http://10.0.0.11:2380,etcd-2=http://10.0.0.12:2380,etcd-3=http://10.0.0.13:2380 new || exit\n"
     ));
-    let authority = content("a-1", "/etc/default/mesos-slave");
-    assert!(authority.contains("ETCD_AUTHORITY=10.0.0.1") && !authority.contains("10.0.0.1:"), "{authority}");
+    let relay = content("a-1", "/etc/systemd/system/etcd-relay.service");
+    let members = [11, 12, 13].map(|host| relay.matches(&format!(" http://10.0.0.{host}:2379")).count());
+    assert!(members == [1, 1, 1] && !relay.contains("10.0.0.1:"), "{relay}");
 }
 
 #[test]

@@ -192,15 +192,13 @@ fn external_services_are_used_like_installed_ones() {
     let connect = "zk://zk1.example.org:2181,10.9.0.2:2182";
     assert_eq!(file(EXTERNAL, "master-1", "/etc/mesos/zk").unwrap(), format!("{connect}/mesos"));
     assert_eq!(file(EXTERNAL, "master-1", "/etc/marathon/conf/zk").unwrap(), format!("{connect}/marathon"));
-    let calico = file(EXTERNAL, "agent-1", "/etc/sysconfig/calico").unwrap();
-    assert!(calico.contains("ETCD_AUTHORITY=10.9.0.3:4001\n") && !calico.contains("https"), "{calico}");
+    let relay = |inventory| file(inventory, "agent-1", "/etc/systemd/system/etcd-relay.service").unwrap();
+    assert!(relay(EXTERNAL).contains(" --port=379 http://10.9.0.3:4001\n"), "{}", relay(EXTERNAL));
     let docker = "/etc/systemd/system/docker.service.d/calico-mesos.conf";
     assert!(file(EXTERNAL, "agent-1", docker).unwrap().contains("--cluster-store=etcd://10.9.0.3:4001 "));
     // An installed etcd beside an external ZooKeeper.
     let own = EXTERNAL.replace("[external.etcd]\nendpoints = [\"http://10.9.0.3:4001\"]\n", "");
-    assert!(
-        file(&own, "agent-1", "/etc/sysconfig/calico").unwrap().contains("ETCD_AUTHORITY=10.0.0.1:2379\n")
-    );
+    assert!(relay(&own).contains(" --port=379 http://10.0.0.1:2379\n"), "{}", relay(&own));
 }
 
 #[test]
@@ -222,6 +220,7 @@ fn members_of_external_services_are_asked_like_those_of_the_cluster() {
                 Question::Http(request) if (request.address.as_str(), request.port) == ("10.9.0.3", 4001) => {
                     format!("HTTP/1.1 200 OK\r\n\r\n{{\"health\": \"{health}\", \"state\": \"StateLeader\"}}")
                 }
+                Question::Script(script) if script.contains("members/leader") => "answered".to_owned(),
                 _ => String::new(),
             };
             let questions = verify::questions(&cluster, host, desired);

@@ -254,7 +254,7 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
 #[test]
 fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
     for recurs in [false, true] {
-        let [mut desired, ..] = three(&[]);
+        let mut desired = three(&[]).remove(0);
         let (name, wanted) = ("leaks".parse().unwrap(), "none".to_owned());
         let (read, write) = (String::new(), String::new());
         let setting = Setting { name, wanted, read, write, stored_by_unit: true, recurs };

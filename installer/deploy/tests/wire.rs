@@ -161,13 +161,15 @@ fn cost_of(agents: usize, lock: Option<&str>) -> [usize; 4] {
 
 #[test]
 fn a_host_costs_the_same_among_many() {
-    let [few, many] = [4, 24].map(|agents| {
+    let [two, four, all] = [2, 4, 24].map(|agents| {
         let ([connections, commands, bytes @ ..], hosts) = (cost_of(agents, None), agents + 1);
         assert_eq!([connections, commands], [hosts; 2], "one connection and one command a host");
-        bytes.map(|bytes| bytes / hosts)
+        bytes
     });
-    for (what, (few, many)) in ["to", "from"].iter().zip(few.iter().zip(&many)) {
-        assert!(many * 100 <= few * 103, "bytes {what} a host: {few} among 5, {many} among 25");
+    // What further agents add: the master and the first agent have other questions.
+    for (at, what) in ["to", "from"].iter().enumerate() {
+        let (few, many) = ((four[at] - two[at]) / 2, (all[at] - four[at]) / 20);
+        assert!(many * 100 <= few * 103, "bytes {what} an agent: {few} among 5, {many} among 25");
     }
 }
 

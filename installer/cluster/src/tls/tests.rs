@@ -357,8 +357,8 @@ fn what_a_service_of_others_asks_for_is_taken_from_its_files() {
     assert!(
         file("/etc/calico/tls/key.pem").secret && file("/etc/calico/tls/key.pem").content.contains("PRIVATE")
     );
-    let environment = &file("/etc/sysconfig/calico").content;
-    assert!(environment.contains("ETCD_AUTHORITY=e.example.org:2379\nETCD_SCHEME=https\n"), "{environment}");
+    let relay = &file("/etc/systemd/system/etcd-relay.service").content;
+    assert!(relay.contains(" --key=/etc/calico/tls/key.pem https://e.example.org:2379\n"), "{relay}");
     // Another key, and no certificate at all.
     bench.tls = format!("{external}cert = \"tls/m.pem\"\nkey = \"tls/a.example.com.key\"");
     let (_, mistakes) = bench.load(Access::Read, now()).unwrap();

@@ -232,7 +232,7 @@ fn mistakes_in_roles() {
 
         # a check without a kind
         roles/web.toml:4:1: `kind` is missing in [[units.health]]
-          help: add `kind`: `tcp`, `http` or `line`
+          help: add `kind`: `tcp`, `http`, `line` or `script`
 
         # a variable without a value
         inventory.toml:10:20: `web` needs a value for the variable `x`

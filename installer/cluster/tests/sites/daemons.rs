@@ -45,7 +45,7 @@ fn what_daemons_refuse_is_found_offline() {
         ("etcd_environment = { ETCD_ENABLE_V2 = false }", "cannot be set here"),
         ("zookeeper_settings = { \"server.1\" = \"a:1:2\" }", "made of the ZooKeeper hosts"),
         ("marathon_options = { http_credential = \"a:b\" }", "did you mean `http_credentials`?"),
-        ("marathon_java_options = [\"-Xms1g -Xmx2g\"]", "each option as a text of its own"),
+        ("marathon_java_options = [\"-Dname=a b\"]", "without blanks in their values"),
         ("mesos_agent_isolation = [\"cgroup/cpu\"]", "cgroups/cpu"),
         ("mesos_agent_flags = { docker_puller = \"x\" }", "it is there in mesos before 0.27"),
         ("mesos_agent_flags = { \"--gc_delay\" = \"1days\" }", "without `-` in front"),
