@@ -241,7 +241,7 @@ fn what_an_election_or_a_reading_sets_right_is_waited_for_and_nothing_else() {
     assert_eq!(waits("m1", "dns", dns([10, 0, 0, 3])), [("dns-leader".to_owned(), 75)]);
     assert_eq!(waits("m2", "srvr", text("Mode: follower\n")), [("zookeeper-leader".to_owned(), 30)]);
     assert_eq!(waits("m1", "/health", http(&json!({"health": "false"}))), [("etcd-member".to_owned(), 30)]);
-    assert_eq!(waits("m1", "/v2/info", http(&json!({"version": "0.1"}))), []);
+    assert_eq!(waits("m1", "/v2/info", text("working as: follower\nversion: 0.1\n")), []);
 }
 
 #[test]
@@ -416,7 +416,7 @@ fn a_service_that_runs_in_another_version_than_its_package_is_found() {
     let old = with("m3", "/v2/info", text("working as: leader\nversion: 1.1.1\n"));
     assert_eq!(old, ["running-version: `Marathon`: it runs as 1.1.1, and the package marathon is 1.1.2"]);
     let silent = with("m3", "/v2/info", Answer::Nothing);
-    assert!(silent.contains(&"running-version: `Marathon`: no answer".to_owned()), "{silent:?}");
+    assert!(silent.contains(&"running-version: `Marathon`: it prints nothing".to_owned()), "{silent:?}");
     let mut bare = World::healthy();
     bare.packages.clear();
     assert_eq!(bare.broken().len(), 7, "{:?}", bare.broken());

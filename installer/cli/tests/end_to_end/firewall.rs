@@ -91,6 +91,7 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
         lab.on(host, "firewall-cmd -q --reload");
         let left = lab.on(host, "firewall-cmd --list-rich-rules; firewall-cmd --get-ipsets");
         assert_eq!(left, "", "{host}");
+        assert!(!lab.on(host, "firewall-cmd --get-policies").contains("calico"), "{host}");
     }
     assert_eq!(open(&lab, "agent-1", ""), ["9/tcp"]);
 }
@@ -100,7 +101,11 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
 fn assert_reached(lab: &Lab, wanted: bool) {
     let reaches = |place: u8, port: u16| {
         let address = format!("{}:{port}", lab.address(place)).parse().unwrap();
-        TcpStream::connect_timeout(&address, Duration::from_secs(5)).is_ok()
+        match TcpStream::connect_timeout(&address, Duration::from_secs(5)) {
+            Ok(_) => true,
+            // BIRD does not listen without a peer. firewalld rejects with another error.
+            Err(error) => port == 179 && error.kind() == std::io::ErrorKind::ConnectionRefused,
+        }
     };
     for (host, place, ports) in INNER {
         assert!(reaches(place, 22), "{host}: sshd");

@@ -53,7 +53,7 @@ fn second_apply(lab: &Lab) {
     lab.run("verify", &[]).exit(0);
 
     let status = lab.run("status", &[]).exit(0);
-    for (host, count) in [("master-1", 5), ("agent-1", 2), ("agent-2", 2)] {
+    for (host, count) in [("master-1", 5), ("agent-1", 3), ("agent-2", 3)] {
         let services = status.host(host)["services"].as_array().unwrap();
         assert_eq!(services.len(), count, "{status}");
         for service in services {
@@ -62,7 +62,8 @@ fn second_apply(lab: &Lab) {
                 (&true.into(), &"active".into()),
                 "{status}"
             );
-            assert!(service["version"].is_string(), "{status}");
+            // The relay is a file of its role, and in no package.
+            assert_eq!(service["version"].is_string(), service["name"] != "etcd-relay.service", "{status}");
         }
     }
 }
