@@ -139,8 +139,9 @@ pub(super) fn levels<'a>(units: &Units<'a>) -> BTreeMap<&'a RoleName, usize> {
     for _ in 0..units.len() {
         let mut changed = false;
         for unit in units.values() {
-            let level =
-                unit.needs.iter().filter_map(|role| levels.get(role)).max().map_or(0, |level| level + 1);
+            // An external service has no unit, and still counts: the order of its clients' units stays the same.
+            let below = unit.needs.iter().map(|role| levels.get(role).copied().unwrap_or(0));
+            let level = below.max().map_or(0, |level| level + 1);
             changed |= levels.insert(&unit.role, level) != Some(level);
         }
         if !changed {
