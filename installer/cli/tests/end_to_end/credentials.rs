@@ -50,7 +50,8 @@ fn callers_without_credentials_are_refused() {
     lab.apply().exit(0).assert_check("credentials", "agent-1", &["without a credential"]);
 
     let file = fs_err::read_to_string(lab.path("secrets.toml")).unwrap();
-    let secrets: toml::Table = file.parse().unwrap();
+    let mut secrets: toml::Table = file.parse().unwrap();
+    secrets.remove("format");
     assert_eq!(secrets.len(), 5);
     for host in ["master-1", "agent-1"] {
         said += &text(&lab.command("explain", &["--host", host]).output().unwrap().stdout);

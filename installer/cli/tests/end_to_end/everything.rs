@@ -24,6 +24,10 @@ fn a_host_that_is_everything_with_tls_and_a_mesos_of_its_own() {
         "rpm -q --qf '%{INSTALLTID}' mesos docker && cat /etc/docker/daemon.json && docker volume ls -q";
     let installed = lab.on("master-1", found);
 
+    // Docker has switched forwarding on by itself, and then drops what is not its own.
+    lab.apply().exit(4).assert_check("forwarding", "master-1", &["policy DROP", "-i cali+ -j ACCEPT"]);
+    lab.on("master-1", "iptables -A FORWARD -i cali+ -j ACCEPT && iptables -A FORWARD -o cali+ -j ACCEPT");
+
     assert_eq!(lab.apply().exit(0).totals(), [1, 0, 0, 0, 0]);
     lab.assert_runs("master-1", &["mesos-master", "mesos-slave", "docker", "calico", "etcd"], &["docker"]);
     assert_eq!(lab.on("master-1", found), installed, "they were not touched");

@@ -84,7 +84,11 @@ fn a_host_that_attacks_every_command_fails_alone() {
             command(&lab, name, arguments, expected);
         }
     }
-    assert_eq!(OTHERS.map(|host| state(&lab, host)), before, "no other host was changed");
+    for (host, before) in OTHERS.iter().zip(&before) {
+        let now = state(&lab, host);
+        let changed: Vec<&str> = now.lines().filter(|line| !before.contains(line)).collect();
+        assert!(now == *before, "{host} was changed: {changed:#?}");
+    }
 
     lab.set("vars", "mesos_agent_flags", toml::toml! { gc_delay = "2days" });
     let run = lab.apply().exit(1);
@@ -104,7 +108,7 @@ fn a_host_that_attacks_every_command_fails_alone() {
 fn state(lab: &Lab, host: &str) -> String {
     let script = "{ find /etc /calico /root /var/lib/calico-mesos-install/runs -xdev -type f -print0 | sort -z | xargs -0 sha256sum; \
                   sha256sum /var/lib/calico-mesos-install/receipt.json; rpm -qa | sort; \
-                  systemctl show -p Id -p ActiveEnterTimestampMonotonic mesos-master mesos-slave calico zookeeper etcd ssh; } 2>/dev/null | sha256sum";
+                  systemctl show -p Id -p ActiveEnterTimestampMonotonic mesos-master mesos-slave calico zookeeper etcd ssh; } 2>/dev/null";
     lab.on(host, script)
 }
 
