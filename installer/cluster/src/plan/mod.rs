@@ -172,7 +172,8 @@ pub fn receipt(
     receipt.units = units.map(|unit| unit.name.clone()).collect();
     note_found(&mut receipt, facts);
     for unit in &desired.units {
-        for setting in &unit.settings {
+        // A rollback leaves out those that recur, and must not change the receipt for that.
+        for setting in unit.settings.iter().filter(|setting| !setting.recurs) {
             receipt.settings.insert(setting.name.clone(), setting.wanted.clone());
         }
         for path in &unit.reads {
