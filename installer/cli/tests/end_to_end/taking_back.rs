@@ -6,12 +6,12 @@ use crate::harness::Lab;
 
 const BY_HAND: &str = "/etc/mesos-slave/isolation";
 const FLAG: &str = "/etc/mesos-slave/gc_delay";
-/// Everything of a host that a run may change.
+/// Everything of a host that a run may change, but for the one parameter that Felix sets until the next boot.
 const LISTING: &str = "{ rpm -qa; systemctl list-unit-files --no-legend; nft -s list ruleset
 iptables-legacy-save | grep felix; ip6tables-legacy-save | grep felix
 systemctl list-units --no-legend 'mesos*' '*docker*'; ip route; ls /sys/class/net
 find /etc -xdev ! -name '*-' -printf '%p %M %u %g %l\n'; find /etc -xdev -type f ! -name '*-' -exec sha256sum {} +
-sysctl -a --pattern '^net.ipv4.(conf|ip_forward)'; } 2>&1 | sort";
+sysctl -a --pattern '^net.ipv4.(conf|ip_forward)' | grep -v default.rp_filter; } 2>&1 | sort";
 const HOSTS: [&str; 2] = ["master-1", "agent-1"];
 
 #[test]

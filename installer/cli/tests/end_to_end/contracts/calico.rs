@@ -113,7 +113,7 @@ fn a_start_writes_the_folders_of_pools_and_missing_defaults(lab: &Lab) {
 }
 
 fn confd_asks_the_members_themselves_unless_told_not_to(lab: &Lab) {
-    let (file, restart) = ("/etc/calico/confd/confd.toml", format!("{NODE} sv kill /etc/service/confd"));
+    let (file, restart) = ("/etc/calico-confd/confd.toml", format!("{NODE} sv kill /etc/service/confd"));
     let tried = &format!("grep -F {}:2379 /var/log/calico/confd/current", lab.address(101));
     lab.eventually_on("agent-1", "confd", &format!("{NODE} sv status /etc/service/confd | grep ^run"));
     lab.on("agent-1", &format!("! {tried} && mv {file} /root/ && {restart}"));
