@@ -95,7 +95,7 @@ class Task:
             status = {"state": state, "timestamp": time.time(), "message": message}
             self.record["statuses"] = [self.record["statuses"][0], status]
         self.record |= noted
-        write_json(f"{self.folder}/task.json", self.record)
+        write_json(f"{self.folder}/checkpoint.json", self.record)
 
     def describe(self, host_address):
         """Returns the task as in a master's /state. A task in the host's network has the host's address."""
@@ -122,7 +122,10 @@ class Tasks(dict):
         """Adopts the running tasks of this agent, and terminates those of former agents on this host."""
         for folder in glob.glob(f"{self.flags['work_dir']}/meta/slaves/*/frameworks/*/executors/*/runs/*"):
             try:
-                task = Task(folder, read_json(f"{folder}/task.json"))
+                # Released stand-ins write task.json in two shapes, and one of them aborts on the other's after a rollback.
+                if os.path.exists(f"{folder}/task.json"):
+                    os.replace(f"{folder}/task.json", f"{folder}/checkpoint.json")
+                task = Task(folder, read_json(f"{folder}/checkpoint.json"))
             except (OSError, ValueError, KeyError) as damage:
                 logging.warning("What was noted of a task in %s is damaged: %r", folder, damage)
                 run("systemctl", "stop", f"mesos-{os.path.basename(folder)}.service")

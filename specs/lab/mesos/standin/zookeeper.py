@@ -23,6 +23,9 @@ class Session:
         if not found:
             raise Mistake(f"Error parsing ZooKeeper URL '{url}': expected zk://host:port,host:port/path")
         who, servers, self.path = found.groups()
+        # A starting ZooKeeper can leave a connection unanswered. The real client tries again before its session ends;
+        # kazoo divides that time among the servers.
+        servers = servers if "," in servers else f"{servers},{servers}"
         # The data published by the current leader in the last election below.
         self.leader = None
         self.seconds, retry = seconds, {"max_tries": -1, "max_delay": 1}
