@@ -45,6 +45,7 @@ const OUTSIDE: &[&str] = &[
     "jiff::Zoned::now",
     "local::exchange",
     "local::Lock",
+    "local::read_limited",
     "local::replace",
     "rayon",
     "rustix",
