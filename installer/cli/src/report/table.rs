@@ -288,6 +288,10 @@ struct Grid(Table);
 fn table<'a>(header: impl IntoIterator<Item = &'a str>) -> Grid {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
+    // A serial console does not know its width.
+    if table.width() == Some(0) {
+        table.set_width(80);
+    }
     table.set_header(header.into_iter().map(escape));
     Grid(table)
 }
