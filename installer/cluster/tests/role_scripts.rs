@@ -6,6 +6,8 @@
 #[path = "role_scripts/boot.rs"]
 mod boot;
 mod common;
+#[path = "role_scripts/distributions.rs"]
+mod distributions;
 #[path = "role_scripts/programs.rs"]
 mod programs;
 
