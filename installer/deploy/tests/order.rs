@@ -257,6 +257,21 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
 }
 
 #[test]
+fn a_setting_that_cannot_be_read_during_an_election_is_read_again() {
+    for (unreadable, outcome) in [(2, Outcome::Changed), (100, Outcome::Failed)] {
+        let (bench, packages) = Bench::settled();
+        let mut desired = three(&[]);
+        let (name, wanted) = ("users".parse().unwrap(), "a".to_owned());
+        let (read, write) = (String::new(), String::new());
+        desired[0].units[0].settings =
+            vec![Setting { name, wanted, read, write, stored_by_unit: false, recurs: false }];
+        bench.hosts.host("a").unreadable = unreadable;
+        let done = bench.apply(&desired, &packages);
+        assert_eq!(done.of("a").outcome, outcome, "{done:?}");
+    }
+}
+
+#[test]
 fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
     for recurs in [false, true] {
         let mut desired = three(&[]).remove(0);

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
+use crate::facts::{Facts, SettingFacts, UnitFacts};
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -64,9 +65,17 @@ impl HostPlan {
         self.steps.iter().filter(|step| step.action.changes_host()).count()
     }
 
-    /// The waits with their reasons, if the plan consists of waits only: all its units are running or starting.
-    pub fn settling(&self) -> Option<Vec<(&AwaitHealthy, &str)>> {
-        let waits = self.steps.iter().map(|step| match &step.action {
+    /// The waits with their reasons, if all other steps may be due to an election: during one, settings cannot be read, and a new
+    /// member that runs cannot show that it has joined.
+    pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
+        let is_certain = |step: &&Step| match &step.action {
+            Action::Set(set) => {
+                !matches!(facts.settings.get(&set.setting), Some(SettingFacts::Unreadable(_)))
+            }
+            Action::Start(start) => !facts.units.get(&start.unit).is_some_and(UnitFacts::is_running),
+            _ => true,
+        };
+        let waits = self.steps.iter().filter(is_certain).map(|step| match &step.action {
             Action::AwaitHealthy(wait) => Some((wait, step.reason.as_str())),
             _ => None,
         });

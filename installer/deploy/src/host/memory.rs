@@ -43,6 +43,8 @@ pub struct Machine {
     pub shaken: BTreeMap<UnitName, String>,
     /// Whether its services answer again once a run waits for one, as after an election.
     pub is_electing: bool,
+    /// How often its settings cannot be read after the first facts.
+    pub unreadable: usize,
     /// The holder of the lock.
     pub locked_by: Option<String>,
     /// The result of a command that continued after its run lost the connection.
@@ -140,6 +142,10 @@ impl Host for MemorySession<'_> {
         if machine.gathered > 1 {
             for (unit, state) in &machine.shaken {
                 facts.units.entry(unit.clone()).and_modify(|unit| unit.active.clone_from(state));
+            }
+            if machine.unreadable > 0 && !facts.settings.is_empty() {
+                machine.unreadable -= 1;
+                facts.settings.values_mut().for_each(|it| *it = cluster::facts::SettingFacts::Unreadable(1));
             }
         }
         Ok(facts)

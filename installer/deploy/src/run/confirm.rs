@@ -100,7 +100,7 @@ impl Confirm<'_> {
                 Err(error) => return Ok(Some(with_causes(&error))),
             };
             looks += 1;
-            let settling = plan.settling().filter(|_| is_affected && looks < LOOKS);
+            let settling = plan.settling(&facts).filter(|_| is_affected && looks < LOOKS);
             let Some(settling) = settling else { return Ok(Some(differs(&plan))) };
             for (wait, reason) in settling {
                 connected.await_healthy(&plan.host, wait, reason, &self.events)?;
