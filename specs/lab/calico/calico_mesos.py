@@ -92,10 +92,10 @@ def connect(pid, interface, addresses, gateway):
 
 
 def release(args):
-    """Releases addresses: the given ones, or all that belong to a uid."""
-    etcd = Etcd()
-    of_uid = ipam.of_handle(etcd.tree()[0], args["uid"]) if "uid" in args else None
-    ipam.release(etcd, of_uid or map(model.address_of, args["ips"]))
+    """Releases the given addresses. The real plugin fails on every uid: its library refuses Python 2's unicode."""
+    if "uid" in args:
+        raise Failed("Unhandled error AssertionError")
+    ipam.release(Etcd(), map(model.address_of, args["ips"]))
 
 
 def cleanup(args):

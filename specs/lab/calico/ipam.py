@@ -83,11 +83,3 @@ def reserve(etcd: Etcd, tree: Tree, addresses: list[str], handle: str | None) ->
 def release(etcd: Etcd, addresses: Iterable[str]) -> None:
     for address in addresses:
         assign(etcd, address, None)
-
-
-def of_handle(tree: Tree, handle: str) -> list[str]:
-    if HANDLES + handle not in tree:
-        raise Failed(f"Unhandled error '{handle}'")
-    blocks = below(tree, BLOCKS).values()
-    given = (pair for block in blocks for pair in zip(Network(block["cidr"]), owners(block), strict=True))
-    return [str(address) for address, owner in given if owner and owner["handle_id"] == handle]

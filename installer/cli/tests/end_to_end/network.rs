@@ -108,7 +108,7 @@ impl Network {
     #[track_caller]
     fn assert_is_free(&self, address: &str) {
         let args = format!(r#"{{"hostname":"agent-1","uid":"free","ipv4_addrs":["{address}"]}}"#);
-        self.on("agent-1", &format!(r#"plugin reserve '{args}'; plugin release '{{"uid":"free"}}'"#));
+        self.on("agent-1", &format!(r#"plugin reserve '{args}'; plugin release '{{"ips":["{address}"]}}'"#));
     }
 
     /// A container in a network of Docker's.
@@ -323,7 +323,7 @@ impl Network {
         assert!(reserve(taken).contains("already in use"));
         assert!(reserve("10.1.1.1").contains("in any configured pool"));
         assert_eq!(reserve("192.168.7.7"), r#"{"error": null}"#);
-        self.on("agent-1", r#"plugin release '{"uid":"r"}'"#);
+        self.on("agent-1", r#"plugin release '{"ips":["192.168.7.7"]}'"#);
         self.assert_is_free("192.168.7.7");
         // Concurrent allocations on both hosts never return the same address.
         let many = "for i in 1 2 3 4 5 6; do plugin allocate '{\"hostname\":\"h\",\"uid\":\"many\",\"num_ipv4\":4,\"num_ipv6\":0}' | field \"['ipv4']\"; done";
@@ -335,7 +335,7 @@ impl Network {
             given.split(|c: char| !c.is_ascii_digit() && c != '.').filter(|one| !one.is_empty()).collect();
         let different: std::collections::BTreeSet<_> = given.iter().collect();
         assert_eq!((given.len(), different.len()), (48, 48), "{given:?}");
-        self.on("agent-1", r#"plugin release '{"uid":"many"}'"#);
+        self.on("agent-1", &format!(r#"plugin release '{{"ips":{given:?}}}'"#));
     }
 
     fn a_task_is_cleaned_up_after_its_process(&self) {

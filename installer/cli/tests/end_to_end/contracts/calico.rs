@@ -231,7 +231,8 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
         assert_eq!(value(lab, key), Value::Null, "{key}");
     }
     an_address_is_in_a_block_a_handle_and_an_endpoint(lab, running);
-    assert_fails(lab, r#"plugin release '{"uid":"ended"}'"#, "ended");
+    // So only `cleanup` and a list of addresses release one.
+    assert_fails(lab, r#"plugin release '{"uid":"here"}'"#, "AssertionError");
     assert_fails(
         lab,
         r#"plugin cleanup '{"hostname":"agent-1","container_id":"ended"}'"#,
