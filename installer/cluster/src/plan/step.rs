@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
-use crate::facts::{Facts, SettingFacts, UnitFacts};
+use crate::facts::{Facts, UnitFacts};
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -65,13 +65,11 @@ impl HostPlan {
         self.steps.iter().filter(|step| step.action.changes_host()).count()
     }
 
-    /// The waits with their reasons, if all other steps may be due to an election: during one, settings cannot be read, and a new
+    /// The waits with their reasons, if all other steps may be due to an election: during one, settings are not read in full, and a new
     /// member that runs cannot show that it has joined.
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
-            Action::Set(set) => {
-                !matches!(facts.settings.get(&set.setting), Some(SettingFacts::Unreadable(_)))
-            }
+            Action::Set(_) => false,
             Action::Start(start) => !facts.units.get(&start.unit).is_some_and(UnitFacts::is_running),
             _ => true,
         };

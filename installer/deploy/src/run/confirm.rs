@@ -2,6 +2,7 @@
 //! record of the run are kept on the host.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use model::diagnostic::with_causes;
 use model::{Digest, RoleName};
@@ -12,6 +13,7 @@ use crate::event::{Event, Events, Outcome, Phase};
 use crate::execute::Executed;
 use crate::host::HostError;
 use crate::mission::{Mission, Target};
+use cluster::facts::Question;
 use cluster::history::{StoredRecord, digest_of_members};
 use cluster::plan::{self, HostPlan};
 use cluster::receipt::Receipt;
@@ -19,6 +21,9 @@ use cluster::resolve::Cluster;
 
 /// The maximum number of checks of a host, so that a service that keeps failing does not block the run.
 const LOOKS: usize = 4;
+
+/// The pause before the next check if the host has no service to wait for.
+const ELECTION: Duration = Duration::from_secs(5);
 
 /// The parameters of a confirmation.
 struct Confirm<'x> {
@@ -102,6 +107,9 @@ impl Confirm<'_> {
             looks += 1;
             let settling = plan.settling(&facts).filter(|_| is_affected && looks < LOOKS);
             let Some(settling) = settling else { return Ok(Some(differs(&plan))) };
+            if settling.is_empty() {
+                connected.host.ask(&[Question::Script(":".to_owned())], ELECTION)?;
+            }
             for (wait, reason) in settling {
                 connected.await_healthy(&plan.host, wait, reason, &self.events)?;
             }
