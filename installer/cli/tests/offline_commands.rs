@@ -4,8 +4,6 @@
 
 #[path = "../../cluster/tests/common/mod.rs"]
 mod common;
-#[path = "offline_commands/files.rs"]
-mod files;
 
 use std::path::Path;
 use std::process::{Command, Output};

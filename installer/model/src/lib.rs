@@ -13,7 +13,6 @@ mod os_release;
 mod package;
 mod path;
 mod port;
-pub mod text;
 mod version;
 
 pub use digest::{Digest, DigestWriter, ParseDigestError};

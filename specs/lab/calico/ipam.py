@@ -1,7 +1,5 @@
 """Addresses as Calico keeps them: blocks of 64 that belong to a host, and handles that count their addresses."""
 
-from __future__ import annotations
-
 import ipaddress
 import itertools
 import socket

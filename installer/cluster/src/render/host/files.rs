@@ -151,9 +151,11 @@ impl<'a> Work<'_, 'a> {
             self.files.insert(path, (new, origin));
             return;
         };
-        new.roles.clone_from(&old.roles);
-        if new == *old {
-            old.roles.push(role.name.clone());
+        std::mem::swap(&mut new.roles, &mut old.roles);
+        let same = new == *old;
+        std::mem::swap(&mut new.roles, &mut old.roles);
+        if same {
+            old.roles.extend(new.roles);
         } else {
             let names = [old.roles.last().unwrap_or(&role.name), &role.name];
             let mistake = match (origin, *other) {
