@@ -16,8 +16,11 @@ import tomllib
 from shell import ROOT, call, cost
 
 MASTERS = 5
-# `read` takes the first line, the mark of the answer. The rest is read as a host does it.
+# The input begins with the command. `read` takes the next line, the mark of the answer. The rest is read as a host does it.
 ANSWER = """set -- $SSH_CONNECTION
+length=${{SSH_ORIGINAL_COMMAND#*head -c }}
+head -c "$((${{length%%)*}} + 6))" >/dev/null
+printf '\\036calico-mesos-install\\036'
 read -r mark
 cat >/dev/null
 printf 'begin\\t%s\\nclock\\t%s\\n' "$mark" "$(date +%s)"

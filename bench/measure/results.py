@@ -111,6 +111,13 @@ def offline(figures):
             f"files and makes up the facts. {others}\n")
 
 
+def limits(figures):
+    cost = lambda run: f"{run['cpu']:.2f} s, {targets.megabytes(run):.0f} MB"
+    return ("### Mistakes and limits\n\nProcessor time and peak memory of `validate`.\n\n"
+            + table(["on every host", "1,000 hosts", "10,000 hosts"], [[what, *map(cost, runs)] for what, runs in figures["mistakes"].items()])
+            + "\n" + table(["refused", "cost"], [[what, cost(run)] for what, run in figures["refusals"].items()]))
+
+
 def page(figures):
     return f"### The report page\n\nThe page of a first run on {figures['hosts']:,} hosts has {figures['bytes'] / 1e6:.1f} MB.\n"
 
@@ -126,7 +133,7 @@ def release(figures):
             "of each crate, from `cargo build --timings`:\n\n" + table(["crate", "seconds"], [[name, f"{took:.0f}"] for name, took in rows]))
 
 
-TEXTS = {text.__name__: text for text in (hosts, sizes, load, wire, mirror, light, offline, page, quickstart, release)}
+TEXTS = {text.__name__: text for text in (hosts, sizes, load, wire, mirror, light, offline, limits, page, quickstart, release)}
 
 
 def chart(seconds):

@@ -20,8 +20,8 @@ def ratios(figures):
 
 def wire(figures):
     sizes = figures[LATENCY][Ours.name]["sizes"]
-    # The command is the largest message. Its channel is the first request after the login.
-    yield Target("round trips after authentication", "", 4, len(sizes) - sizes.index(max(sizes)) + 1)
+    # The command is the largest message. It follows the two requests for its channel and its shell.
+    yield Target("round trips after authentication", "", 4, len(sizes) - sizes.index(max(sizes)) + 2)
     yield Target("round trips from connect to disconnect", "", 7, len(sizes))
     yield Target(CUT, "× the bytes", 1.05, figures[CUT][Ours.name]["up"] / figures[FIRST][Ours.name]["up"])
 
@@ -48,6 +48,13 @@ def offline(figures):
         yield Target(f"{what}, {figures['hosts']:,} hosts", "MB", 500, megabytes(figures["runs"][what]))
 
 
+def limits(figures):
+    correct = figures["mistakes"]["correct"][1]["cpu"]
+    yield Target("10,000 hosts with the slowest mistake", "× correct ones", 3, max(many["cpu"] for what, (_, many) in figures["mistakes"].items() if what != "correct") / correct)
+    yield Target("the slowest refusal", "s", 1, max(run["cpu"] for run in figures["refusals"].values()))
+    yield Target("the largest refusal", "MB", 200, max(map(megabytes, figures["refusals"].values())))
+
+
 def page(figures):
     yield Target(f"report page of {figures['hosts']:,} hosts in Chromium", "s", 1, figures["seconds"])
 
@@ -62,7 +69,7 @@ def megabytes(run):
     return run["memory"] * 2**20 / 1e6
 
 
-OF_PART = {"hosts": ratios, "wire": wire, "mirror": mirror, "light": light, "offline": offline, "page": page, "quickstart": quickstart}
+OF_PART = {"hosts": ratios, "wire": wire, "mirror": mirror, "light": light, "offline": offline, "limits": limits, "page": page, "quickstart": quickstart}
 
 # The limits of the short form, with three hosts and a debug build. Times have twice their usual ratios, since machines differ.
 SHORT = {NOTHING: 4, FIRST: 3.2, NOTE: 4, VALUE: 3, ADDED: 2, "round trips from connect to disconnect": 11}

@@ -25,7 +25,7 @@ pub(super) fn leave_out(
     let Some(lacked) = lacked(&requirements().unwrap_or_default(), distro) else { return Ok(None) };
     let problem = format!(
         "{name} is not built, since this program needs {lacked}, which {} does not have; to have it: \
-         build with a program that was compiled there",
+         build with the program that scripts/build-portable makes",
         distro.name
     );
     // An empty request would mean all packages.

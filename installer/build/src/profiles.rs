@@ -237,3 +237,18 @@ fn an_update_of_the_distribution_does_not_replace_packages_with_its_own() {
         "an epoch can never be taken back, so it is only where it is needed"
     );
 }
+
+/// rpm 6 has its own default format, and the macros of Enterprise Linux 7 repack jars unless `__jar_repack` is defined.
+#[test]
+fn packages_have_format_4_and_jars_stay_as_they_are() {
+    for distro in profiles(&Data::built_in()) {
+        let mut rpm = program::command("rpm");
+        rpm.args(["--define", "_rpmformat 6"]);
+        for (name, value) in macros(&distro, 2) {
+            rpm.arg("--define").arg(format!("{name} {value}"));
+        }
+        let repack = if distro.id == "el7" { "%{!?__jar_repack:, and jars are repacked}" } else { "" };
+        rpm.args(["--eval", &format!("format %_rpmformat{repack}")]);
+        assert_eq!(program::capture(&mut rpm, "asking rpm").unwrap().trim(), "format 4", "{}", distro.id);
+    }
+}

@@ -66,6 +66,24 @@ fn everything_comes_from_the_registry() {
     }
 }
 
+/// A further library would make the result of scripts/build-portable depend on the machine that it runs on.
+#[test]
+fn the_portable_program_contains_every_library_in_c() {
+    let metadata = metadata();
+    let linked: BTreeSet<&str> =
+        metadata.packages.iter().filter_map(|package| package.links.as_deref()).collect();
+    // These crates compile their own copies: openssl with a feature, z with a variable in the script.
+    assert_eq!(linked, BTreeSet::from(["mimalloc", "openssl", "rayon-core", "ssh2", "z"]));
+    let portable = |name: &str| {
+        let package = metadata.packages.iter().find(|package| package.name.as_str() == name).unwrap();
+        package.features["portable"].concat()
+    };
+    assert_eq!(
+        [portable("calico-mesos-install"), portable("transport")],
+        ["transport/portable", "openssl/vendored"]
+    );
+}
+
 #[test]
 fn every_dependency_has_a_documented_reason() {
     let map =

@@ -221,14 +221,18 @@ fn real_requirements_resolve_with_dnf() {
                 'mkdir -p %{buildroot}/opt' "cp /bin/true %{buildroot}/opt/$1" \
                 "printf '#!/bin/sh\n' > %{buildroot}/opt/$1.sh; chmod +x %{buildroot}/opt/$1.sh" \
                 '%files' "/opt/$1" "/opt/$1.sh" > "$1.spec"
-            rpmbuild -bb --quiet --define '_topdir /tmp/rpm' "$1.spec"
+            with-debian rpmbuild -bb --quiet --define '_topdir /tmp/rpm' "$1.spec"
         }
-        package good 'java-headless >= 1:1.8, systemd, /usr/bin/python3, libzookeeper_mt.so.2()(64bit)'
+        [ "$(readlink -f /bin/sh)" = /usr/bin/bash ]
+        if command -v tar java perl which dash dpkg rpmbuild; then echo 'a minimal Enterprise Linux lacks this'; exit 1; fi
+        package good 'java-headless >= 1:1.8, tar, systemd, /usr/bin/python3, libzookeeper_mt.so.2()(64bit)'
         package bad 'no-such-thing'
         dnf install -y rpm/RPMS/*/good-1-1.*.rpm
         rpm -q --requires good | grep GLIBC
         rpm -q --requires good | grep /bin/sh
         /opt/good
+        java -version
+        tar --version
         rpm -V good
         if dnf install -y rpm/RPMS/*/bad-1-1.*.rpm; then echo 'installed what cannot be'; exit 1; fi
         dnf remove -y good

@@ -4,6 +4,8 @@
 
 #[path = "../../cluster/tests/common/mod.rs"]
 mod common;
+#[path = "offline_commands/files.rs"]
+mod files;
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -129,7 +129,7 @@ impl Data {
             let entry = entry.map_err(unreadable)?;
             let name = entry.file_name();
             if is_data(name) && name.ends_with(".toml") && entry.path().is_file() {
-                let bytes = Cow::Owned(fs_err::read(entry.path()).map_err(unreadable)?);
+                let bytes = Cow::Owned(local::read_limited(entry.path()).map_err(unreadable)?);
                 let file = File { name: entry.path().to_string(), bytes };
                 self.files.insert(Utf8Path::new("roles").join(name), file);
                 found = true;
@@ -206,7 +206,13 @@ impl Data {
             if entry.path().is_dir() {
                 self.read(base, &relative)?;
             } else {
-                let bytes = Cow::Owned(fs_err::read(entry.path())?);
+                // `specs` can hold the sources of packages.
+                let is_text = !relative.starts_with("specs");
+                let bytes = Cow::Owned(if is_text {
+                    local::read_limited(entry.path())
+                } else {
+                    fs_err::read(entry.path())
+                }?);
                 self.files.insert(relative, File { name: entry.path().to_string(), bytes });
             }
         }

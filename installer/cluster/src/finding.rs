@@ -100,6 +100,11 @@ impl Finding {
         Self::new(name, host, if holds { Level::Passed } else { Level::Failed }, seen)
     }
 
+    /// Whether it is worse than a warning.
+    pub fn fails(&self) -> bool {
+        self.level > Level::Warned
+    }
+
     /// Adds the remedy.
     pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
         Self { remedy: Some(remedy.into()), ..self }

@@ -17,6 +17,7 @@ pub mod checks;
 pub mod components;
 pub mod data;
 pub mod desired;
+pub mod drafts;
 pub mod ensemble;
 pub mod explain;
 pub mod facts;

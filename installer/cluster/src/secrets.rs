@@ -4,20 +4,21 @@
 //! not in the inventory, which can therefore be shared.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write as _};
+use std::io;
 use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use camino::{Utf8Path, Utf8PathBuf};
-use local::{Exposed, Lock, read_private};
+use local::{Exposed, read_private};
 use secrecy::SecretString;
 
+use crate::drafts::Draft;
 use crate::inventory::Inventory;
 use crate::resolve::Cluster;
 use crate::roles::{Catalogue, VarKind, Variable};
 use crate::tls::Access;
-use model::diagnostic::suggestion;
+use model::diagnostic::{Source, suggestion};
 use model::{Format, LaterFormat, VarName};
 
 /// The format of the file.
@@ -26,8 +27,8 @@ const FORMAT: Format = Format(1);
 /// An error while loading secrets. No message contains a secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretsError {
-    /// The file cannot be read or written.
-    #[error("{path} with the cluster's secrets cannot be read and written\nCheck its owner and permissions.")]
+    /// The file cannot be read.
+    #[error("{path} with the cluster's secrets cannot be read\nCheck its owner and permissions.")]
     File {
         /// The file.
         path: Utf8PathBuf,
@@ -54,25 +55,30 @@ pub enum SecretsError {
     Random(#[from] openssl::error::ErrorStack),
 }
 
-/// Loads the secrets of the cluster's roles. With [`Access::Issue`], missing ones are generated and written to the
-/// file; otherwise they stay empty.
+/// Loads the secrets of the cluster's roles. With [`Access::Issue`], missing ones are generated, and added to the
+/// cluster's drafts; otherwise they stay empty.
 ///
 /// # Errors
-/// The file cannot be read or written, is readable by other users, or has mistakes, which are reported all at once.
+/// The file cannot be read, is readable by other users, or has mistakes, which are reported all at once.
 pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Result<(), SecretsError> {
     let Some(path) = &inventory.access.secrets else { return Ok(()) };
-    if access == Access::Read && !path.exists() {
-        return Ok(());
-    }
-    let failed = |source| SecretsError::File { path: path.clone(), source };
-    // Concurrent runs must not generate different secrets.
-    let mut file = Lock::wait(path).map_err(failed)?;
-    let text = read_private(path).map_err(|error| match error {
-        Exposed::Io(source) => failed(source),
+    let folder = path.parent().filter(|folder| folder.is_dir() && access == Access::Issue);
+    let bytes = match read_private(path) {
+        Err(Exposed::Io(error)) if error.kind() == io::ErrorKind::NotFound => {
+            folder.map_or(Ok(()), local::check_folder).map(|()| Vec::new())
+        }
+        read => read,
+    };
+    let bytes = bytes.map_err(|error| match error {
+        Exposed::Io(source) => SecretsError::File { path: path.clone(), source },
         exposed => SecretsError::Exposed(exposed),
     })?;
-    let text = String::from_utf8_lossy(&text);
-    let mut secrets = parse(path, &text, &cluster.roles)?;
+    let source = Source::decode(path.as_str(), &bytes).map_err(|_| SecretsError::Mistakes {
+        path: path.clone(),
+        mistakes: vec!["it is not in UTF-8: save it again with this encoding".to_owned()],
+    })?;
+    let text = source.text();
+    let mut secrets = parse(path, text, &cluster.roles)?;
     let roles = cluster.roles.clone();
     let used = roles.variables().filter(|(name, variable)| {
         variable.kind == VarKind::Secret
@@ -81,10 +87,12 @@ pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Res
     });
     let missing: Vec<(&VarName, &Variable)> = used.collect();
     if access == Access::Issue && !missing.is_empty() {
-        let mut lines = match text.as_ref() {
+        let drafts = &mut cluster.drafts;
+        drafts.begun.extend(secrets.is_empty().then(|| path.clone()));
+        let mut lines = match text {
             "" => format!("{HEAD}format = {}\n", FORMAT.0),
-            text if text.ends_with('\n') => String::new(),
-            _ => "\n".to_owned(),
+            text if text.ends_with('\n') => text.to_owned(),
+            text => format!("{text}\n"),
         };
         for (name, variable) in missing {
             let mut bytes = [0; 32];
@@ -92,9 +100,9 @@ pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Res
             let secret = BASE64_URL_SAFE_NO_PAD.encode(bytes);
             lines.push_str(&format!("\n# {}\n{name} = \"{secret}\"\n", variable.description));
             secrets.insert(name.clone(), secret.into());
+            drafts.lines.push(format!("generate the secret {name} ({path} lacks it)"));
         }
-        let written = file.file().write_all(lines.as_bytes()).and_then(|()| file.file().sync_all());
-        written.map_err(failed)?;
+        drafts.files.push((path.clone(), vec![Draft::new(path, &bytes, Some(lines))]));
     }
     cluster.secrets = secrets;
     Ok(())

@@ -180,6 +180,8 @@ fn a_new_agent_changes_no_other_host() {
         assert_ne!(before.blocks, after.blocks);
         assert!(after.units.iter().all(|unit| unit.reads.iter().all(|path| path.as_str() != "/etc/hosts")));
         after.blocks.clone_from(&before.blocks);
+        // Some facts compare the cluster with the inventory; they change nothing.
+        after.facts.clone_from(&before.facts);
         assert!(after.system.iter().any(|setting| setting.to_string().contains("10.0.0.9")));
         let is_access = |setting: &SystemSetting| matches!(setting, SystemSetting::Access { .. });
         before.system.retain(|setting| !is_access(setting));

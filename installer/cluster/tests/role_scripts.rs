@@ -3,7 +3,11 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
 
+#[path = "role_scripts/boot.rs"]
+mod boot;
 mod common;
+#[path = "role_scripts/distributions.rs"]
+mod distributions;
 #[path = "role_scripts/programs.rs"]
 mod programs;
 

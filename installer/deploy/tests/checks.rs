@@ -19,6 +19,8 @@ mod leaving;
 mod network;
 #[path = "checks/numbers.rs"]
 mod numbers;
+#[path = "checks/replacing.rs"]
+mod replacing;
 #[path = "checks/software.rs"]
 mod software;
 #[path = "checks/transaction.rs"]
@@ -89,6 +91,7 @@ impl Bench {
         let (mut cluster, mistakes) = common::resolve(&text, &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
         tls::load(&inventory, &mut cluster, tls::Access::Issue, jiff::Timestamp::now()).unwrap();
+        cluster.drafts.save().unwrap();
         Self::of(cluster)
     }
 

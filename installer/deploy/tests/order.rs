@@ -82,7 +82,12 @@ fn the_program_on_the_port_of_a_service_is_named() {
         let listener = Listener { udp: false, address: "0.0.0.0".to_owned(), port, process: Some(process) };
         bench.hosts.host("a").environment.listeners = vec![listener];
         let name = "a".parse().unwrap();
-        let waited = await_healthy(&mut *bench.hosts.connect(&name).unwrap(), &zookeeper, &Cancel::default());
+        let waited = await_healthy(
+            &mut *bench.hosts.connect(&name).unwrap(),
+            &zookeeper,
+            &Cancel::default(),
+            &mut |_| {},
+        );
         let Err(HostError::Unhealthy { what, is_displaced, .. }) = waited else { panic!("{waited:?}") };
         (is_displaced, what)
     };
@@ -473,7 +478,8 @@ fn a_healthy_unit_counts_as_back_once_it_has_rejoined() {
     let (bench, _) = Bench::settled();
     let (name, mut unit) = ("a".parse().unwrap(), three(&[])[0].units[0].clone());
     (unit.patience, unit.rejoined) = (Duration::ZERO, Some("script".into()));
-    let wait = || await_healthy(&mut *bench.hosts.connect(&name).unwrap(), &unit, &Cancel::default());
+    let wait =
+        || await_healthy(&mut *bench.hosts.connect(&name).unwrap(), &unit, &Cancel::default(), &mut |_| {});
     wait().unwrap();
     bench.hosts.host("a").lines.insert("script".into(), "it follows no leader".into());
     assert!(wait().unwrap_err().to_string().contains("it follows no leader"));

@@ -38,8 +38,12 @@ use transport::ssh::{SshConnector, SshOptions, Target};
 /// Answers as the host whose address the connection comes from: the proxy keeps it. The command that takes the lock goes on.
 const ANSWER: &str = r#"set -- $SSH_CONNECTION
 echo >>"$(dirname "$0")/commands"
+length=${SSH_ORIGINAL_COMMAND#*head -c }
+head -c 6 >/dev/null
+command=$(head -c "${length%%)*}")
+printf '\036calico-mesos-install\036'
 read -r mark
-case $SSH_ORIGINAL_COMMAND in
+case $command in
 *flock*) echo held; trap 'printf "\0"; cat >/dev/null' EXIT ;;
 *) cat >/dev/null ;;
 esac

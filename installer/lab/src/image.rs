@@ -11,8 +11,6 @@ use super::tools::{self, Work};
 use super::{Error, LabEvent, Progress, files};
 use model::Digest;
 
-const RELEASE: &str = "bookworm";
-
 /// The Debian packages of the image, one a line.
 const PACKAGES: &str = include_str!("packages.txt");
 
@@ -22,27 +20,38 @@ const CUSTOMISE: &str = include_str!("scripts/customise.sh");
 /// The name prefix of an unfinished image.
 const PARTIAL: &str = "partial-";
 
+/// What a base image is made from, and where it is kept.
+#[derive(Debug, Clone)]
+pub struct ImageOptions {
+    /// The cache folder of base images.
+    pub cache: Utf8PathBuf,
+    /// The code name of Debian's release.
+    pub release: &'static str,
+    /// The Debian mirror.
+    pub mirror: Option<String>,
+}
+
 /// The path of the hosts' base image, which is built if needed. It must never be changed, since running hosts use it
 /// as their lower layer.
 ///
 /// # Errors
 ///
 /// A tool is missing, or the image cannot be built.
-pub fn image(cache: &Utf8Path, mirror: Option<&str>, progress: &dyn Progress) -> Result<Utf8PathBuf, Error> {
-    if !is_made(cache) {
+pub fn image(options: &ImageOptions, progress: &dyn Progress) -> Result<Utf8PathBuf, Error> {
+    if !is_made(options) {
         tools::check(Work::BuildAndBoot)?;
     }
-    ensure(cache, mirror, progress)
+    ensure(options, progress)
 }
 
 /// Whether the image is cached.
-pub(super) fn is_made(cache: &Utf8Path) -> bool {
-    path(cache).is_dir()
+pub(super) fn is_made(options: &ImageOptions) -> bool {
+    path(&options.cache, options.release).is_dir()
 }
 
 /// The path of the image for this recipe.
-fn path(cache: &Utf8Path) -> Utf8PathBuf {
-    let recipe = [RELEASE, &packages(), BUILD, CUSTOMISE].join("\0");
+fn path(cache: &Utf8Path, release: &str) -> Utf8PathBuf {
+    let recipe = [release, &packages(release), BUILD, CUSTOMISE].join("\0");
     cache.join(Digest::of(recipe).short())
 }
 
@@ -51,13 +60,9 @@ fn path(cache: &Utf8Path) -> Utf8PathBuf {
 /// # Errors
 ///
 /// The cache is not writable, or [`Error::Image`].
-pub(super) fn ensure(
-    cache: &Utf8Path,
-    mirror: Option<&str>,
-    progress: &dyn Progress,
-) -> Result<Utf8PathBuf, Error> {
-    let cache = &camino::absolute_utf8(cache).map_err(Error::io("resolving the cache's folder"))?;
-    let image = path(cache);
+pub(super) fn ensure(options: &ImageOptions, progress: &dyn Progress) -> Result<Utf8PathBuf, Error> {
+    let cache = &camino::absolute_utf8(&options.cache).map_err(Error::io("resolving the cache's folder"))?;
+    let image = path(cache, options.release);
     if image.is_dir() {
         return Ok(image);
     }
@@ -78,16 +83,20 @@ pub(super) fn ensure(
         let start = Instant::now();
         progress.event(LabEvent::BuildingImage { image: image.clone() });
         remove_partial(cache)?;
-        build(cache, &image, mirror.unwrap_or_default())?;
+        build(cache, &image, options.release, options.mirror.as_deref().unwrap_or_default())?;
         progress.event(LabEvent::BuiltImage { took: start.elapsed() });
     }
     Ok(image)
 }
 
 /// The package list in the format of the image builder, separated by commas.
-fn packages() -> String {
+fn packages(release: &str) -> String {
     let lines = PACKAGES.lines().filter(|line| !line.starts_with('#'));
-    lines.collect::<Vec<_>>().join(",")
+    let names = lines.filter_map(|line| match line.split_once(' ') {
+        Some((name, releases)) => releases.contains(release).then_some(name),
+        None => Some(line),
+    });
+    names.collect::<Vec<_>>().join(",")
 }
 
 /// Deletes the unfinished images of interrupted runs; the caller holds the lock.
@@ -101,7 +110,7 @@ fn remove_partial(cache: &Utf8Path) -> Result<(), Error> {
     Ok(())
 }
 
-fn build(cache: &Utf8Path, image: &Utf8Path, mirror: &str) -> Result<(), Error> {
+fn build(cache: &Utf8Path, image: &Utf8Path, release: &str, mirror: &str) -> Result<(), Error> {
     let partial = cache.join(format!("{PARTIAL}{}", std::process::id()));
     fs_err::create_dir(&partial).map_err(Error::io("making a folder for the base image"))?;
     let log = cache.join("build.log");
@@ -120,7 +129,7 @@ fn build(cache: &Utf8Path, image: &Utf8Path, mirror: &str) -> Result<(), Error> 
             "--kill-child=KILL",
             "--mount-proc",
         ])
-        .args(["sh", "-c", BUILD, "sh", RELEASE, &packages(), CUSTOMISE, mirror])
+        .args(["sh", "-c", BUILD, "sh", release, &packages(release), CUSTOMISE, mirror])
         .current_dir(&partial)
         .stdin(Stdio::null())
         .stdout(output.into_file())
@@ -143,9 +152,16 @@ mod tests {
 
     #[test]
     fn the_image_is_named_after_its_recipe() {
-        let image = path(Utf8Path::new("/cache"));
+        let image = path(Utf8Path::new("/cache"), "bookworm");
+        assert_ne!(image, path(Utf8Path::new("/cache"), "trixie"));
         assert_eq!(image.parent(), Some(Utf8Path::new("/cache")));
         assert_eq!(image.file_name().map(str::len), Some(12));
+    }
+
+    #[test]
+    fn some_packages_are_only_for_some_releases() {
+        let has = |release, name| packages(release).split(',').any(|package| package == name);
+        assert!(has("trixie", "firewalld") && !has("bookworm", "firewalld") && has("bookworm", "dnf"));
     }
 
     #[test]

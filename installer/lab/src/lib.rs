@@ -28,7 +28,7 @@ use camino::Utf8PathBuf;
 
 pub use command::{Down, HostStatus, Login, cut, down, login, mend, reboot, status};
 pub use error::{Error, Kind, Missing};
-pub use image::image;
+pub use image::{ImageOptions, image};
 pub use inventory::Contents;
 pub use machine::Systemd;
 pub use record::Role;

@@ -13,7 +13,7 @@ use super::inventory::Contents;
 use super::names::LabId;
 use super::record::{Host, Record};
 use super::tools::{self, Work};
-use super::{Error, LabEvent, Progress, image, limits, machine, network};
+use super::{Error, ImageOptions, LabEvent, Progress, image, limits, machine, network};
 
 /// The default subnet.
 pub const DEFAULT_SUBNET: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(172, 24, 197, 0), 24);
@@ -35,10 +35,8 @@ pub struct UpOptions {
     pub agents: Option<usize>,
     /// The hosts' network.
     pub subnet: Option<Ipv4Net>,
-    /// The cache folder of base images.
-    pub cache: Utf8PathBuf,
-    /// The Debian mirror for the base image.
-    pub mirror: Option<String>,
+    /// The base image of new hosts.
+    pub image: ImageOptions,
     /// The settings of the inventory.
     pub contents: Contents,
 }
@@ -61,7 +59,7 @@ pub struct UpReport {
 /// Before any change: a tool is missing, the subnet is in use, the folder contains other files, or another run is
 /// working on the lab. Later: the image cannot be built, or some hosts do not boot; the others are running then.
 pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Error> {
-    tools::check(if image::is_made(&options.cache) { Work::Boot } else { Work::BuildAndBoot })?;
+    tools::check(if image::is_made(&options.image) { Work::Boot } else { Work::BuildAndBoot })?;
     let layout = Layout::of(&options.dir)?;
     let packages = camino::absolute_utf8(&options.contents.packages);
     let packages = packages.map_err(Error::io("resolving the packages' folder"))?;
@@ -75,7 +73,7 @@ pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Erro
     // The record is written first, so that `lab down` recognises the folder.
     record.save(&layout.record())?;
 
-    let image = image::ensure(&options.cache, options.mirror.as_deref(), progress)?;
+    let image = image::ensure(&options.image, progress)?;
     prepare(&layout, &image, &mut record)?;
     layout.write_known_hosts(&record)?;
     layout.write_inventory(&mut record, &new, &contents)?;

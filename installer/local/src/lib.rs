@@ -7,6 +7,7 @@
 
 mod descriptors;
 mod error;
+mod limited;
 mod lock;
 mod private;
 pub mod program;
@@ -16,6 +17,7 @@ mod replace;
 
 pub use descriptors::{is_out_of_descriptors, raise_descriptor_limit};
 pub use error::IoError;
+pub use limited::read_limited;
 pub use lock::Lock;
 pub use private::{Exposed, append_private, check_folder, read_private};
 pub use regular::open_regular;

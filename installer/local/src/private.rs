@@ -1,6 +1,6 @@
 //! Files with secrets: refused if other users can read them.
 
-use std::io::{self, Read as _};
+use std::io;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -43,12 +43,10 @@ fn mode(about: &std::fs::Metadata) -> u32 {
 /// Other users have access to the file, or it cannot be read.
 pub fn read_private(path: &Utf8Path) -> Result<Vec<u8>, Exposed> {
     // Permissions are checked on the open file, so that it cannot be replaced between check and read.
-    let mut file = fs_err::File::open(path)?;
+    let file = fs_err::File::open(path)?;
     check_private(path, &file)?;
     check_folder(folder_of(path))?;
-    let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
-    Ok(bytes)
+    Ok(crate::limited::read_open(&file)?)
 }
 
 /// Opens a file for appending, or creates it with mode 0600.

@@ -13,6 +13,7 @@ mod os_release;
 mod package;
 mod path;
 mod port;
+pub mod text;
 mod version;
 
 pub use digest::{Digest, DigestWriter, ParseDigestError};

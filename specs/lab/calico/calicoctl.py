@@ -2,6 +2,7 @@
 
 import ipaddress
 import os
+import re
 import socket
 import sys
 
@@ -33,34 +34,36 @@ def main():
 
 def command(etcd, words, options):
     tree, _ = etcd.tree()
-    match words:
-        case ["pool", "show"]:
-            kinds = {"ipip": "ipip", "masquerade": "nat-outgoing"}
-            options_of = lambda pool: ",".join(name for key, name in kinds.items() if pool.get(key))
-            rows = [[str(network), options_of(pool)] for network, pool in model.pools(tree).items()]
-            print_table(["IPv4 CIDR", "Options"], rows)
-        case ["pool", "add", *cidrs] if cidrs:
-            for cidr in cidrs:
-                add_pool(etcd, tree, cidr, options)
-        case ["pool" | "profile" as kind, "remove", *names] if names:
-            for name in names:
-                if not etcd.remove(model.pool_key(name) if kind == "pool" else model.PROFILES + name):
-                    raise Failed(f"there is no {kind} {name}")
-        case ["profile", "show"]:
-            print_table(["Name"], [[name] for name in model.profiles(tree)])
-        case ["profile", "add", *names] if names:
-            for name in names:
-                model.write_profile(etcd.create, model.closed_profile(name))
-        case ["profile", name, "rule", "show"]:
-            show_rules(profile_of(tree, name))
-        case ["profile", name, "rule", "add" | "remove" as verb, "inbound" | "outbound" as way, *rule] if rule:
-            profile = profile_of(tree, name)
-            change_rules(profile[f"{way}_rules"], verb, rule, options.get("at"))
-            model.write_profile(etcd.put, profile)
-        case ["status"]:
-            status(tree)
-        case _:
-            raise Failed(USAGE)
+    # Without `match`, which the Python of Debian 11 lacks.
+    verb, names = " ".join(words[:2]), words[2:]
+    of_profile = " ".join(words[:1] + words[2:5])
+    if words == ["pool", "show"]:
+        kinds = {"ipip": "ipip", "masquerade": "nat-outgoing"}
+        options_of = lambda pool: ",".join(name for key, name in kinds.items() if pool.get(key))
+        rows = [[str(network), options_of(pool)] for network, pool in model.pools(tree).items()]
+        print_table(["IPv4 CIDR", "Options"], rows)
+    elif verb == "pool add" and names:
+        for cidr in names:
+            add_pool(etcd, tree, cidr, options)
+    elif verb in ("pool remove", "profile remove") and names:
+        for name in names:
+            if not etcd.remove(model.pool_key(name) if words[0] == "pool" else model.PROFILES + name):
+                raise Failed(f"there is no {words[0]} {name}")
+    elif words == ["profile", "show"]:
+        print_table(["Name"], [[name] for name in model.profiles(tree)])
+    elif verb == "profile add" and names:
+        for name in names:
+            model.write_profile(etcd.create, model.closed_profile(name))
+    elif of_profile == "profile rule show":
+        show_rules(profile_of(tree, words[1]))
+    elif re.fullmatch("profile rule (add|remove) (in|out)bound", of_profile) and words[5:]:
+        profile = profile_of(tree, words[1])
+        change_rules(profile[f"{words[4]}_rules"], words[3], words[5:], options.get("at"))
+        model.write_profile(etcd.put, profile)
+    elif words == ["status"]:
+        status(tree)
+    else:
+        raise Failed(USAGE)
 
 
 def add_pool(etcd, tree, cidr, options):

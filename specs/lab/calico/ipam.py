@@ -1,5 +1,7 @@
 """Addresses as Calico keeps them: blocks of 64 that belong to a host, and handles that count their addresses."""
 
+from __future__ import annotations
+
 import ipaddress
 import itertools
 import socket

@@ -7,9 +7,10 @@ use std::time::Instant;
 use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
 use super::{Common, Exit, Failure, finish, lock_owner};
-use crate::report::{Format, Reporter, eprint, print, show_findings, show_plan};
-use cluster::finding::Finding;
+use crate::report::{Format, Paint as _, Reporter, eprint, print, show_findings, show_plan};
+use cluster::finding::{Finding, Level};
 use cluster::plan::HostPlan;
+use deploy::event::Event;
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run};
 
@@ -56,6 +57,25 @@ pub(super) struct Terminal<'a> {
     pub(super) saved: Option<&'a SavedPlan>,
 }
 
+impl Terminal<'_> {
+    /// Shows the part of the plan that is about this machine.
+    pub(super) fn show_drafts(&self, plans: &[&HostPlan]) {
+        let lines = if plans.is_empty() { &[][..] } else { &self.prepared.cluster.drafts.lines };
+        for line in lines {
+            self.reporter.send(Event::Check(Finding::new("generated", None, Level::Passed, line)));
+        }
+        if !lines.is_empty() && self.reporter.format() != Format::Json {
+            self.reporter.flush();
+            print!("{}\n  + {}\n\n", "this machine".bold(), lines.join("\n  + "));
+        }
+    }
+
+    /// Saves the secrets and certificates that the plans contain. Without a plan, no host has said whether it has others.
+    pub(super) fn save_drafts(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
+        if plans.is_empty() { Ok(()) } else { self.prepared.cluster.drafts.save().map_err(Failure::usage) }
+    }
+}
+
 impl Operator for Terminal<'_> {
     type Refusal = Failure;
 
@@ -71,8 +91,9 @@ impl Operator for Terminal<'_> {
             saved_plan::same(saved, &self.prepared.inventory, plans)?;
         }
         let changes: usize = plans.iter().map(|plan| plan.changes()).sum();
+        self.show_drafts(plans);
         if changes == 0 || self.yes {
-            return Ok(());
+            return self.save_drafts(plans);
         }
         if self.reporter.format() == Format::Json || !std::io::stdin().is_terminal() {
             return Err(Failure::usage(
@@ -85,7 +106,7 @@ impl Operator for Terminal<'_> {
         let hosts = plans.iter().filter(|plan| plan.changes() > 0).count();
         let question = format!("{changes} changes on {hosts} hosts. Continue?");
         match self.prepared.interrupts.free(|| super::ask(&question))? {
-            true => Ok(()),
+            true => self.save_drafts(plans),
             false => Err(Failure::new(Exit::Refused, "nothing was changed: the answer was not `y`")),
         }
     }

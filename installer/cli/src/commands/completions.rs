@@ -1,10 +1,8 @@
 //! `completions`: completion scripts for bash, zsh, fish and other shells.
 
-use std::io::{ErrorKind, Write as _};
-
 use clap::CommandFactory as _;
 
-use super::{Cli, Exit, Failure};
+use super::{Cli, Exit};
 
 /// Arguments of `completions`.
 #[derive(Debug, clap::Args)]
@@ -13,17 +11,13 @@ pub struct Args {
     shell: clap_complete::Shell,
 }
 
-pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Args) -> Exit {
     let mut command = Cli::command();
     let name = command.get_name().to_owned();
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut command, name, &mut script);
-    let script = repaired(&String::from_utf8_lossy(&script));
-    match std::io::stdout().write_all(script.as_bytes()) {
-        // The reader may have closed the pipe early.
-        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(Failure::usage(error)),
-        _ => Ok(Exit::Done),
-    }
+    crate::report::show_raw(&repaired(&String::from_utf8_lossy(&script)));
+    Exit::Done
 }
 
 /// Fixes a defect of clap_complete's script for bash: it takes the hyphens in the program's name for separators of

@@ -42,18 +42,10 @@ pub(super) struct Prepared {
 }
 
 impl Prepared {
-    /// Loads the inventory, renders all hosts and opens the package repository. Missing certificates are issued, as
+    /// Loads the inventory, renders all hosts and opens the package repository. Missing certificates and secrets are drafted, as
     /// plans need them.
     pub(super) fn load(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::with_packages(load::load_and_issue(common, &args.inventory)?, args)
-    }
-
-    /// Like [`Prepared::load`], but issues no certificates: for commands that only run checks.
-    pub(super) fn load_read_only(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::with_packages(load::load(common, &args.inventory)?, args)
-    }
-
-    fn with_packages(loaded: load::Loaded, args: &HostArgs) -> Result<Self, Failure> {
+        let loaded = load::load_and_issue(common, &args.inventory)?;
         let (prepared, closed) = Self::of(loaded, args)?;
         let mut sets = prepared.repository.iter().flat_map(Repository::sets);
         if prepared.cluster.mirrors.is_some()
@@ -64,7 +56,7 @@ impl Prepared {
         closed.map_or(Ok(prepared), Err)
     }
 
-    /// Like [`Prepared::load_read_only`], but works without a package repository: for commands that only inspect
+    /// Like [`Prepared::load`], but drafts nothing and works without a package repository: for commands that only inspect
     /// hosts.
     pub(super) fn load_for_inspection(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
         Self::of(load::load(common, &args.inventory)?, args).map(|(prepared, _)| prepared)

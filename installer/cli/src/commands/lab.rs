@@ -104,11 +104,20 @@ struct Image {
     /// The Debian mirror for building the base image
     #[arg(long, value_name = "URL")]
     mirror: Option<String>,
+    /// The version of Debian on new hosts; 11 and 13 run firewalld
+    #[arg(long, value_name = "VERSION", default_value = "12", value_parser = ["11", "12", "13"])]
+    debian: String,
 }
 
 impl Image {
-    fn cache(&self) -> Utf8PathBuf {
-        self.image_cache.clone().unwrap_or_else(|| cache::of_this_machine().join("lab"))
+    fn options(&self) -> lab::ImageOptions {
+        let cache = self.image_cache.clone().unwrap_or_else(|| cache::of_this_machine().join("lab"));
+        let release = match self.debian.as_str() {
+            "11" => "bullseye",
+            "13" => "trixie",
+            _ => "bookworm",
+        };
+        lab::ImageOptions { cache, release, mirror: self.mirror.clone() }
     }
 }
 
@@ -219,8 +228,7 @@ fn up(output: &Output, args: &Up, contents: Contents) -> Result<Counts, lab::Err
         masters: args.masters,
         agents: args.agents,
         subnet: args.subnet,
-        cache: args.image.cache(),
-        mirror: args.image.mirror.clone(),
+        image: args.image.options(),
         contents,
     };
     let brought = lab::up(&options, &|event| output.progress(&event))?;
@@ -237,7 +245,7 @@ fn up(output: &Output, args: &Up, contents: Contents) -> Result<Counts, lab::Err
 }
 
 fn image(output: &Output, args: &Image) -> Result<Counts, lab::Error> {
-    let image = lab::image(&args.cache(), args.mirror.as_deref(), &|event| output.progress(&event))?;
+    let image = lab::image(&args.options(), &|event| output.progress(&event))?;
     if output.json {
         json_line(Answer::Image { path: image.as_str() });
     } else {

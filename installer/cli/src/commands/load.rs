@@ -37,11 +37,11 @@ pub(super) fn load(common: &Common, path: &Utf8Path) -> Result<Loaded, Failure> 
     check(common, path)?.map_err(Failure::usage)
 }
 
-/// Like [`load`], but issues missing and expiring certificates and generates missing secrets, for commands that make
+/// Like [`load`], but drafts missing and expiring certificates and missing secrets, for commands that make
 /// plans.
 ///
 /// # Errors
-/// Exit status 2: a file cannot be read or written, or the inventory has mistakes.
+/// Exit status 2: a file cannot be read, or the inventory has mistakes.
 pub(super) fn load_and_issue(common: &Common, path: &Utf8Path) -> Result<Loaded, Failure> {
     with(common, path, Access::Issue)?.map_err(Failure::usage)
 }

@@ -1,5 +1,6 @@
 //! The output of mistakes: with source lines on a terminal, as plain text elsewhere, or as JSON.
 
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::io::IsTerminal as _;
 use std::sync::Once;
@@ -11,8 +12,11 @@ use crate::line::Answer;
 use crate::report::{Paint as _, eprint, eprintln, json_line, own};
 use model::diagnostic::{Mistake, Mistakes, quantity};
 
-/// The number of mistakes with the same place and remedy that are shown: an entry can be wrong for each of thousands of hosts.
-const FEW: usize = 5;
+/// The number of equal mistakes that are shown one by one. Of more, the first is shown with their number.
+const FEW: usize = 3;
+
+/// The number of mistakes that differ in their quoted values only, and still count as different.
+const VALUES: usize = 20;
 
 /// The number of places that are shown with their source lines. Drawing one reads the whole file.
 const DRAWN: usize = 100;
@@ -21,20 +25,43 @@ const DRAWN: usize = 100;
 pub(super) fn show(mistakes: &Mistakes) {
     let plain =
         !std::io::stderr().is_terminal() || std::env::var_os("NO_COLOR").is_some_and(|set| !set.is_empty());
-    let is_like = |one: &Mistake, other: &Mistake| one.place == other.place && one.help == other.help;
-    for (number, alike) in mistakes.iter().as_slice().chunk_by(is_like).enumerate() {
-        for mistake in alike.iter().take(FEW) {
-            if plain || number >= DRAWN {
-                eprintln!("{mistake}");
-            } else {
-                eprint!("{}", drawn(mistake));
-            }
+    for (number, (mistake, others)) in grouped(mistakes).into_iter().enumerate() {
+        if plain || number >= DRAWN {
+            eprintln!("{mistake}");
+        } else {
+            eprint!("{}", drawn(mistake));
         }
-        if let [first, ..] = alike.get(FEW..).unwrap_or_default() {
-            eprintln!("{}: and {} more like these", first.place, alike.len() - FEW);
+        if let Some(last) = others.last() {
+            eprintln!("  and {} more like this, the last at {}", others.len(), last.place);
         }
     }
     eprintln!("{} {}; nothing was contacted", "error:".red().bold(), quantity(mistakes.len(), "mistake"));
+}
+
+/// The mistakes to be shown, each with the others that it stands for: those that differ in numbers only, or in many values.
+fn grouped(mistakes: &Mistakes) -> Vec<(&Mistake, Vec<&Mistake>)> {
+    let keys = |mistake: &Mistake| {
+        let text = format!("{}\n{}", mistake.message, mistake.help.as_deref().unwrap_or_default());
+        let mut text = text.into_bytes();
+        text.retain(|byte| !byte.is_ascii_digit());
+        (text.split(|byte| b"`\"".contains(byte)).step_by(2).collect::<Vec<_>>().concat(), text)
+    };
+    let mut kinds: HashMap<_, HashMap<_, Vec<(usize, &Mistake)>>> = HashMap::new();
+    for (number, mistake) in mistakes.iter().enumerate() {
+        let (kind, text) = keys(mistake);
+        kinds.entry(kind).or_default().entry(text).or_default().push((number, mistake));
+    }
+    let mut shown = BTreeMap::new();
+    for texts in kinds.into_values() {
+        let groups: Vec<_> = texts.into_values().collect();
+        for mut group in if groups.len() > VALUES { vec![groups.concat()] } else { groups } {
+            group.sort_by_key(|(number, _)| *number);
+            for alike in group.chunks(if group.len() > FEW { group.len() } else { 1 }) {
+                shown.insert(alike[0].0, (alike[0].1, alike[1..].iter().map(|(_, other)| *other).collect()));
+            }
+        }
+    }
+    shown.into_values().collect()
 }
 
 /// Shows on standard error what still works and has a successor. A command that loads its files twice shows it once.

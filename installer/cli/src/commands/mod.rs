@@ -198,10 +198,11 @@ pub fn main() -> ExitCode {
         Color::Always => ColorChoice::Always.write_global(),
         Color::Never => ColorChoice::Never.write_global(),
     }
-    match run(&cli) {
-        Ok(exit) => exit.into(),
-        Err(failure) => failure.show(),
-    }
+    let status = run(&cli).map_or_else(Failure::show, ExitCode::from);
+    let Some(error) = crate::report::lost_output() else { return status };
+    let lost =
+        Failure::usage(format!("the command has ended, but its output cannot be written: {error}")).show();
+    if status == ExitCode::SUCCESS { lost } else { status }
 }
 
 fn run(cli: &Cli) -> Result<Exit, Failure> {
@@ -224,7 +225,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Apps(args) => with_summary(&cli.common, "apps", |common| apps::run(common, args)),
         Command::Lab(args) => lab::run(&cli.common, args),
         Command::Schema(args) => schema::run(&cli.common, args),
-        Command::Completions(args) => completions::run(args),
+        Command::Completions(args) => Ok(completions::run(args)),
         Command::Man(args) => man::run(args),
     }
 }

@@ -44,6 +44,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let operator = Terminal { prepared: &prepared, reporter: &reporter, yes: false, saved: None };
     run.check_before_changes(&mission, &operator)?;
     run.announce();
+    operator.show_drafts(&run.plans());
+    operator.save_drafts(&run.plans())?;
     run.report_pending();
     let (plans, reports) = (run.plans(), run.reports());
     if let Some(file) = &args.out {

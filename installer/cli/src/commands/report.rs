@@ -90,6 +90,6 @@ fn show(run: &Run) {
 }
 
 fn read(file: &Utf8PathBuf) -> Result<Run, Failure> {
-    let text = fs_err::read_to_string(file).map_err(Failure::usage)?;
+    let text = model::text::decode(&fs_err::read(file).map_err(Failure::usage)?);
     Run::read(&text).map_err(|error| Failure::usage(format!("{file}: {error}")))
 }

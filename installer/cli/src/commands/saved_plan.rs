@@ -53,7 +53,7 @@ pub(super) fn write(
 
 /// Reads a saved plan.
 pub(super) fn read(file: &Utf8Path) -> Result<SavedPlan, Failure> {
-    parse(file, &fs_err::read(file).map_err(Failure::usage)?)
+    parse(file, model::text::decode(&fs_err::read(file).map_err(Failure::usage)?).as_bytes())
 }
 
 fn parse(file: &Utf8Path, text: &[u8]) -> Result<SavedPlan, Failure> {

@@ -71,8 +71,10 @@ impl SourceArgs {
     /// Exit status 2: it cannot be read or has mistakes.
     pub(super) fn own_lock(&self, common: &Common) -> Result<Lock, Failure> {
         let file = self.lock_file(common);
-        match fs_err::read_to_string(&file) {
-            Ok(text) => Lock::parse(&Source::new(file.as_str(), &text)).map_err(unreadable),
+        match local::read_limited(&file) {
+            Ok(bytes) => {
+                Lock::parse(&Source::new(file.as_str(), model::text::decode(&bytes))).map_err(unreadable)
+            }
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Lock::default()),
             Err(error) => Err(Failure::usage(error)),
         }

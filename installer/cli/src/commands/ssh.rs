@@ -73,8 +73,11 @@ fn from_environment(name: &str) -> Option<SecretString> {
 
 fn first_line(file: &Utf8Path) -> Result<SecretString, Failure> {
     let bytes = local::read_private(file).map_err(Failure::usage)?;
-    let text = String::from_utf8_lossy(&bytes);
+    let text = model::text::decode(&bytes);
     match text.lines().next() {
+        Some(line) if line.contains('\u{fffd}') => Err(Failure::usage(format!(
+            "{file} is not in UTF-8 or UTF-16\nSave it again with the encoding UTF-8."
+        ))),
         Some(line) if !line.is_empty() => Ok(SecretString::from(line)),
         _ => Err(Failure::usage(format!(
             "{file} holds no password: its first line is empty\nPut the password for sudo there, readable by you alone."

@@ -6,7 +6,9 @@ use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish};
 use crate::line::Summary;
-use crate::report::{Format, HostStatus, count_services, json_line, print, show_services, show_summary_as};
+use crate::report::{
+    Format, HostStatus, count_services, json_line, print, show_findings, show_services, show_summary_as,
+};
 use cluster::facts::problems;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::run::HostRun;
@@ -28,12 +30,17 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     run.plan(&prepared.converge());
     let hosts: Vec<(HostName, Result<HostStatus, String>)> =
         run.hosts.iter().map(|host| (host.name().clone(), of_host(host))).collect();
+    let findings = run.standing();
     drop(run);
     let format = reporter.format();
     reporter.finish();
     match format {
         Format::Json => hosts.iter().for_each(|(name, status)| json_line(&Event::Host(report(name, status)))),
         _ => print!("{}", show_services(&hosts, &|host| prepared.address_of(host))),
+    }
+    match format {
+        Format::Json => findings.into_iter().for_each(|finding| json_line(&Event::Check(finding))),
+        _ => print!("{}", show_findings(&findings, &|host| prepared.address_of(host))),
     }
     let totals = Totals::count(hosts.iter().map(|(_, status)| outcome(status)));
     let drift = |status: &Result<HostStatus, String>| status.as_ref().ok()?.drift.as_ref().ok().copied();

@@ -65,12 +65,12 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     reporter.record(&summary);
     reporter.finish();
     show_summary_as(format, &summary, &count_checks(&checks));
-    Ok(finish::exit(&prepared, checks.iter().all(|check| check.ok)))
+    Ok(finish::exit(&prepared, !checks.iter().any(Finding::fails)))
 }
 
 fn totals(run: &Run<'_>, checks: &[Finding]) -> Totals {
     let wrong: BTreeSet<&HostName> =
-        checks.iter().filter(|check| !check.ok).filter_map(|check| check.host.as_ref()).collect();
+        checks.iter().filter(|check| check.fails()).filter_map(|check| check.host.as_ref()).collect();
     Totals::count(run.hosts.iter().map(|host| match &host.connection {
         Err(error) => outcome_of(error),
         Ok(_) if wrong.contains(host.name()) => Outcome::Failed,

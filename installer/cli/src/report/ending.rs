@@ -16,10 +16,12 @@ pub fn count_checks(checks: &[Finding]) -> String {
     let count = |level: Level| checks.iter().filter(|check| check.level == level).count();
     let (passed, skipped) = (count(Level::Passed), count(Level::Skipped));
     let failed: Vec<&str> =
-        checks.iter().filter(|check| !check.ok).map(|check| check.name.as_str()).collect();
+        checks.iter().filter(|check| check.fails()).map(|check| check.name.as_str()).collect();
     let names: Vec<&str> = failed.iter().copied().collect::<BTreeSet<_>>().into_iter().collect();
     let names = if names.is_empty() { String::new() } else { format!(" ({})", few(&names)) };
-    format!("{} passed, {} failed{names}, {skipped} skipped", quantity(passed, "check"), failed.len())
+    let warned = Some(count(Level::Warned)).filter(|count| *count > 0);
+    let warned = warned.map_or_else(String::new, |count| format!(", {}", quantity(count, "warning")));
+    format!("{} passed, {} failed{names}, {skipped} skipped{warned}", quantity(passed, "check"), failed.len())
 }
 
 /// The numbers of healthy and unhealthy services, and of unreachable hosts and `pending` changes if there are any.

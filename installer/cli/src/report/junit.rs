@@ -24,13 +24,13 @@ fn case(finding: &Finding) -> TestCase {
     // The XML writer would drop characters that XML does not allow.
     let seen = escape(&finding.seen);
     let status = match finding.level {
-        Level::Passed => TestCaseStatus::success(),
+        Level::Passed | Level::Warned => TestCaseStatus::success(),
         Level::Skipped => {
             let mut status = TestCaseStatus::skipped();
             status.set_message(seen.as_ref());
             status
         }
-        Level::Warned | Level::Excluded | Level::Failed => {
+        Level::Excluded | Level::Failed => {
             let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
             status.set_message(finding.name.as_str()).set_description(seen.as_ref());
             status

@@ -1,22 +1,52 @@
 //! Prints events as plain lines on standard error, for logs and pipes.
 
+use std::collections::BTreeMap;
+
 use super::{Show, eprintln};
 use deploy::event::{Event, Phase};
 use model::HostName;
-use model::diagnostic::elapsed;
+use model::diagnostic::{elapsed, few};
 
 pub(super) struct Lines {
     verbosity: u8,
+    /// The phase, and the steps in progress.
+    phase: Option<String>,
+    steps: BTreeMap<(HostName, usize), String>,
 }
 
 impl Lines {
     pub(super) fn new(verbosity: u8) -> Self {
-        Self { verbosity }
+        Self { verbosity, phase: None, steps: BTreeMap::new() }
     }
 }
 
 impl Show for Lines {
+    fn flush(&mut self) {
+        self.phase = None;
+    }
+
+    fn remind(&self) {
+        let steps: Vec<&String> = self.steps.values().collect();
+        if let Some(phase) = &self.phase {
+            eprintln!("still {phase}{}{}", if steps.is_empty() { "" } else { "; waiting for " }, few(&steps));
+        }
+    }
+
     fn event(&mut self, event: &Event) {
+        match event {
+            Event::Phase { phase, hosts } => {
+                self.phase = Some(phase_line(*phase, *hosts));
+                self.steps.clear();
+            }
+            Event::StepStarted { host, index, step } => {
+                self.steps.insert((host.clone(), *index), format!("{host}: {}", step.action));
+            }
+            // The steps behind a failed one never finish.
+            Event::StepFinished { host, index, error, .. } => {
+                self.steps.retain(|(other, at), _| other != host || at != index && error.is_none());
+            }
+            _ => {}
+        }
         match event {
             Event::Phase { phase, hosts } => eprintln!("{}", phase_line(*phase, *hosts)),
             Event::Facts { host, os } if self.verbosity > 0 => eprintln!("{host}: {os}"),

@@ -21,7 +21,8 @@ pub use log::Log;
 pub use plan::show_plan;
 pub use screen::screen;
 pub(crate) use screen::{
-    Paint, eprint, eprintln, indented, on_terminal, own, plain, print, println, show, tell,
+    Paint, eprint, eprintln, indented, lost_output, on_terminal, own, plain, print, println, show, show_raw,
+    tell,
 };
 pub use table::{
     HostStatus, show_apps, show_checks, show_earlier_runs, show_hosts, show_paragraphs, show_runs,
@@ -30,6 +31,7 @@ pub use table::{
 pub use transfers::Transfers;
 
 use std::io::IsTerminal as _;
+use std::sync::mpsc::RecvTimeoutError;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -37,6 +39,9 @@ use crate::escape::escape_json;
 use crate::line::{Line, Summary};
 use deploy::event::{Event, Events, Message};
 use model::diagnostic::elapsed;
+
+/// The longest time that a run is silent.
+const SILENCE: Duration = Duration::from_secs(30);
 
 /// An output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,6 +79,9 @@ trait Show: Send {
 
     /// Clears progress bars before other code prints.
     fn flush(&mut self) {}
+
+    /// Says what the run waits for, after a time without events.
+    fn remind(&self) {}
 }
 
 impl Reporter {
@@ -86,7 +94,15 @@ impl Reporter {
             Format::Json => Box::new(json::Json),
         };
         let thread = thread::spawn(move || {
-            for message in messages {
+            loop {
+                let message = match messages.recv_timeout(SILENCE) {
+                    Ok(message) => message,
+                    Err(RecvTimeoutError::Disconnected) => break,
+                    Err(RecvTimeoutError::Timeout) => {
+                        show.remind();
+                        continue;
+                    }
+                };
                 match message {
                     Message::Event(event) => {
                         // Progress events are frequent and useless later, so they are not logged.
@@ -158,10 +174,9 @@ impl Drop for Reporter {
 }
 
 /// Prints a JSON object as a line on standard output.
-#[allow(clippy::disallowed_macros, reason = "JSON has its own escape sequences")]
 pub fn json_line<'a>(line: impl Into<Line<'a>>) {
     // Serialization cannot fail: the values are strings, numbers and maps with string keys.
-    anstream::println!("{}", escape_json(&serde_json::to_string(&line.into()).unwrap_or_default()));
+    show_raw(&format!("{}\n", escape_json(&serde_json::to_string(&line.into()).unwrap_or_default())));
 }
 
 /// Shows the totals of a run.

@@ -2,7 +2,13 @@
 
 use std::fmt::Display;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
-use std::sync::LazyLock;
+use std::io::Error;
+use std::os::fd::AsFd;
+use std::sync::{LazyLock, OnceLock};
+
+use anstream::{AutoStream, ColorChoice};
+use rustix::event::{PollFd, PollFlags, poll};
+use rustix::io::Errno;
 
 use crate::escape::escape;
 
@@ -23,8 +29,8 @@ pub(crate) fn plain(text: &str) -> String {
 
 /// Escapes a text for libraries that print on standard error themselves.
 pub(crate) fn on_terminal(text: &str) -> String {
-    match anstream::AutoStream::choice(&std::io::stderr()) {
-        anstream::ColorChoice::Never => plain(text),
+    match AutoStream::choice(&std::io::stderr()) {
+        ColorChoice::Never => plain(text),
         _ => screen(text),
     }
 }
@@ -78,15 +84,43 @@ pub(crate) fn indented(text: &str, columns: usize) -> String {
 }
 
 /// Prints on standard output, without colours if it is not a terminal. See [`print!`](crate::report::print).
-#[allow(clippy::disallowed_macros, reason = "this is the way out")]
 pub(crate) fn show(text: &str) {
-    anstream::print!("{}", screen(text));
+    let is_plain = AutoStream::choice(&std::io::stdout()) == ColorChoice::Never;
+    show_raw(&if is_plain { plain(text) } else { screen(text) });
 }
 
-/// Prints on standard error.
-#[allow(clippy::disallowed_macros, reason = "this is the way out")]
+/// Prints a text that needs no escaping on standard output. A failure does not stop a run that is changing hosts.
+pub(crate) fn show_raw(text: &str) {
+    // The reader of a pipe may have seen enough.
+    if let Some(error) = write(std::io::stdout().lock(), text).err().filter(|error| *error != Errno::PIPE) {
+        let _ = LOST.set(error);
+    }
+}
+
+/// The first failure to write on standard output.
+static LOST: OnceLock<Errno> = OnceLock::new();
+
+/// Why standard output is incomplete.
+pub(crate) fn lost_output() -> Option<Error> {
+    LOST.get().copied().map(Error::from)
+}
+
+/// Prints on standard error. There is nowhere to report a failure.
 pub(crate) fn tell(text: &str) {
-    anstream::eprint!("{}", screen(text));
+    let _ = write(std::io::stderr().lock(), &on_terminal(text));
+}
+
+fn write(stream: impl AsFd, text: &str) -> Result<(), Errno> {
+    let mut rest = text.as_bytes();
+    while !rest.is_empty() {
+        match rustix::io::write(&stream, rest) {
+            Ok(count) => rest = &rest[count..],
+            // Another program on the same pipe, such as ssh, may have made it non-blocking.
+            Err(Errno::AGAIN | Errno::INTR) => _ = poll(&mut [PollFd::new(&stream, PollFlags::OUT)], None),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
 }
 
 macro_rules! print {

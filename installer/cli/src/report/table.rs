@@ -190,12 +190,14 @@ pub fn show_checks(checks: &[Finding], address_of: AddressOf<'_>) -> String {
     for (check, hosts) in [held, broken].into_iter().flat_map(|checks| grouped(checks, address_of)) {
         let mark = match check.level {
             Level::Passed => "✓".green().to_string(),
-            Level::Warned | Level::Excluded | Level::Failed => "✗".red().to_string(),
+            Level::Warned => "!".yellow().to_string(),
+            Level::Excluded | Level::Failed => "✗".red().to_string(),
             Level::Skipped => "- skipped".yellow().to_string(),
         };
         let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };
         text.push_str(&format!("{mark} {}{hosts}: {}\n", check.name, indented(&check.seen, 4)));
         if !check.ok {
+            text.extend(check.remedy.iter().map(|remedy| format!("    {}\n", indented(remedy, 4))));
             text.push_str(&format!("    More: docs/troubleshooting.md#{}\n", check.name));
         }
     }
@@ -288,6 +290,10 @@ struct Grid(Table);
 fn table<'a>(header: impl IntoIterator<Item = &'a str>) -> Grid {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
+    // A serial console does not know its width.
+    if table.width() == Some(0) {
+        table.set_width(80);
+    }
     table.set_header(header.into_iter().map(escape));
     Grid(table)
 }

@@ -12,15 +12,16 @@ const PURE: &[&str] = &["model", "cluster", "transport::command"];
 /// Files in these parts that do I/O nevertheless, at the edge of their part.
 const EDGES: &[(&str, &str)] = &[
     ("cluster/src/data.rs", "reads roles, templates and specs from folders"),
+    ("cluster/src/drafts.rs", "saves generated secrets and certificates"),
     ("cluster/src/inventory/load.rs", "reads the inventory and the files that it names"),
     ("cluster/src/render/host/mod.rs", "renders thousands of hosts in parallel"),
     ("cluster/src/repository/file.rs", "opens packages"),
     ("cluster/src/repository/mod.rs", "reads what a build made, and its digests"),
     ("cluster/src/repository/signature.rs", "runs gpg and rpm to verify signatures"),
-    ("cluster/src/secrets.rs", "stores the cluster's secrets"),
+    ("cluster/src/secrets.rs", "reads the cluster's secrets"),
     ("cluster/src/tls/provided.rs", "reads the operator's certificates"),
     ("cluster/src/tls/issued.rs", "keeps the authority's keys"),
-    ("cluster/src/tls/pem.rs", "reads and writes certificates and keys"),
+    ("cluster/src/tls/pem.rs", "reads certificates and keys"),
     ("cluster/src/tls/revoked.rs", "keeps copies of issued certificates"),
 ];
 
@@ -45,6 +46,7 @@ const OUTSIDE: &[&str] = &[
     "jiff::Zoned::now",
     "local::exchange",
     "local::Lock",
+    "local::read_limited",
     "local::replace",
     "rayon",
     "rustix",

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::tool::{Tool, rpm, unpack};
+use super::tool::{Tool, rpm, run, unpack};
 
 #[test]
 fn the_tool_packages_itself() {
@@ -44,4 +44,28 @@ fn the_tool_packages_itself() {
     let program = root.join("usr/bin/calico-mesos-install");
     let output = Command::new(program).args(["validate", inventory.as_str()]).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// scripts/build-portable ends with this check of its result.
+#[test]
+fn a_program_is_portable_only_with_the_symbols_of_glibc_2_17_and_no_other_library() {
+    let tool = Tool::new();
+    let check = |program: &str| {
+        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/check-portable");
+        let checked = run(script, &[program], &tool.folder);
+        (checked.status, checked.stderr)
+    };
+    let calling = |function: &str| {
+        let source = format!("void {function}(void); void call(void) {{ {function}(); }}");
+        fs_err::write(tool.folder.join("call.c"), source).unwrap();
+        let compiled = run("cc", &["-w", "-shared", "-fPIC", "call.c", "-o", "call"], &tool.folder);
+        assert_eq!(compiled.status, 0, "{}", compiled.stderr);
+        check("call")
+    };
+    assert_eq!(calling("clock_gettime"), (0, String::new()));
+    let (status, said) = calling("__cxa_thread_atexit_impl");
+    assert!(status == 1 && said.ends_with("it needs GLIBC_2.18\n"), "{said}");
+    let (status, said) = check(env!("CARGO_BIN_EXE_calico-mesos-install"));
+    assert!(status == 1 && said.contains(" libssl.so."), "{said}");
+    assert_ne!(check("call.c").0, 0);
 }

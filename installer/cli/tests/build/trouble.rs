@@ -96,6 +96,25 @@ fn the_build_has_no_network() {
     assert_eq!(built.status, 0, "{}{}", built.stderr, built.stdout);
 }
 
+/// As on Enterprise Linux 7 and 8.
+#[test]
+fn an_old_util_linux_builds_with_a_warning_that_names_it() {
+    let data = Data::new();
+    let tool = Tool::with_data(&data);
+    let programs = tool.folder.join("old");
+    fs_err::create_dir(&programs).unwrap();
+    fs_err::os::unix::fs::symlink("/bin/false", programs.join("setpriv")).unwrap();
+    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
+    let built = tool.build_with(&[("PATH", &path)], &["base"]);
+    assert_eq!(
+        (built.status, built.names("package-built")),
+        (0, vec!["base".to_owned()]),
+        "{}",
+        built.stderr
+    );
+    assert!(built.stdout.contains("util-linux is too old"), "{}", built.stdout);
+}
+
 #[test]
 fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it() {
     let data = Data::new();

@@ -1,5 +1,8 @@
-//! Credentials in a running cluster: tasks continue, clients without credentials are refused, and
-//! no other user can read a secret.
+//! Credentials in a running cluster: tasks continue, clients without credentials are refused, every secret can be
+//! replaced, and no other user can read one.
+
+use cluster::data::Data;
+use cluster::roles::{Catalogue, VarKind};
 
 use crate::harness::{Lab, text};
 
@@ -38,11 +41,8 @@ fn callers_without_credentials_are_refused() {
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.run("plan", &["--detailed-exitcode"]).exit(0).totals(), [0, 2, 0, 0, 0]);
 
-    // Root on an agent cannot stop the runs of others, and a lost file comes back.
-    lab.on("agent-1", "rm /etc/mesos/agent-credential");
-    assert_eq!(lab.apply().exit(0).totals(), [1, 1, 0, 0, 0]);
-    lab.on("agent-1", "systemctl restart mesos-slave");
-    lab.run("verify", &[]).exit(0);
+    a_lost_file_is_not_made_anew(&mut lab);
+    said += &every_secret_is_replaced(&lab);
     assert_eq!(lab.on("agent-1", PROCESS), task, "the task went on");
     lab.apps("remove", &["host"]).exit(0);
     lab.eventually_on("agent-1", "the end of the task", &format!("! {PROCESS}"));
@@ -67,6 +67,61 @@ fn callers_without_credentials_are_refused() {
             lab.on(host, &script);
         }
     }
+}
+
+fn a_lost_file_is_not_made_anew(lab: &mut Lab) {
+    lab.set("access", "secrets", "lost.toml");
+    lab.apply().exit(4).assert_check("secrets", "master-1", &["lost.toml is missing or empty"]);
+    assert!(!lab.path("lost.toml").exists());
+    lab.unset("access", "secrets");
+    lab.apply().exit(4).assert_check("credentials", "master-1", &["would lose the password"]);
+    lab.set("access", "secrets", "secrets.toml");
+}
+
+/// Replaces the secrets that the built-in roles declare, half of them in each of two runs. Returns what the runs said.
+fn every_secret_is_replaced(lab: &Lab) -> String {
+    let read = || fs_err::read_to_string(lab.path("secrets.toml")).unwrap().parse::<toml::Table>().unwrap();
+    let (roles, old) = (Catalogue::load(&Data::built_in()).unwrap(), read());
+    let declared = roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
+    let declared: Vec<&str> = declared.map(|(name, _)| name.as_str()).collect();
+    // Root on an agent cannot stop the runs of others, and a lost file comes back.
+    lab.on("agent-1", "rm /etc/mesos/agent-credential");
+    let mut said = String::new();
+    for names in declared.chunks(declared.len().div_ceil(2)) {
+        let mut file = read();
+        for name in names {
+            assert!(file.remove(*name).is_some(), "give a host of this test the role with {name}");
+        }
+        fs_err::write(lab.path("secrets.toml"), file.to_string()).unwrap();
+        let run = lab.apply().exit(0);
+        run.assert_check("secrets", "master-1", names);
+        said += &format!("{run:?}");
+    }
+    lab.run("verify", &[]).exit(0);
+    for name in declared {
+        let secret = old[name].as_str().unwrap();
+        assert!(
+            said.contains(&format!("generate the secret {name} ")) && read()[name] != old[name],
+            "{name}"
+        );
+        for host in ["master-1", "agent-1"] {
+            lab.on(host, &format!("! grep -rslF -e '{secret}' /etc"));
+        }
+    }
+    // The services that store a password refuse the old one.
+    let (address, secret) = (lab.address(101), |name: &str| old[name].as_str().unwrap());
+    let marathon = format!(
+        "curl -s -o /dev/null -w '%{{http_code}}' -u 'marathon:{}' http://{address}:8080/v2/apps",
+        secret("marathon_secret")
+    );
+    assert_eq!(lab.on("master-1", &marathon), "401");
+    let zookeeper = format!(
+        "python3 -c \"from kazoo.client import KazooClient as Client; \
+         client = Client('{address}:2181', auth_data=[('digest', 'masters:{}')]); client.start(); client.create('/mesos/old')\"",
+        secret("mesos_zookeeper_secret")
+    );
+    assert!(lab.try_on("master-1", &zookeeper).1.contains("NoAuthError"));
+    said
 }
 
 /// The answers to a framework, a client of Marathon and a client of ZooKeeper without credentials.

@@ -11,7 +11,7 @@ impl Lab {
     pub(crate) fn in_copy(&self, host: &str, folder: &Utf8Path, script: &str) {
         let mut tar = Command::new("tar");
         let mut tar = tar.args(["-C", folder.as_str(), "-ch", "."]).stdout(Stdio::piped()).spawn().unwrap();
-        let script = format!("cd $(mktemp -d) && tar -x && {script}");
+        let script = format!("cd $(mktemp -d) && with-debian tar -x && {script}");
         let mut ssh = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
         ssh.args(["lab", "ssh", "--dir", self.dir().as_str(), host, "--", &script]);
         let output = ssh.stdin(tar.stdout.take().unwrap()).output().unwrap();
@@ -36,7 +36,7 @@ impl Lab {
         apt.args(["-q", "-o", "APT::Sandbox::User=root", "download"]).args(packages);
         let output = apt.current_dir(&folder).output().unwrap();
         assert!(output.status.success(), "run `apt-get update`: {}", text(&output.stderr));
-        self.in_copy(host, &folder, "dpkg -i --force-depends *.deb");
+        self.in_copy(host, &folder, "with-debian dpkg -i --force-depends *.deb");
     }
 
     /// Installs the ZooKeeper client for Python.

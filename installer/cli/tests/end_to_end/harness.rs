@@ -47,7 +47,9 @@ impl Lab {
         self.set("ssh", "known_hosts", self.dir().join("known_hosts").as_str());
         // Mesos-DNS learns of another leader only then, and `verify` waits for it.
         self.set("vars", "mesos_dns_refresh", "1s");
-        self.write();
+        // Several clusters share the processors and the disk, and a member that waits for them is no reason for an election.
+        self.set("vars", "etcd_heartbeat_interval", 300);
+        self.set("vars", "etcd_election_timeout", 3000);
         self
     }
 

@@ -51,6 +51,7 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     only_root_may_use_the_relay(&lab);
 
     // One host leaves, and members come: they need rights before they can join.
+    lab.on("agent-2", "systemctl stop calico mesos-slave");
     lab.set_hosts(with(&["master-1", "master-2", "master-3", "agent-1"]));
     let run = lab.apply().exit(0);
     assert!(run.planned("master-1").iter().any(|step| step == "set etcd.service"), "{run}");

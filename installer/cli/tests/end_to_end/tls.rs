@@ -21,6 +21,7 @@ fn a_cluster_speaks_tls_and_renews_its_certificates() {
     lab.set("tls", "mode", "generate");
     lab.set("vars", "mesos_tls", true);
     lab.set("tls", "validity", "2h");
+    lab.set("tls", "authorities", vec!["ca", "ca_2"]);
     lab.set("tls", "renew_before", "1m");
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [2, 0, 0, 0, 0]);
@@ -46,23 +47,31 @@ fn a_cluster_speaks_tls_and_renews_its_certificates() {
         "agent-1",
         "grep -qx '10.9.8.7 printer' /etc/hosts && getent hosts master-1 && ! ls /etc/*/tls/ca.key",
     );
-    assert_eq!(lab.run("verify", &[]).exit(0).totals(), [0, 2, 0, 0, 0]);
     assert_eq!(lab.apply().exit(0).totals(), [0, 2, 0, 0, 0]);
 
-    // The certificates are due for renewal: only the services that use them restart.
+    hosts_that_the_inventory_lacks_are_named(&mut lab);
+
+    // The certificates are due for renewal, and the other authority issues them: only the services that use them restart.
+    lab.on("agent-1", "cp -r /etc/calico/tls /root/old");
     let before = ["zookeeper", "etcd", "mesos-master"].map(|unit| lab.started("master-1", unit));
     let (old, agent) = (shown(&lab, "master-1", 2379), lab.started("agent-1", "mesos-slave"));
     lab.set("tls", "renew_before", "1h 59m 59s");
+    lab.run("status", &[]).exit(0).assert_check(
+        "tls-expiry",
+        "agent-1",
+        &["expires on", "`apply` renews it"],
+    );
+    lab.set("tls", "authorities", vec!["ca_2", "ca"]);
     assert_eq!(lab.apply().exit(0).totals(), [2, 0, 0, 0, 0]);
     let after = ["zookeeper", "etcd", "mesos-master"].map(|unit| lab.started("master-1", unit));
     assert_eq!(before[0], after[0], "a server alone has nobody to prove itself to");
     assert!(before[1] != after[1] && before[2] != after[2] && agent != lab.started("agent-1", "mesos-slave"));
     assert_ne!(old, shown(&lab, "master-1", 2379));
 
-    // The same certificates as the operator's own files, which nobody renews.
+    // The same certificates as the operator's own files, which nobody renews, and without the first authority.
     lab.inventory.remove("tls");
     for (key, value) in
-        [("mode", "files"), ("ca", "tls/ca.pem"), ("cert", "tls/{host}.pem"), ("key", "tls/{host}.key")]
+        [("mode", "files"), ("ca", "tls/ca_2.pem"), ("cert", "tls/{host}.pem"), ("key", "tls/{host}.key")]
     {
         lab.set("tls", key, value);
     }
@@ -70,4 +79,53 @@ fn a_cluster_speaks_tls_and_renews_its_certificates() {
     assert!(lab.run("validate", &[]).exit(0).stderr.contains("the certificates of 2 hosts end soon"));
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.apply().exit(0).totals(), [0, 2, 0, 0, 0]);
+    for (folder, is_served) in [("/etc/calico/tls", true), ("/root/old", false)] {
+        let script = format!(
+            "cd {folder} && curl -sSf --cacert ca.pem --cert cert.pem --key key.pem {etcd}/calico/v1"
+        );
+        assert_eq!(lab.try_on("agent-1", &script).0 == 0, is_served, "{folder}");
+    }
+}
+
+fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
+    const FORGET: &str = "/usr/local/libexec/calico-mesos-install/forget-host";
+    // An agent that runs.
+    let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
+    lab.set_hosts(hosts[..1].to_vec());
+    let refused = lab.apply().exit(4);
+    refused.assert_check("left-hosts", "master-1", &["agent-1 still runs", "roles = []"]);
+    refused.assert_check("left-hosts", "master-1", &["has agents that the inventory lacks: agent-1 ("]);
+    assert!(lab.try_on("master-1", &format!("{FORGET} agent-1")).1.contains("still runs"));
+    lab.set_hosts(hosts);
+
+    // A host that is gone, with two blocks, in one of which the agent has an address; and a former name of the agent.
+    let etcd = "cd /etc/etcd/tls; key() { curl -sS --cacert ca.pem --cert cert.pem --key key.pem \"https://master-1:2379/v2/keys/calico/$@\"; }";
+    let (gone, agent) = (lab.address(99), lab.address(102));
+    let records = format!(
+        r#"{etcd}
+        key bgp/v1/host/gone/ip_addr_v4 -X PUT -d value={gone} && key bgp/v1/host/former/ip_addr_v4 -X PUT -d value={agent}
+        key v1/host/agent-1/config/Borrowed -X PUT -d value=10.77.0.65
+        for block in 10.77.0.0 10.77.0.64; do
+            key ipam/v2/host/gone/ipv4/block/$block-26 -X PUT -d value=
+            key ipam/v2/assignment/ipv4/block/$block-26 -X PUT -d "value={{\"cidr\": \"$block/26\", \"affinity\": \"host:gone\"}}"
+        done"#
+    );
+    lab.on("master-1", &records);
+    lab.run("plan", &[]).exit(4).assert_check(
+        "left-hosts",
+        "master-1",
+        &["agent-1 has the address of former"],
+    );
+    lab.on("master-1", &format!("{FORGET} --force former"));
+    lab.run("verify", &[]).exit(0).assert_check(
+        "left-hosts",
+        "master-1",
+        &[&format!(": gone ({gone})"), FORGET],
+    );
+    lab.on("master-1", &format!("{FORGET} gone"));
+    let left = lab.on("master-1", &format!("{etcd}\nkey '?recursive=true'"));
+    assert!(
+        left.contains("block/10.77.0.64-26") && !left.contains("10.77.0.0") && !left.contains("/gone"),
+        "{left}"
+    );
 }

@@ -133,6 +133,7 @@ fn load(folder: &Folder, table: &str) -> Result<cluster::resolve::Cluster, Strin
     tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now())
         .map_err(|error| error.to_string())?;
     secrets::load(&inventory, &mut cluster, Access::Issue).map_err(|error| error.to_string())?;
+    cluster.drafts.save().unwrap();
     Ok(cluster)
 }
 

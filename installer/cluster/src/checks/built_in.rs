@@ -2,7 +2,7 @@
 
 use super::{
     Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, ports,
-    remaining, security, tls, transaction, update,
+    remaining, secrets, security, tls, transaction, update,
 };
 use crate::finding::{Finding, Level};
 
@@ -69,10 +69,10 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "paths",
-        about: "the paths of managed files are free or are regular files",
-        looks_at: "the type of the existing objects at these paths",
-        why: "a file cannot replace a folder",
-        remedy: "move the existing folder",
+        about: "the paths of managed files are free or are regular files, and root can write where the plan does",
+        looks_at: "the type of the existing objects at these paths, mounts, and root's permission to write",
+        why: "a file cannot replace a folder, nor one that is immutable, read-only or mounted",
+        remedy: "move the existing folder, or make the path writable",
         level: Level::Excluded,
         judge: Judge::Facts(host::paths),
     },
@@ -221,22 +221,40 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Answers(transaction::transaction),
     },
     BuiltIn {
+        name: "secrets",
+        about: "the file of `[access] secrets` is that of the hosts; secrets that the run replaces are named",
+        looks_at: "the secrets in managed files on the hosts",
+        why: "a file that is missing, empty or another cluster's would replace all secrets",
+        remedy: "get the cluster's file from its backup or from another operator",
+        level: Level::Failed,
+        judge: Judge::Facts(secrets::secrets),
+    },
+    BuiltIn {
         name: "tls-authority",
-        about: "the services' certificate authority is not replaced, since hosts with different authorities cannot communicate",
+        about: "hosts trust an authority before it issues their certificates, and as long as these are in use",
         looks_at: "the authorities' certificates in managed files on the host",
         why: "a second authority is created if the folder of the first is missing on the operator's machine",
-        remedy: "restore the authority's folder, or add the old authority's certificate to the new one",
+        remedy: "restore the authority's folder, or replace the authority in three steps",
         level: Level::Excluded,
         judge: Judge::Facts(tls::authority),
     },
     BuiltIn {
         name: "tls-expiry",
-        about: "the operator's own certificates remain valid for some time",
-        looks_at: "the certificates that `[tls]` names, and the host's clock",
+        about: "certificates remain valid for some time",
+        looks_at: "the certificates on the host and those that `[tls]` names, and the host's clock",
         why: "services that are restarted after the end of their certificate cannot connect to the others",
-        remedy: "have new certificates issued, and apply",
+        remedy: "apply, with new certificates if they are your own",
         level: Level::Warned,
         judge: Judge::Facts(tls::expiry),
+    },
+    BuiltIn {
+        name: "tls-revocation",
+        about: "changes of the list of revoked certificates are named",
+        looks_at: "the list on the host, compared with that of the run",
+        why: "a host with a revoked certificate is refused, and an old copy of the authority's folder revokes too few",
+        remedy: "include the host in the run, or get the current folder",
+        level: Level::Warned,
+        judge: Judge::Facts(tls::revocation),
     },
     BuiltIn {
         name: "stray-flags",

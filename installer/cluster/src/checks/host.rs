@@ -1,13 +1,14 @@
 //! Checks of a host's basic requirements: systemd, package manager, paths, disk space, memory, kernel modules.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytesize::ByteSize;
 
 use super::{Input, Problem, Subject};
 use crate::desired::SystemSetting;
-use crate::facts::{CACHE_DIR, ModuleState, STATE_DIR};
+use crate::facts::{CACHE_DIR, Facts, ModuleState, STATE_DIR};
 use crate::plan::{Action, PackageChange, PlanError};
+use model::diagnostic::few;
 use model::{Digest, KeyKind};
 
 /// The space in bytes that must remain free after an installation, for rpm's database and the services' first files.
@@ -56,7 +57,32 @@ pub(super) fn package_manager(input: &Input<'_>) -> Vec<Problem> {
 }
 
 pub(super) fn paths(input: &Input<'_>) -> Vec<Problem> {
-    cannot_plan(input, |error| matches!(error, PlanError::NotAFile { .. }))
+    let mut problems = cannot_plan(input, |error| matches!(error, PlanError::NotAFile { .. }));
+    problems.extend(input.hosts.iter().filter_map(unwritable));
+    problems
+}
+
+/// The paths that the plan changes and root cannot.
+fn unwritable(subject: &Subject<'_>) -> Option<Problem> {
+    let plan = subject.plan.ok().filter(|plan| plan.changes() > 0)?;
+    let changed = plan.steps.iter().filter_map(|step| match &step.action {
+        Action::WriteFile(file) => Some(file.path.as_str()),
+        Action::WriteBlock(block) => Some(block.path.as_str()),
+        Action::RemoveFile(file) => Some(file.path.as_str()),
+        Action::Packages(_) => Some("/usr"),
+        Action::Upload(_) => Some(CACHE_DIR),
+        _ => None,
+    });
+    let Facts { environment, free, .. } = subject.facts;
+    // A file that is a mount point cannot be replaced by renaming another.
+    let is_stuck = |path: &&str| {
+        environment.read_only.iter().any(|found| found.trim_end_matches('/') == *path)
+            || free.contains_key(*path) && !["/usr", STATE_DIR, CACHE_DIR].contains(path)
+    };
+    let stuck = Vec::from_iter(changed.chain([STATE_DIR]).filter(is_stuck).collect::<BTreeSet<_>>());
+    let remedy = "Look with `findmnt -T PATH` for a read-only file system or a mounted file, and with `lsattr` for the attribute `i` \
+                  of the file or its folder. With `name_resolution = \"dns\"`, /etc/hosts stays as it is.";
+    (!stuck.is_empty()).then(|| subject.exclude(format!("root cannot change {}", few(&stuck)), remedy))
 }
 
 pub(super) fn disk_space(input: &Input<'_>) -> Vec<Problem> {

@@ -20,6 +20,7 @@ mod peers;
 mod ports;
 mod remaining;
 mod requirements;
+mod secrets;
 mod security;
 mod tls;
 mod transaction;
@@ -193,12 +194,20 @@ fn first_of_each_host(mut problems: Vec<Problem>) -> Vec<Problem> {
 
 /// The problems with files that no run may add or remove while a service runs, such as those of TLS between members.
 pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
-    let requirements = input.cluster.roles.iter().flat_map(|role| &role.requires);
-    let is_lasting = |requirement: &&Requirement| requirement.lasting_file.is_some();
-    let lasting: BTreeSet<&str> =
-        requirements.filter(is_lasting).map(|requirement| requirement.check()).collect();
+    run_some(input, |requirement| requirement.lasting_file.is_some(), &[])
+}
+
+/// The problems that a cluster has without any run, for `verify` and `status`.
+pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
+    run_some(input, |requirement| requirement.verified, &["tls-expiry"])
+}
+
+/// The problems that the checks with one of these requirements find, and those that are named.
+fn run_some(input: &Input<'_>, is_one: fn(&Requirement) -> bool, named: &[&str]) -> Vec<Finding> {
+    let requirements = input.cluster.roles.iter().flat_map(|role| &role.requires).filter(|it| is_one(it));
+    let some: BTreeSet<&str> = requirements.map(Requirement::check).chain(named.iter().copied()).collect();
     let all = all(&input.cluster.roles);
-    let others = all.iter().map(|check| check.name.as_str()).filter(|name| !lasting.contains(name));
+    let others = all.iter().map(|check| check.name.as_str()).filter(|name| !some.contains(name));
     let mut findings = run(input, &others.collect());
     findings.retain(|finding| !finding.ok);
     findings

@@ -1,41 +1,96 @@
-//! Checks that services will trust the same certificate authority as before.
+//! Checks that services will trust each other's certificates, during the run and after it.
 
 use super::{Input, Problem, Subject};
+use crate::resolve::Certificate;
 use crate::tls;
 use model::HostPath;
+use model::diagnostic::few;
 
-/// Services with different authorities cannot communicate. A second authority is created if the folder of the first
-/// is missing on the operator's machine.
+/// Hosts are changed one after another, so the old files and the new ones must trust each other. A second authority is created
+/// if the folder of the first is missing on the operator's machine.
 pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
-        let ca = &subject.host.credentials.as_ref()?.ca;
-        let is_other =
-            |(path, there): (_, &[u8])| tls::is_other_authority(there, ca.pem.as_bytes()).then_some(path);
-        let path = trusted(subject, &ca.pem).find_map(is_other)?;
+        let own = subject.host.credentials.as_ref()?;
+        let (ca, certificate) = (own.ca.pem.as_bytes(), own.certificate.pem.as_bytes());
+        let (path, seen) = replaced(subject, &own.ca).find_map(|(path, there)| {
+            let is_dropped = |(_, old): (_, &[u8])| {
+                tls::trusts(there, old) == Some(true) && tls::trusts(ca, old) == Some(false)
+            };
+            let seen = if tls::is_other_authority(there, ca) {
+                "holds another authority than the run would bring"
+            } else if tls::trusts(there, certificate) == Some(false) {
+                "lacks the authority that would issue the certificates"
+            } else if replaced(subject, &own.certificate).any(is_dropped) {
+                "would lose the authority of the certificates that are in use, for this one"
+            } else {
+                return None;
+            };
+            Some((path, seen))
+        })?;
         Some(subject.exclude(
-            format!("{path} holds another authority than the run would bring: {}", ca.note),
-            "Put the authority's folder, which `[tls]` names, back to where it was when the hosts were installed. Where the \
-             authority is to change, list both certificates in `ca` for a while (mode \"files\"), or switch TLS off and on \
-             again as docs/tls.md says; `--skip-check tls-authority` cuts services off from one another until all have it.",
+            format!("{path} {seen}: {}", own.ca.note),
+            "Put the authority's folder, which `[tls]` names, back to where it was when the hosts were installed. To replace \
+             the authority, take the three steps in docs/tls.md. If it is lost, `--skip-check tls-authority` replaces it in one \
+             run, in which services are cut off from one another until all have it.",
         ))
     };
     input.hosts.iter().filter_map(problem).collect()
 }
 
-/// The operator's certificates must be replaced before they expire: services that are
-/// restarted afterwards are cut off.
+/// Certificates must be replaced before they expire: services make no new connections afterwards.
 pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
-        let certificate = &subject.host.credentials.as_ref()?.certificate;
-        let is_due = certificate.replace_from.is_some_and(|from| subject.facts.clock >= from);
-        let remedy = "Have a new one issued, put it into the place that `[tls]` names, and apply.";
-        is_due.then(|| subject.warn(format!("it ends soon: {}", certificate.note), remedy))
+        let (now, own) = (subject.facts.clock, subject.host.credentials.as_ref().map(|own| &own.certificate));
+        let replace = "Have a new one issued, put it into the place that the inventory names, and apply.";
+        if let Some(due) = own.filter(|own| own.replace_from.is_some_and(|from| now >= from)) {
+            return Some(subject.warn(format!("it ends soon: {}", due.note), replace));
+        }
+        let (path, end) = subject.facts.ends.iter().min_by_key(|(_, end)| **end)?;
+        let is_due = now.checked_add(input.cluster.tls_notice).is_ok_and(|soon| *end <= soon);
+        let (date, verb) =
+            (end.strftime("%Y-%m-%d %H:%M UTC"), if *end <= now { "expired" } else { "expires" });
+        let renew = "`apply` renews it. After its end, the members of a quorum restart together for that.";
+        let remedy = if input.cluster.issues_certificates { renew } else { replace };
+        is_due.then(|| subject.warn(format!("the certificate {path} {verb} on {date}"), remedy))
     };
     input.hosts.iter().filter_map(problem).collect()
 }
 
-/// The managed files with an authority's certificate that the plan changes, with their current content.
-fn trusted<'a>(subject: &'a Subject<'_>, ca: &'a str) -> impl Iterator<Item = (&'a HostPath, &'a [u8])> {
-    let files = subject.desired.files.iter().filter(move |(_, file)| file.content.trim() == ca.trim());
+/// Names the certificates that the run revokes, and says if others become valid again.
+pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
+    let (Some(list), owners) = (&input.cluster.revoked, &input.cluster.revoked_hosts) else {
+        return Vec::new();
+    };
+    let mut problems = Vec::new();
+    for subject in &input.hosts {
+        let Some(there) = replaced(subject, list).find_map(|(_, there)| tls::serials(there)) else {
+            continue;
+        };
+        let new: Vec<&String> =
+            owners.iter().filter(|(serial, _)| !there.contains(*serial)).map(|(_, name)| name).collect();
+        if !new.is_empty() {
+            problems.push(subject.warn(
+                format!("the run revokes the certificate of {}", few(&new)),
+                "Services that still use it are refused from then on. A host of the inventory gets its new one only if it \
+                 takes part in the run.",
+            ));
+        }
+        if there.iter().any(|serial| !owners.contains_key(serial)) {
+            problems.push(subject.warn(
+                "the run takes certificates off the list of revoked ones",
+                "That is right if they have expired, or their host has returned. Otherwise the folder of `[tls]` is an old or \
+                 incomplete copy: get the current one.",
+            ));
+        }
+    }
+    problems
+}
+
+/// The managed files that the plan replaces with this certificate, with their current content.
+fn replaced<'a>(
+    subject: &'a Subject<'_>,
+    new: &'a Certificate,
+) -> impl Iterator<Item = (&'a HostPath, &'a [u8])> {
+    let files = subject.desired.files.iter().filter(move |(_, file)| file.content.trim() == new.pem.trim());
     files.filter_map(|(path, _)| Some((path, subject.facts.files.get(path)?.content.as_deref()?)))
 }

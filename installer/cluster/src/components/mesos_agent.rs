@@ -6,6 +6,7 @@
 //! maintenance schedules before 1.6, may launch a killed task on the same agent again, and restarts all tasks of an application
 //! whose constraints change. From Mesos 1.9 on, the master's call `DRAIN_AGENT` has the same effect.
 
+mod places;
 mod room;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +23,7 @@ use crate::apps::api::{AppState, Call};
 use crate::desired::{HealthCheck, Probe};
 use crate::facts::{Answer, HttpRequest, Question, json};
 use crate::resolve::ClusterHost;
-use model::diagnostic::{few, write_duration};
+use model::diagnostic::{beginning, few, write_duration};
 use model::{HostName, UnitName};
 
 const LEAVE: &str = include_str!("leave.sh");
@@ -104,7 +105,7 @@ struct Move {
 struct Load {
     tasks: BTreeSet<String>,
     usage: Usage,
-    apps: BTreeMap<String, AppState>,
+    apps: BTreeMap<String, Value>,
 }
 
 impl Procedure for Move {
@@ -128,7 +129,9 @@ impl Procedure for Move {
                     now.begin(load.usage);
                     break load;
                 }
-                Err(Stop::Because(_)) if on.elapsed() < patience => {}
+                Err(Stop::Because(why)) if on.elapsed() < patience => {
+                    on.waits("a place for its tasks", why.lines().next().unwrap_or_default());
+                }
                 Err(stop) => return Err(stop),
             }
             on.ask(&[Question::Script(":".to_owned())], PAUSE)?;
@@ -167,13 +170,27 @@ impl Move {
         if tasks.is_empty() || lists.iter().all(BTreeSet::is_empty) {
             return Ok(None);
         }
-        let usage = self.check_room(on, moving)?;
+        let (usage, leader) = self.check_room(on, moving)?;
         let apps = self.apps(on, &tasks, Duration::ZERO)?;
+        if let Question::Http(leader) = leader
+            && !apps.is_empty()
+        {
+            let agents = Question::Http(HttpRequest { path: "/master/slaves".to_owned(), ..leader.clone() });
+            let answer = on.ask(&[agents], Duration::ZERO)?.pop();
+            let list = answer.and_then(|answer| json(&answer.body().ok()?)).unwrap_or_default();
+            let ended = |task: &Value| task["id"].as_str().is_some_and(|id| tasks.contains(id));
+            if let Some(why) =
+                apps.values().find_map(|app| places::obstacle(app, ended, list["slaves"].as_array()?))
+            {
+                return Err(because(&beginning(why), REMEDY));
+            }
+        }
         Ok(Some(Load { tasks, usage, apps }))
     }
 
-    /// Checks that a master leads and that the other agents have as many free resources as the tasks use here.
-    fn check_room(&self, on: &mut dyn OnHost, moving: &Moving) -> Result<Usage, Stop> {
+    /// Checks that a master leads and that the other agents have as many free resources as the tasks use here. Also returns the
+    /// question that the leader has answered.
+    fn check_room(&self, on: &mut dyn OnHost, moving: &Moving) -> Result<(Usage, &Question), Stop> {
         let questions: Vec<Question> = [&self.agent].into_iter().chain(&self.masters).cloned().collect();
         let answers = on.ask(&questions, Duration::ZERO)?;
         let mut metrics = answers.iter().map(|answer| {
@@ -189,9 +206,11 @@ impl Move {
                 "Look at the agent with `status`, and run again.",
             ));
         }
-        let elected: Vec<Value> =
-            metrics.filter(|metrics| metrics["master/elected"].as_f64() == Some(1.0)).collect();
-        let [all] = elected.as_slice() else {
+        let elected: Vec<(Value, &Question)> = metrics
+            .zip(&self.masters)
+            .filter(|(metrics, _)| metrics["master/elected"].as_f64() == Some(1.0))
+            .collect();
+        let [(all, leader)] = elected.as_slice() else {
             let why = if elected.is_empty() { "no elected master answers" } else { "several masters lead" };
             return Err(because(why, "Look at the masters with `status`, and run again."));
         };
@@ -228,7 +247,7 @@ impl Move {
             }
             (*own_used, *own_free) = (used, here);
         }
-        Ok(usage)
+        Ok((usage, leader))
     }
 
     /// The applications of these tasks. Tasks of other frameworks have none: their frameworks decide what becomes of them.
@@ -237,7 +256,7 @@ impl Move {
         on: &mut dyn OnHost,
         tasks: &BTreeSet<String>,
         pause: Duration,
-    ) -> Result<BTreeMap<String, AppState>, Stop> {
+    ) -> Result<BTreeMap<String, Value>, Stop> {
         let ids: BTreeSet<String> = tasks.iter().filter_map(|task| app_of(task)).collect();
         for (host, marathon) in &self.marathons {
             let calls: Vec<Call> = ids.iter().map(|id| Call::app(id)).collect();
@@ -247,7 +266,7 @@ impl Move {
             let read = |((id, call), answer): ((&String, &Call), &Answer)| {
                 let Answer::Bytes(bytes) = answer else { return None };
                 match call.read(bytes) {
-                    Ok(json) => Some(Some((id.clone(), AppState::read(&json["app"])))),
+                    Ok(json) => Some(Some((id.clone(), json["app"].clone()))),
                     Err(error) => error.is_unknown().then_some(None),
                 }
             };
@@ -282,7 +301,9 @@ impl Move {
                 apps => apps?,
             };
             let lacking = apps.iter().filter_map(|(id, app)| {
-                let wanted = before.get(id).map_or(0, |before| before.running).min(app.instances);
+                let app = AppState::read(app);
+                let wanted =
+                    before.get(id).map_or(0, |before| AppState::read(before).running).min(app.instances);
                 let running = app.tasks.iter().filter(|task| is_moved(task)).count() as u64;
                 (running < wanted).then(|| format!("{id} ({running} of {wanted})"))
             });
@@ -298,6 +319,7 @@ impl Move {
                 );
                 return Err(because(&why, REMEDY));
             }
+            on.waits("its tasks to run on other agents", &few(&lacking));
         }
     }
 }
@@ -355,7 +377,10 @@ mod tests {
         cpus: [u32; 4],
         active: u32,
         room: usize,
+        /// The master's answer about its agents.
+        agents: Value,
         left: bool,
+        waits: BTreeSet<String>,
         done: Vec<String>,
         elapsed: Duration,
     }
@@ -377,6 +402,7 @@ mod tests {
                             "slave/cpus_total": own, "slave/cpus_used": own_used,
                         })
                     }
+                    Question::Http(request) if request.path == "/master/slaves" => self.agents.clone(),
                     Question::Http(request) => {
                         assert_eq!(request.path, "/v2/apps/shop/web");
                         let (names, state) = match self.left {
@@ -384,9 +410,13 @@ mod tests {
                             false => (["shop_web.a", "shop_web.b"], "TASK_RUNNING"),
                         };
                         let count = if self.left { self.room } else { 2 };
-                        let tasks = names.iter().take(count).map(|name| json!({"id": name, "state": state}));
+                        let tasks = names
+                            .iter()
+                            .take(count)
+                            .map(|name| json!({"id": name, "state": state, "host": "a"}));
                         let tasks: Vec<Value> = tasks.collect();
-                        json!({"app": {"id": "/shop/web", "instances": 2, "tasksRunning": count, "tasks": tasks}})
+                        json!({"app": {"id": "/shop/web", "instances": 2, "tasksRunning": count, "tasks": tasks,
+                            "constraints": [["hostname", "UNIQUE"]]}})
                     }
                     _ => return Answer::Nothing,
                 };
@@ -409,6 +439,10 @@ mod tests {
             self.left = true;
             self.done.push(what.to_owned());
             Ok(())
+        }
+
+        fn waits(&mut self, what: &str, reason: &str) {
+            self.waits.insert(format!("{what}: {reason}"));
         }
 
         fn elapsed(&self) -> Duration {
@@ -450,6 +484,22 @@ mod tests {
         let Err(Stop::Because(why)) = full else { panic!("{full:?}") };
         insta::assert_snapshot!(why.lines().next().unwrap(), @"after 1m other agents do not run all of its tasks: /shop/web (1 of 2); it was started again to take them back");
         assert_eq!(done, [leaves, "start the agent again"]);
+    }
+
+    #[test]
+    fn no_task_is_ended_that_its_constraints_keep_from_other_agents() {
+        let agents = ["a", "b"].map(|name| json!({"hostname": name, "active": true}));
+        let cluster = Cluster { active: 2, agents: json!({"slaves": agents}), ..Cluster::default() };
+        let (stopped, done) = drain_in("1 shop_web.a", cluster);
+        assert!(matches!(stopped, Err(Stop::Because(why)) if why.contains("1 of its 2 tasks of /shop/web")));
+        assert_eq!(done, Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_wait_says_which_tasks_are_missing() {
+        let mut cluster = Cluster { active: 3, room: 1, ..Cluster::default() };
+        assert!(procedure("1 shop_web.a").run(&mut cluster).is_err());
+        assert_eq!(Vec::from_iter(cluster.waits), ["its tasks to run on other agents: /shop/web (1 of 2)"]);
     }
 
     #[test]

@@ -90,6 +90,9 @@ pub trait OnHost {
     /// The command failed.
     fn run(&mut self, what: &str, command: Command) -> Result<(), Stop>;
 
+    /// Tells the operator what the procedure waits for, and why that is not so yet.
+    fn waits(&mut self, _for: &str, _reason: &str) {}
+
     /// The time since the procedure began.
     fn elapsed(&self) -> Duration;
 }

@@ -102,7 +102,7 @@ fn unfit(path: &Utf8PathBuf, copy: &File, caused: Vec<Mistake>) -> Mistake {
         let help = only.help.take().map_or_else(|| help.clone(), |own| format!("{own}\nor {help}"));
         return only.clone().help(help);
     }
-    let start = Source::new(&copy.name, String::from_utf8_lossy(&copy.bytes)).place(0..0);
+    let start = Source::new(&copy.name, model::text::decode(&copy.bytes)).place(0..0);
     let message = format!("this copy of the built-in {path} does not fit this version of the tool");
     let shown = inside.into_iter().chain(elsewhere.into_iter().take(SHOWN));
     shown.fold(Mistake::new(&start, message).help(help), |all, one| {

@@ -67,6 +67,8 @@ pub struct Voters<'a> {
     pub members: usize,
     /// The number of those on which it is healthy.
     pub healthy: usize,
+    /// The number of the healthy ones that do not restart.
+    pub lasting: usize,
     /// The number of those that could not be reached or planned.
     pub unreachable: usize,
     /// Whether one gets a new list or quorum with its restart.
@@ -133,7 +135,7 @@ impl Voters<'_> {
         // because not every new member has a vote at first.
         let (starts, restarts) = (count(Move::Start), count(Move::RestartAtOnce));
         let is_alone = self.is_single() && count(Move::Join) == 0;
-        let needed = if is_alone { members } else { majority(members).min(starts + restarts) };
+        let needed = if is_alone { members - self.lasting } else { majority(members).min(starts + restarts) };
         let missing = needed.saturating_sub(restarts);
         stages.extend((missing > 0).then_some(Stage(&[Move::RestartAtOnce], After::Started(missing))));
         stages

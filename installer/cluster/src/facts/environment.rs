@@ -17,6 +17,9 @@ pub struct Environment {
     pub listeners: Vec<Listener>,
     /// The files in flag folders.
     pub flag_files: Vec<String>,
+    /// The managed files that root cannot replace, and folders with `/` at their end in which it cannot write.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub read_only: Vec<String>,
     /// The networks of the host's interfaces.
     pub networks: Vec<Network>,
     /// The requested kernel modules.
@@ -102,6 +105,7 @@ impl Reader {
                 self.processes.insert(id, Process { id, name, unit: unit_of(&group) });
             }
             "flag-file" => self.environment.flag_files.push(record.text()?),
+            "read-only" => self.environment.read_only.push(record.text()?),
             "network" => {
                 let interface = record.text()?;
                 // Point-to-point links have an address without a network.

@@ -82,6 +82,12 @@ if [ "$extent" = all ]; then
         for entry in $(named "$state/receipt.json"); do add "${entry%%"$tab"*}" "${entry#*"$tab"}"; done
     fi
 fi
+# Root cannot write on a read-only file system, nor to what is immutable.
+[ "$extent" != all ] || for path in /usr/ "$state/" "$cache/" $all_block $all_file; do
+    folder=${path%/*}
+    until [ -d "$folder/" ]; do folder=${folder%/*}; done
+    if [ ! -w "$folder/" ] || { [ -f "$path" ] && [ ! -L "$path" ] && [ ! -w "$path" ]; }; then record read-only "$path"; fi
+done
 [ -z "$address" ] || system "$all_label" "$address"
 
 # The block can list all hosts of the cluster, so it is returned only if it is another than the expected one.
@@ -96,7 +102,7 @@ done
 # What other programs print becomes records here. An unreadable database of rpm must not look like an empty one.
 records=$records$({
     if [ "$extent" = all ]; then
-        df -Pk / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state"
+        df -Pk / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state" $all_block
         ip -o addr show
         # The receipt determines what is stopped and deleted, so only root may be able to change it.
         [ ! -d "$state" ] || stat -Lc "above$tab%u$tab%a$tab%n" -- "$state/receipt.json" "$state" /var/lib /var /

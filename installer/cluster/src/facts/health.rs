@@ -1,7 +1,8 @@
 //! The health of units: first the state in systemd, then the answers to their health checks.
 
 use super::{Answer, Facts, UnitFacts};
-use crate::desired::{HealthCheck, ManagedUnit, Probe};
+use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
+use crate::tls;
 
 /// The result of a health check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,7 +18,7 @@ enum Health {
 /// The facts must contain the answers to the checks of these units, in the same order.
 pub fn problems<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<(&'a ManagedUnit, Option<String>)> {
     let judged = |(unit, answers): (&'a ManagedUnit, &[Answer])| {
-        (unit, problem(unit, facts.units.get(&unit.name), answers))
+        (unit, facts.expired(unit).or_else(|| problem(unit, facts.units.get(&unit.name), answers)))
     };
     with_answers(units, &facts.answers).map(judged).collect()
 }
@@ -67,6 +68,27 @@ fn problem(unit: &ManagedUnit, now: Option<&UnitFacts>, answers: &[Answer]) -> O
                 Some(format!("it was elected and does not lead yet: `{}` is in no answer", lacks?))
             })
         }
+    }
+}
+
+impl Facts {
+    /// Reads the ends of the certificates in the host's files.
+    pub fn derive_ends(&mut self, desired: &DesiredHost) {
+        for (path, file) in desired.files.iter().filter(|(_, file)| file.note.is_some()) {
+            let Some(now) = self.files.get(path) else { continue };
+            let same = (now.digest == Some(file.digest())).then(|| file.content.as_bytes());
+            self.ends
+                .extend(same.or(now.content.as_deref()).and_then(tls::end_of).map(|end| (path.clone(), end)));
+        }
+    }
+
+    /// The problem of a running unit whose certificate has expired. It may serve over the connections that it has, but makes no
+    /// new ones: a member that restarts could not join it.
+    fn expired(&self, unit: &ManagedUnit) -> Option<String> {
+        self.units.get(&unit.name).filter(|now| now.is_running())?;
+        let (path, end) =
+            self.ends.iter().find(|(path, end)| **end <= self.clock && unit.reads.contains(path))?;
+        Some(format!("the certificate {path} expired on {}; run `apply`", end.strftime("%Y-%m-%d %H:%M UTC")))
     }
 }
 

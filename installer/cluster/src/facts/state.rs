@@ -69,6 +69,8 @@ pub struct Facts {
     pub requirements: Box<str>,
     /// The existing files among those requested and those in the receipt.
     pub files: BTreeMap<HostPath, FileFacts>,
+    /// The ends of the certificates in these files.
+    pub ends: BTreeMap<HostPath, Timestamp>,
     /// The units known to systemd among those requested and those in the receipt.
     pub units: BTreeMap<UnitName, UnitFacts>,
     /// The current values of the requested settings.

@@ -1,18 +1,46 @@
-//! Recognises the inventories of other tools, to report one clear mistake instead of many syntax errors.
+//! Recognises files that are no inventories, such as those of other tools, to report one clear mistake instead of many syntax errors.
 
-use model::diagnostic::{Mistake, Source};
+use super::hosts;
+use model::diagnostic::{Document, Mistake, Source};
+
+/// Parses an inventory, unless a look at its lines shows that it is none or too large.
+pub(super) fn parse(source: &Source) -> Document {
+    let text = source.text();
+    if let Some((at, header)) = text.match_indices("\n[[hosts]]").nth(hosts::MOST) {
+        return Document::foreign(source, hosts::too_many(&source.place(at + 1..at + header.len())));
+    }
+    let has_cluster = text.lines().any(|line| {
+        let rest = line.trim_start_matches([' ', '\t', '[', '"', '\'']).strip_prefix("cluster");
+        rest.is_some_and(|rest| rest.trim_start().starts_with([']', '=', '.', '"', '\'']))
+    });
+    // Parsing a large file in another format takes long.
+    let document = (has_cluster || text.len() < 64 << 10).then(|| Document::parse(source));
+    match document.as_ref().is_none_or(Document::is_incomplete).then(|| recognise(source, has_cluster)) {
+        Some(Some(mistake)) => Document::foreign(source, mistake),
+        _ => document.unwrap_or_else(|| Document::parse(source)),
+    }
+}
 
 /// The mistake for a file in another format; `None` for TOML, with or without syntax errors.
-pub(super) fn recognise(source: &Source) -> Option<Mistake> {
+fn recognise(source: &Source, has_cluster: bool) -> Option<Mistake> {
     let text = source.text();
-    let lines =
-        || text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', ';']));
+    let lines = || {
+        text.lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty() && !line.starts_with(['#', ';']))
+            .take(1000)
+    };
     let what = if text.trim_start().starts_with(['{', '<']) {
         if text.trim_start().starts_with('{') { "a JSON file" } else { "an XML file" }
     } else if lines().next() == Some("---")
         || lines().filter(|line| is_yaml(line)).count() * 2 > lines().count()
     {
         "a YAML file"
+    } else if !has_cluster
+        && !lines().any(is_header)
+        && lines().filter(|line| is_ini(line) || is_toml(line)).count() * 2 < lines().count()
+    {
+        "not an inventory but some other text"
     } else if lines().any(is_ini) || (!text.contains('=') && text.contains('[')) {
         "an INI file, as Ansible has them"
     } else {
@@ -20,6 +48,16 @@ pub(super) fn recognise(source: &Source) -> Option<Mistake> {
     };
     let help = "print one with `calico-mesos-install init`; docs/from-ansible.md shows how an inventory of Ansible becomes one";
     Some(Mistake::new(&source.place(0..0), format!("this is {what}, and an inventory is TOML")).help(help))
+}
+
+/// `[name]`, `[[name]]`.
+fn is_header(line: &str) -> bool {
+    line.starts_with('[') && line.ends_with(']') && !line.contains(' ')
+}
+
+/// `key = …`.
+fn is_toml(line: &str) -> bool {
+    line.split_once('=').is_some_and(|(key, _)| !key.trim_end().contains(' '))
 }
 
 /// `key:`, `key: value`, `- item`.
@@ -36,7 +74,7 @@ fn is_ini(line: &str) -> bool {
         .and_then(|name| name.split_once(':'))
         .is_some_and(|(_, kind)| ["children", "vars", "hosts"].contains(&kind));
     let mut words = line.split_whitespace();
-    let is_host = words.next().is_some_and(|name| !name.contains(['=', '"', '[', '{']))
+    let is_host = words.next().is_some_and(|name| !name.contains(['=', '"', '[', '{', ':']))
         && words.next().is_some_and(|word| {
             word.split_once('=').is_some_and(|(key, value)| {
                 !key.is_empty()

@@ -106,10 +106,10 @@ impl Groups {
     pub(super) fn has(&self, name: &Spanned<GroupName>, document: &mut Document) -> bool {
         // Without any group, their tables may have been refused.
         if !(self.0.contains_key(&name.value) || self.0.is_empty() && document.is_incomplete()) {
-            let known = self.0.keys().map(GroupName::as_str).collect::<Vec<_>>();
-            let help = match known.is_empty() {
-                true => format!("add a table `[groups.{}]`, or remove the name", name.value),
-                false => suggestion(name.as_str(), "groups", known),
+            // Each host can name another unknown group, which is not compared with thousands of known ones.
+            let help = match self.0.len() {
+                1..=50 => suggestion(name.as_str(), "groups", self.0.keys().map(GroupName::as_str)),
+                _ => format!("add a table `[groups.{}]`, or remove the name", name.value),
             };
             document.push(Mistake::new(&name.place, format!("unknown group `{}`", name.value)).help(help));
         }

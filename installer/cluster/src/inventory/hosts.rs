@@ -56,6 +56,15 @@ pub(super) struct HostTable {
     ssh: Option<OwnSshTable>,
 }
 
+/// The maximum number of hosts.
+pub(super) const MOST: usize = 20_000;
+
+/// The mistake of an inventory with more hosts.
+pub(super) fn too_many(place: &Place) -> Mistake {
+    Mistake::new(place, format!("the inventory has more hosts than the limit of {MOST}"))
+        .help("correct the ranges, or divide the hosts into several clusters; see docs/limits.md")
+}
+
 /// The settings of hosts without their own.
 pub(super) struct Defaults<'a> {
     pub(super) ssh: &'a Ssh,
@@ -71,6 +80,15 @@ pub(super) fn check(
     base: &PathBase,
     document: &mut Document,
 ) -> Vec<Host> {
+    let mut count = 0;
+    for table in &tables {
+        let length = |text: &Option<Spanned<String>>| Some(Pattern::parse(text.as_ref()?).ok()?.len());
+        count += length(&table.name).max(length(&table.address)).unwrap_or(1);
+        if count > MOST {
+            document.push(too_many(&table.place));
+            return Vec::new();
+        }
+    }
     let mut taken = Taken::default();
     let mut all = Vec::new();
     for Spanned { value: table, place } in tables {
@@ -151,7 +169,8 @@ impl HostTable {
         roles.extend(self.roles.into_iter().flatten());
         let mut seen = BTreeSet::new();
         roles.retain(|role: &Spanned<RoleName>| seen.insert(role.value.clone()));
-        if roles.is_empty() && known.len() == self.groups.len() && !document.has_key(place, "roles") {
+        if roles.is_empty() && known.len() == self.groups.len() && !document.has_key("hosts", place, "roles")
+        {
             document.push_missing(
                 Mistake::new(place, "`roles` is missing in [[hosts]]")
                     .help("add `roles = [\"agent\"]`, or a group that has some"),

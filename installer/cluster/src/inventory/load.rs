@@ -25,6 +25,9 @@ pub enum LoadError {
         /// The cause.
         source: io::Error,
     },
+    /// It is larger than the limit.
+    #[error(transparent)]
+    TooLarge(io::Error),
     /// It is in an unknown encoding.
     #[error("{0}")]
     NotText(Mistakes),
@@ -36,8 +39,9 @@ pub enum LoadError {
 /// # Errors
 /// The file does not exist or cannot be read.
 pub fn load(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadError> {
-    let bytes = fs_err::read(path).map_err(|source| match source.kind() {
+    let bytes = local::read_limited(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => LoadError::Missing { path: path.to_owned() },
+        io::ErrorKind::FileTooLarge => LoadError::TooLarge(source),
         _ => LoadError::Unreadable { path: path.to_owned(), source },
     })?;
     let folder = match path.parent() {

@@ -122,12 +122,7 @@ pub struct Parsed {
 impl Parsed {
     /// Parses an inventory.
     pub fn new(source: &Source, base: &PathBase) -> Self {
-        let mut document = Document::parse(source);
-        if document.is_incomplete()
-            && let Some(mistake) = foreign::recognise(source)
-        {
-            document = Document::foreign(source, mistake);
-        }
+        let mut document = foreign::parse(source);
         let file: InventoryFile = document.read().unwrap_or_default();
         let (cluster, cluster_place) = match file.cluster {
             Some(table) => (table.value, table.place),

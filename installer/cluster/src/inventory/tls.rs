@@ -27,6 +27,8 @@ pub enum Tls {
 pub struct Generate {
     /// The folder of the authority and of all issued certificates.
     pub dir: Utf8PathBuf,
+    /// The names of the authorities that hosts trust, at least one; the first issues the certificates.
+    pub authorities: Vec<String>,
     /// The validity of a certificate.
     pub validity: Duration,
     /// The time before expiry at which a certificate is renewed.
@@ -65,6 +67,10 @@ pub(super) struct TlsTable {
     /// `ca.key` in it signs all certificates and must be protected like a password.
     #[schemars(extend("default" = "tls"))]
     dir: Option<Spanned<LocalPath>>,
+    /// For `generate`: the authorities in `dir` that hosts trust, each `ca` or `ca_` with letters and digits. The first issues
+    /// the certificates. A second one is for replacing it.
+    #[schemars(extend("default" = ["ca"]))]
+    authorities: Option<Spanned<Vec<String>>>,
     /// For `generate`: the validity of a host's certificate.
     #[schemars(extend("default" = "365d"))]
     validity: Option<Spanned<TimeSpan>>,
@@ -103,6 +109,11 @@ impl Tls {
     /// Whether services use TLS.
     pub fn is_on(&self) -> bool {
         !matches!(self, Self::Off)
+    }
+
+    /// The time before the end of a certificate on a host from which the operator is warned.
+    pub fn notice(&self) -> Duration {
+        if let Self::Generate(settings) = self { settings.renew_before } else { 7 * DAY }
     }
 
     /// Whether a host's certificate allows only the keys that its roles use, in services with such rights.
@@ -145,8 +156,22 @@ impl TlsTable {
             );
         }
         let dir = dir.unwrap_or_else(|| base.resolve("tls"));
+        // No host has `_` in its name, and with it the files of an authority.
+        let is_name = |name: &String| {
+            let own = name.strip_prefix("ca_").filter(|own| (1..=20).contains(&own.len()));
+            name == "ca" || own.is_some_and(|own| own.chars().all(|c| c.is_ascii_alphanumeric()))
+        };
+        let is_list = |names: &[String]| !names.is_empty() && names.iter().all(is_name);
+        if let Some(names) = self.authorities.as_ref().filter(|names| !is_list(&names.value)) {
+            document.push(
+                Mistake::new(&names.place, "these are no names of authorities")
+                    .help("write `ca`, or `ca_` and up to 20 letters and digits: [\"ca\", \"ca_2\"]"),
+            );
+        }
+        let authorities = self.authorities.map(|names| names.value).filter(|names| is_list(names));
         Generate {
             dir,
+            authorities: authorities.unwrap_or_else(|| vec!["ca".to_owned()]),
             validity,
             renew_before,
             host_rights: self.host_rights.unwrap_or(true),

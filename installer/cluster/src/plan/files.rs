@@ -82,6 +82,9 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
         Some(now) if now.digest != Some(digest) => {
             let ours = receipt.is_some() && now.digest == receipt;
             let reason = match receipt {
+                _ if ours && file.secret && file.note.is_none() => {
+                    format!("{CHANGED}, or a secret was replaced")
+                }
                 _ if ours => CHANGED.to_owned(),
                 Some(_) if facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed) => {
                     "it was changed by hand, or by a run that was not completed".to_owned()

@@ -7,6 +7,7 @@ use super::{
 use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
 use crate::ensemble::{self, Move};
 use crate::facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
+use crate::tls;
 use model::{HostPath, UnitName};
 
 /// The steps that stop units of earlier runs that no role requires. They come first, because a unit cannot be stopped
@@ -34,9 +35,17 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     steps
 }
 
-/// The unhealthy units of the host.
+/// The unhealthy units of the host, and those that get another authority: restarted members could not join them either.
 pub(super) fn unhealthy(desired: &DesiredHost, facts: &Facts) -> Vec<UnitName> {
-    let sick = problems(&desired.units, facts).into_iter().filter(|(_, problem)| problem.is_some());
+    let is_other = |path: &HostPath| {
+        let there = facts.files.get(path).and_then(|now| now.content.as_deref());
+        let wanted = desired.files.get(path).filter(|file| file.note.is_some());
+        there.zip(wanted).is_some_and(|(there, file)| tls::is_other_authority(there, file.content.as_bytes()))
+    };
+    let is_sick = |(unit, problem): &(&ManagedUnit, Option<String>)| {
+        problem.is_some() || unit.reads.iter().any(is_other)
+    };
+    let sick = problems(&desired.units, facts).into_iter().filter(is_sick);
     sick.map(|(unit, _)| unit.name.clone()).collect()
 }
 

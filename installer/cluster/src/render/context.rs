@@ -54,6 +54,8 @@ pub struct TlsContext<'a> {
     pub issued: bool,
     /// The list of revoked certificates, if the tool issues them.
     pub revoked: &'a str,
+    /// The names of the hosts in that list, by the serial numbers of their certificates.
+    pub revoked_hosts: &'a BTreeMap<String, String>,
 }
 
 /// `item`: the current entry of a map.
@@ -79,6 +81,7 @@ impl<'a> TlsContext<'a> {
                 key: client.map_or("", |(_, key)| key.expose_secret()),
                 issued: false,
                 revoked: "",
+                revoked_hosts: &cluster.revoked_hosts,
             };
         }
         let own = host.credentials.as_ref();
@@ -89,6 +92,7 @@ impl<'a> TlsContext<'a> {
             key: own.map_or("", |own| own.key.expose_secret()),
             issued: cluster.issues_certificates,
             revoked: cluster.revoked.as_ref().map_or("", |list| &list.pem),
+            revoked_hosts: &cluster.revoked_hosts,
         }
     }
 }

@@ -20,8 +20,10 @@ pub fn read_keys<'a>(
     let mut keys: Vec<PackageKey> = Vec::new();
     for file in files {
         let read = |source| RepositoryError::Read { file: file.clone(), source };
-        let text = fs_err::read_to_string(file).map_err(read)?;
+        let text = model::text::decode(&local::read_limited(file).map_err(read)?);
         let home = TempDir::new().map_err(read)?;
+        let decoded = home.path().join("keys.asc");
+        fs_err::write(&decoded, &text).map_err(read)?;
         let mut gpg = gpg(&home);
         // Without a command, older versions list the keys in a file.
         let show: &[&str] = if knows("--show-keys") {
@@ -29,7 +31,7 @@ pub fn read_keys<'a>(
         } else {
             &["--with-fingerprint", "--fixed-list-mode"]
         };
-        gpg.arg("--with-colons").args(show).arg(file);
+        gpg.arg("--with-colons").args(show).arg(decoded);
         let listing = program::run(&mut gpg, "reading keys").map_err(RepositoryError::Verifier)?;
         let found = listed(&String::from_utf8_lossy(&listing.stdout), &text);
         if found.is_empty() {

@@ -29,12 +29,14 @@ pub use vars::HostVars;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use camino::Utf8PathBuf;
 use ipnet::Ipv4Net;
 use secrecy::SecretString;
 
 use crate::desired::Mirrors;
+use crate::drafts::Drafts;
 use crate::inventory::{Candidate, Inventory, Rollout, Selector, SelectorError, Ssh, Vars};
 use crate::receipt::Origin;
 use crate::release::Packages;
@@ -69,6 +71,14 @@ pub struct Cluster {
     pub issues_certificates: bool,
     /// The list of revoked certificates, if the tool issues them; `None` before the first is issued.
     pub revoked: Option<Certificate>,
+    /// The names of the hosts in that list, by the serial numbers of their certificates.
+    pub revoked_hosts: BTreeMap<String, String>,
+    /// The time before the end of a certificate on a host from which the operator is warned.
+    pub tls_notice: Duration,
+    /// The file of `[access] secrets`.
+    pub secrets_file: Option<Utf8PathBuf>,
+    /// The secrets and certificates that are not saved yet.
+    pub drafts: Drafts,
     /// The hosts in the order of the inventory.
     pub hosts: Vec<ClusterHost>,
     /// The positions in `hosts`, by name.

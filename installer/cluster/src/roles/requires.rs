@@ -30,6 +30,9 @@ pub struct Requirement {
     /// The consequence of a violation.
     #[serde(default)]
     pub level: Severity,
+    /// Whether `verify` and `status` report its check as well. `verify` fails then, unless the level is `warn`.
+    #[serde(default)]
+    pub verified: bool,
     /// Only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
     /// Only on hosts that also have this role.

@@ -41,12 +41,14 @@ pub(super) fn with_role(hosts: &[PlannedHost<'_>], is_it: impl Fn(&RoleName) -> 
 fn voters<'a>(hosts: &[PlannedHost<'a>], unit: &'a ManagedUnit) -> Voters<'a> {
     let members = with_role(hosts, |role| *role == unit.role);
     let plans = || members.iter().filter_map(|host| hosts[*host].plan);
+    let healthy = || plans().filter(|plan| !plan.unhealthy.contains(&unit.name));
     let left = hosts.iter().flat_map(|host| &host.desired.left);
     let is_held = |step: &Step| step.action.held_by() == Some(&unit.name);
     Voters {
         unit,
         members: members.len(),
-        healthy: plans().filter(|plan| !plan.unhealthy.contains(&unit.name)).count(),
+        healthy: healthy().count(),
+        lasting: healthy().filter(|plan| plan.restarts().all(|name| *name != unit.name)).count(),
         unreachable: members.len() - plans().count(),
         is_reconfigured: plans().any(|plan| plan.steps.iter().any(is_held)),
         last: left.filter(|left| left.name == unit.name).find_map(|left| left.leaves_last),

@@ -44,6 +44,7 @@ impl Bench {
         let roles = Arc::new(Catalogue::load(&data).unwrap());
         let Resolved { mut cluster, .. } = Resolved::new(&inventory, roles);
         load(&inventory, &mut cluster, access)?;
+        cluster.drafts.save().unwrap();
         let secrets = cluster.secrets.iter();
         Ok(secrets.map(|(name, secret)| format!("{name} {}", secret.expose_secret())).collect())
     }
@@ -69,6 +70,19 @@ fn what_the_operator_has_written_stays() {
     let all = bench.load(Access::Issue).unwrap();
     assert_eq!(all, ["cellar_key of.the.cellar", "door_key #+!", "gate_key of$the\"gate"]);
     assert_eq!(bench.load(Access::Read).unwrap(), all);
+}
+
+#[test]
+fn a_file_from_another_system_gets_its_missing_secrets_behind_its_link() {
+    let text = "\u{feff}gate_key = \"of.the.gate\"\r\n";
+    for bytes in [text.into(), text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()] {
+        let bench = Bench::new();
+        local::replace(&bench.path().with_file_name("shared"), &bytes, 0o600).unwrap();
+        std::os::unix::fs::symlink("shared", bench.path()).unwrap();
+        let all = bench.load(Access::Issue).unwrap();
+        assert_eq!((all.len(), all[1].as_str()), (2, "gate_key of.the.gate"));
+        assert!(bench.path().is_symlink() && bench.load(Access::Read).unwrap() == all);
+    }
 }
 
 #[test]

@@ -20,7 +20,7 @@ const NAME: &str = "template";
 /// Values are not escaped, since nothing is HTML. A template can include only the parts that it was parsed with. It has
 /// additional filters: `bytes` reads an amount of memory, and `settings` the options of a command; `json`, `property` and
 /// `unit_word` quote a value for JSON, for properties of Java, and as a word of a command line in a unit file; `rendezvous_hash`
-/// selects one of several records for a key. The test `matching` compares a text with a regular expression, `overlapping` a network
+/// selects one of several records for a key; `fingerprint` stands for a secret. The test `matching` compares a text with a regular expression, `overlapping` a network
 /// with another; `having` asks for a package of the release.
 #[derive(Clone)]
 pub struct Template {
@@ -69,6 +69,7 @@ impl Template {
         tera.autoescape_on(Vec::<&str>::new());
         tera.register_filter("bytes", |text: &str, _: Kwargs, _: &State| bytes(text));
         tera.register_filter("entries", entries);
+        tera.register_filter("fingerprint", |text: &str, _: Kwargs, _: &State| Digest::of(text).short());
         tera.register_filter("json", json);
         tera.register_filter("property", |text: &str, _: Kwargs, _: &State| property(text));
         tera.register_filter("rendezvous_hash", rendezvous_hash);

@@ -34,11 +34,9 @@ pub(super) struct Pair {
     pub(super) key: PKey<Private>,
 }
 
-/// Creates an authority for a cluster.
-pub(super) fn new_authority(cluster: &str, validity: Duration, now: Timestamp) -> Result<Pair, ErrorStack> {
-    let key = PKey::from_rsa(Rsa::generate(AUTHORITY_KEY_BITS)?)?;
-    let certificate = authority_certificate(cluster, &key, validity, now)?;
-    Ok(Pair { certificate, key })
+/// Creates the key of an authority.
+pub(super) fn new_key() -> Result<PKey<Private>, ErrorStack> {
+    PKey::from_rsa(Rsa::generate(AUTHORITY_KEY_BITS)?)
 }
 
 /// Creates a new certificate for the authority's key; earlier certificates stay valid under it.

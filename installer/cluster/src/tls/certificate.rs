@@ -131,16 +131,41 @@ pub(super) fn described(what: &str, pem: String, certificate: &X509Ref) -> Resul
     Ok(Certificate { pem, note, replace_from: None })
 }
 
+/// The certificates in a file of a host. For an encrypted one, the library would ask on the terminal.
+fn all_in(file: &[u8]) -> Vec<X509> {
+    let is_plain = !String::from_utf8_lossy(file).contains("ENCRYPTED");
+    is_plain.then(|| X509::stack_from_pem(file).ok()).flatten().unwrap_or_default()
+}
+
+fn is_authority(certificate: &X509) -> bool {
+    certificate.subject_name().try_cmp(certificate.issuer_name()).is_ok_and(std::cmp::Ordering::is_eq)
+}
+
+/// The time from which the certificates in a file are of no use: a chain needs all of them, and one of several authorities
+/// suffices.
+pub fn end_of(file: &[u8]) -> Option<Timestamp> {
+    let all = all_in(file);
+    let ends = all.iter().filter_map(|certificate| end(certificate).ok());
+    if is_authority(all.first()?) { ends.max() } else { ends.min() }
+}
+
+/// Whether one of the authorities in a file issued the certificate in another; `None` if one of them has no certificate.
+pub fn trusts(authorities: &[u8], chain: &[u8]) -> Option<bool> {
+    let (authorities, chain) = (all_in(authorities), all_in(chain));
+    authorities.first().and(chain.first())?;
+    is_issued_by(&chain, &authorities, None).ok()
+}
+
 /// Whether two files contain entirely different authorities, so that hosts that trust only one reject certificates of
-/// the other. A certificate renewed with the same key counts as the same authority. A file without certificates is
-/// not an authority.
+/// the other. A certificate renewed with the same key counts as the same authority.
 pub fn is_other_authority(one: &[u8], another: &[u8]) -> bool {
-    let (Ok(one), Ok(another)) = (X509::stack_from_pem(one), X509::stack_from_pem(another)) else {
-        return false;
+    let keys = |file: &[u8]| {
+        let all = all_in(file);
+        let authorities = all.iter().take_while(|certificate| is_authority(certificate));
+        authorities.filter_map(|certificate| certificate.public_key().ok()).collect::<Vec<_>>()
     };
-    let keys = |certificates: &[X509]| {
-        certificates.iter().filter_map(|certificate| certificate.public_key().ok()).collect::<Vec<_>>()
-    };
-    let (one, another) = (keys(&one), keys(&another));
-    !one.is_empty() && !one.iter().any(|key| another.iter().any(|other| key.public_eq(other)))
+    let (one, another) = (keys(one), keys(another));
+    !one.is_empty()
+        && !another.is_empty()
+        && !one.iter().any(|key| another.iter().any(|other| key.public_eq(other)))
 }

@@ -47,12 +47,14 @@ pub enum TlsError {
     },
     /// The authority's key or certificate is missing, or they do not belong together.
     #[error(
-        "{dir} holds no whole authority: ca.key and ca.pem must both be there and belong together\n\
+        "{dir} holds no whole authority: {name}.key and {name}.pem must both be there and belong together\n\
          Take the missing one from a backup. If there is none, move the folder away: all hosts then get new certificates."
     )]
     HalfAnAuthority {
         /// The authority's folder.
         dir: Utf8PathBuf,
+        /// The authority's name.
+        name: String,
     },
     /// The cryptographic library reported an error.
     #[error("{what}\nPlease report that.")]

@@ -1,6 +1,6 @@
 //! Certificates: issued and renewed by the cluster's own authority, or provided by the operator and checked.
 //!
-//! This module works between resolving and rendering. It reads and writes files on the operator's machine and sets
+//! This module works between resolving and rendering. It reads files on the operator's machine, drafts new ones, and sets
 //! the [`Credentials`](crate::resolve::Credentials) of every host; later steps do not know their origin. The
 //! authority's key never leaves its folder.
 
@@ -12,8 +12,9 @@ mod pem;
 mod provided;
 mod revoked;
 
-pub use certificate::is_other_authority;
+pub use certificate::{end_of, is_other_authority, trusts};
 pub use error::TlsError;
+pub use revoked::serials;
 
 use jiff::Timestamp;
 
@@ -26,14 +27,14 @@ use model::diagnostic::Mistakes;
 pub enum Access {
     /// Existing certificates only; hosts may have none.
     Read,
-    /// Missing, expiring and invalid certificates are issued.
+    /// Missing, expiring and invalid certificates are issued, as drafts of the cluster.
     Issue,
 }
 
 /// Sets the certificates of every host in the cluster, and those for external services.
 ///
 /// # Errors
-/// Files cannot be read or written, or the operator's certificates have mistakes, which are reported all at once.
+/// Files cannot be read, or the operator's certificates have mistakes, which are reported all at once.
 pub fn load(
     inventory: &Inventory,
     cluster: &mut Cluster,

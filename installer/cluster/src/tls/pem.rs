@@ -46,7 +46,7 @@ fn read_as<T>(
     load: impl Fn(&Utf8Path) -> Result<Vec<u8>, Exposed>,
     read: impl Fn(&[u8]) -> Option<T>,
 ) -> Result<Option<T>, TlsError> {
-    match load(path) {
+    match load(path).map(model::text::decode_armoured) {
         Ok(bytes) => match read(&bytes) {
             Some(value) => Ok(Some(value)),
             None => Err(TlsError::Damaged { path: path.to_owned(), what }),
@@ -55,9 +55,4 @@ fn read_as<T>(
         Err(Exposed::Io(error)) => Err(TlsError::file(format!("reading {path}"))(error)),
         Err(error) => Err(TlsError::Exposed(error)),
     }
-}
-
-/// Replaces a file atomically, with mode 0600.
-pub(super) fn write(path: &Utf8Path, bytes: &[u8]) -> Result<(), TlsError> {
-    local::replace(path, bytes, 0o600).map_err(TlsError::file(format!("writing {path}")))
 }

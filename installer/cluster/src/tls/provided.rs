@@ -14,6 +14,7 @@ use crate::inventory::{Inventory, TLS_HOST, TlsFiles};
 use crate::resolve::{Certificate, Cluster, ClusterHost, Credentials, ExternalCredentials};
 use local::{Exposed, read_private};
 use model::diagnostic::{Mistake, Mistakes, Spanned, list};
+use model::text::decode_armoured;
 
 /// Sets the certificates of all hosts, or returns all mistakes.
 pub(super) fn load(files: &TlsFiles, cluster: &mut Cluster, now: Timestamp) -> Mistakes {
@@ -218,7 +219,8 @@ fn certificates(
     what: &str,
     mistakes: &mut Mistakes,
 ) -> Option<Read> {
-    let bytes = read(at, path, what, fs_err::read(path).map_err(Exposed::from), mistakes)?;
+    let bytes =
+        decode_armoured(read(at, path, what, local::read_limited(path).map_err(Exposed::from), mistakes)?);
     if bytes.windows(KEY.len()).any(|part| part == KEY) {
         let message =
             format!("{path} has a private key in it, and all users of the hosts could read it there");
@@ -245,7 +247,7 @@ fn private_key(
     path: &Utf8Path,
     mistakes: &mut Mistakes,
 ) -> Option<(PKey<Private>, SecretString)> {
-    let bytes = SecretSlice::from(read(at, path, "key", read_private(path), mistakes)?);
+    let bytes = SecretSlice::from(decode_armoured(read(at, path, "key", read_private(path), mistakes)?));
     let bytes = bytes.expose_secret();
     let mut mistake = |message: String, help: &str| {
         mistakes.push(Mistake::new(&at.place, message).help(help));

@@ -4,7 +4,7 @@
 //! was deleted so that another one is issued. The list is a function of these copies and has constant dates, so it changes
 //! only with its entries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use jiff::Timestamp;
@@ -15,8 +15,9 @@ use openssl::x509::extension::{AuthorityKeyIdentifier, CrlNumber};
 use openssl::x509::{X509, X509Crl, X509CrlBuilder, X509Ref, X509RevokedBuilder};
 
 use super::authority::Pair;
-use super::pem::{read_certificate, to_pem, write};
+use super::pem::{read_certificate, to_pem};
 use super::{TlsError, certificate};
+use crate::drafts::Draft;
 use crate::resolve::Certificate;
 use model::diagnostic::few;
 
@@ -32,34 +33,24 @@ impl Copies {
         Ok(self.0.join(format!("{}.pem", serial(certificate)?)))
     }
 
-    /// Keeps a copy of a certificate, unless there is one.
-    pub(super) fn keep(&self, certificate: &X509) -> Result<(), TlsError> {
+    /// The draft of a certificate's copy, unless there is one.
+    pub(super) fn keep(&self, certificate: &X509) -> Result<Option<Draft>, TlsError> {
         let path = self.path(certificate)?;
-        if path.exists() {
-            return Ok(());
-        }
-        fs_err::create_dir_all(&self.0).map_err(TlsError::file(format!("making the folder {}", self.0)))?;
-        write(&path, to_pem(certificate)?.as_bytes())
+        Ok(if path.exists() { None } else { Some(Draft::over(&path, Some(to_pem(certificate)?))) })
     }
 
-    /// Deletes the copy of a certificate, which thereby stays valid until its end.
-    pub(super) fn forget(&self, certificate: &X509Ref) -> Result<(), TlsError> {
-        let path = self.path(certificate)?;
-        match fs_err::remove_file(&path) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                Err(TlsError::file(format!("deleting {path}"))(error))
-            }
-            _ => Ok(()),
-        }
+    /// The draft that deletes the copy of a certificate, which thereby stays valid until its end.
+    pub(super) fn forget(&self, certificate: &X509Ref) -> Result<Draft, TlsError> {
+        Ok(Draft::over(&self.path(certificate)?, None))
     }
 
-    /// The list of all certificates that are neither in use nor expired.
+    /// The list of all certificates that are neither in use nor expired, and their owners by serial number.
     pub(super) fn revoked(
         &self,
         authority: &Pair,
         used: &[X509],
         now: Timestamp,
-    ) -> Result<Certificate, TlsError> {
+    ) -> Result<(Certificate, BTreeMap<String, String>), TlsError> {
         let failed = || TlsError::library("making the list of revoked certificates");
         let used = used.iter().map(|used| serial(used)).collect::<Result<BTreeSet<String>, _>>()?;
         let mut revoked = Vec::new();
@@ -70,14 +61,18 @@ impl Copies {
             }
         }
         let pem = list(authority, &revoked).and_then(|list| list.to_pem()).map_err(failed())?;
-        let mut names: Vec<String> =
-            revoked.iter().map(|revoked| certificate::common_name(revoked)).collect();
+        let owner = |revoked: &X509| Ok((serial(revoked)?, certificate::common_name(revoked)));
+        let owners = revoked.iter().map(owner).collect::<Result<BTreeMap<_, _>, TlsError>>()?;
+        let mut names: Vec<&String> = owners.values().collect();
         names.sort();
         let note = match names.as_slice() {
             [] => "a list without revoked certificates".to_owned(),
             names => format!("the list of revoked certificates, of {}", few(names)),
         };
-        Ok(Certificate { pem: String::from_utf8_lossy(&pem).into_owned(), note, replace_from: None })
+        Ok((
+            Certificate { pem: String::from_utf8_lossy(&pem).into_owned(), note, replace_from: None },
+            owners,
+        ))
     }
 
     fn all(&self) -> Result<Vec<X509>, TlsError> {
@@ -94,6 +89,14 @@ impl Copies {
         }
         Ok(all)
     }
+}
+
+/// The serial numbers in a list of revoked certificates; `None` if the file is no such list.
+pub fn serials(file: &[u8]) -> Option<BTreeSet<String>> {
+    let is_plain = !String::from_utf8_lossy(file).contains("ENCRYPTED");
+    let list = is_plain.then(|| X509Crl::from_pem(file).ok())??;
+    let numbers = list.get_revoked().into_iter().flatten().map(|entry| entry.serial_number().to_bn());
+    numbers.map(|number| Some(number.ok()?.to_hex_str().ok()?.to_string())).collect()
 }
 
 fn serial(certificate: &X509Ref) -> Result<String, TlsError> {

@@ -62,6 +62,7 @@ impl Bench {
     fn load(&self, access: Access, now: Timestamp) -> Result<(Cluster, Mistakes), TlsError> {
         let (inventory, mut cluster) = self.resolved();
         let mistakes = load(&inventory, &mut cluster, access, now)?;
+        cluster.drafts.save().unwrap();
         Ok((cluster, mistakes))
     }
 
@@ -238,6 +239,38 @@ fn authorities_with_a_key_in_common_are_one() {
         "while the one replaces the other"
     );
     assert!(!is_other_authority(b"no certificate", &one) && !is_other_authority(b"", &one));
+}
+
+#[test]
+fn nothing_is_written_before_it_is_saved_and_only_one_authority() {
+    let bench = Bench::new(GENERATE);
+    let [first, second] = [(); 2].map(|()| {
+        let (inventory, mut cluster) = bench.resolved();
+        load(&inventory, &mut cluster, Access::Issue, now()).unwrap();
+        cluster
+    });
+    assert!(!bench.path("tls").exists());
+    assert!(first.drafts.lines[0].starts_with("generate a certificate authority"));
+    first.drafts.save().unwrap();
+    assert!(matches!(second.drafts.save(), Err(crate::drafts::SaveError::Changed(_))));
+    assert_eq!(pem(&bench.issue(now()), "m"), pem(&first, "m"));
+}
+
+#[test]
+fn an_authority_is_replaced_without_revoking_what_is_in_use() {
+    let mut bench = Bench::new(GENERATE);
+    let mut step = |names: &str| {
+        bench.tls = format!("{GENERATE}\nauthorities = {names}");
+        let cluster = bench.issue(now());
+        assert!(cluster.revoked_hosts.is_empty() && bench.issue(now()).revoked_hosts.is_empty());
+        (cluster.hosts[0].credentials.as_ref().unwrap().ca.pem.clone(), pem(&cluster, "m"))
+    };
+    let [old, both, turned, new] = ["['ca']", "['ca', 'ca_2']", "['ca_2', 'ca']", "['ca_2']"].map(&mut step);
+    assert!(old.1 == both.1 && both.0 == turned.0 && turned.1 == new.1, "each step changes one file");
+    let trusted = |ca: &str| [&old.1, &new.1].map(|own| trusts(ca.as_bytes(), own.as_bytes()).unwrap());
+    assert_eq!([&old.0, &both.0, &new.0].map(|ca| trusted(ca)), [[true, false], [true, true], [false, true]]);
+    let name = |file: &str| bench.openssl(&format!("x509 -in tls/{file} -noout -subject"));
+    assert_ne!(name("ca.pem"), name("ca_2.pem"));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use std::time::Instant;
 use schedule::{Ended, Schedule};
 
 use crate::event::{Event, Events};
-use crate::host::{Cancel, Host, HostError, StepFailed};
+use crate::host::{Cancel, Host, HostError, Progress, Reminder, StepFailed};
 use cluster::facts::{self, FactsQuery};
 use cluster::plan::{Action, HostPlan};
 use cluster::receipt::Receipt;
@@ -215,15 +215,19 @@ fn do_batch(
         events.send(Event::StepStarted { host, index: *index, step });
     }
     let begun = Instant::now();
-    let result = host.perform(&actions, &mut |position, sent| {
-        if let Action::Upload(upload) = actions[position] {
-            events.send(Event::StepProgress {
-                host: name.clone(),
-                index: batch[position],
-                sent,
-                total: upload.size,
-            });
+    let mut reminder = Reminder::default();
+    let result = host.perform(&actions, &mut |progress| match progress {
+        Progress::Sent(position, sent) => {
+            if let Action::Upload(upload) = actions[position] {
+                let (host, index) = (name.clone(), batch[position]);
+                events.send(Event::StepProgress { host, index, sent, total: upload.size });
+            }
         }
+        Progress::Waits(what, reason) if reminder.is_due() => {
+            let (host, waits_for) = (Some(name.clone()), what.to_owned());
+            events.send(Event::Settling { host, waits_for, reason: model::diagnostic::beginning(reason) });
+        }
+        Progress::Waits(..) => {}
     });
     let finished = |position: usize, error: Option<String>| {
         let (index, step) = (batch[position], actions[position].to_string());

@@ -160,7 +160,7 @@ impl Host for MemorySession<'_> {
     fn perform(
         &mut self,
         actions: &[&Action],
-        _progress: &mut dyn FnMut(usize, u64),
+        _progress: &mut dyn FnMut(super::Progress<'_>),
     ) -> Result<(), StepFailed> {
         let mut machine = held(self.machine);
         for (done, action) in actions.iter().enumerate() {

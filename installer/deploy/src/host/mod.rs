@@ -14,7 +14,7 @@ mod wait;
 pub use error::HostError;
 pub use guard::Reconnect;
 pub use remote::{RemoteHost, RemoteHosts};
-pub use wait::await_healthy;
+pub use wait::{Reminder, await_healthy};
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -58,14 +58,13 @@ pub trait Host: Send {
     fn ask(&mut self, questions: &[Question], pause: Duration) -> Result<Vec<Answer>, HostError>;
 
     /// Executes actions in order. Actions with a common script take one round trip.
-    /// `progress` receives the position of an upload among the actions, and its uploaded bytes.
     ///
     /// # Errors
     /// The failed action with the host's answer.
     fn perform(
         &mut self,
         actions: &[&Action],
-        progress: &mut dyn FnMut(usize, u64),
+        progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), StepFailed>;
 
     /// Why packages were uploaded since the last call, although the host has mirrors.
@@ -99,6 +98,15 @@ pub trait Host: Send {
 
     /// The last lines of a unit's journal, if available.
     fn journal(&mut self, unit: &UnitName) -> Option<String>;
+}
+
+/// What an action in progress reports.
+#[derive(Debug, Clone, Copy)]
+pub enum Progress<'a> {
+    /// The position of an upload among the actions, and its uploaded bytes.
+    Sent(usize, u64),
+    /// What it waits for, and why that is not so yet.
+    Waits(&'a str, &'a str),
 }
 
 /// A failed action, after successful ones.

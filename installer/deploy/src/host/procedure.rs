@@ -8,7 +8,7 @@ use cluster::plan::Invocation;
 use model::HostName;
 use transport::Command;
 
-use super::{Cancel, Connect, Host, HostError};
+use super::{Cancel, Connect, Host, HostError, Progress};
 
 /// A host that runs commands.
 pub(super) trait Work: Host {
@@ -24,14 +24,20 @@ pub(super) struct AtWork<'h> {
     /// The last other host.
     other: Option<(HostName, Box<dyn Host + 'h>)>,
     cancel: Cancel,
+    progress: &'h mut dyn FnMut(Progress<'_>),
     begun: Instant,
     /// The first error of an operation on the host.
     error: Option<HostError>,
 }
 
 impl<'h> AtWork<'h> {
-    pub(super) fn new(host: &'h mut dyn Work, others: Option<&'h dyn Connect>, cancel: Cancel) -> Self {
-        Self { host, others, other: None, cancel, begun: Instant::now(), error: None }
+    pub(super) fn new(
+        host: &'h mut dyn Work,
+        others: Option<&'h dyn Connect>,
+        cancel: Cancel,
+        progress: &'h mut dyn FnMut(Progress<'_>),
+    ) -> Self {
+        Self { host, others, other: None, cancel, progress, begun: Instant::now(), error: None }
     }
 
     /// The answers of another host; `None` if it cannot be reached.
@@ -95,6 +101,10 @@ impl OnHost for AtWork<'_> {
     fn run(&mut self, what: &str, command: Command) -> Result<(), Stop> {
         let done = self.host.invoke(&Invocation::new(what, command));
         self.keep(done)
+    }
+
+    fn waits(&mut self, what: &str, reason: &str) {
+        (self.progress)(Progress::Waits(what, reason));
     }
 
     fn elapsed(&self) -> Duration {

@@ -10,7 +10,7 @@ use super::connection::{Connection, Locked, nonce};
 use super::error::Tail;
 use super::guard::{Armed, Reconnect};
 use super::procedure::{AtWork, Work};
-use super::{Cancel, Connect, Host, HostError, StepFailed, await_healthy};
+use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
 use cluster::desired::Mirrors;
 use cluster::facts::{
     self, Answer, CACHE_DIR, Facts, FactsQuery, Nonce, ParseFactsError, Question, STATE_DIR,
@@ -268,13 +268,13 @@ impl Host for RemoteHost<'_> {
     fn perform(
         &mut self,
         actions: &[&Action],
-        progress: &mut dyn FnMut(usize, u64),
+        progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), StepFailed> {
         let others: Result<Vec<_>, NoPayload> = actions.iter().map(|action| action.waits_for()).collect();
         let others = others.map_err(|error| StepFailed { done: 0, error: error.into() })?;
         for others in others.into_iter().flatten() {
             let cancel = self.cancel.clone();
-            await_healthy(self, others, &cancel).map_err(|error| StepFailed { done: 0, error })?;
+            await_healthy(self, others, &cancel, progress).map_err(|error| StepFailed { done: 0, error })?;
         }
         let remotes: Result<Vec<Remote<'_>>, NoPayload> =
             actions.iter().map(|action| action.kind().remote(&self.run)).collect();
@@ -287,10 +287,12 @@ impl Host for RemoteHost<'_> {
             let result = match remote {
                 Remote::Run(invocation) => self.invoke(&invocation),
                 Remote::Upload(upload) if fetched.contains(&upload.digest) => Ok(()),
-                Remote::Upload(upload) => self.upload(upload, &mut |sent| progress(done, sent)),
+                Remote::Upload(upload) => {
+                    self.upload(upload, &mut |sent| progress(Progress::Sent(done, sent)))
+                }
                 Remote::AwaitHealthy(unit) => {
                     let cancel = self.cancel.clone();
-                    await_healthy(self, unit, &cancel)
+                    await_healthy(self, unit, &cancel, progress)
                 }
                 Remote::Arm { invocation, within } => {
                     self.armed = Some(Armed::new(within));
@@ -300,7 +302,7 @@ impl Host for RemoteHost<'_> {
                 Remote::Procedure(procedure) => {
                     let cancel = self.cancel.clone();
                     let others = self.others;
-                    AtWork::new(self, others, cancel).complete(procedure)
+                    AtWork::new(self, others, cancel, progress).complete(procedure)
                 }
                 Remote::Record(record) => {
                     let is_same = |next: &Remote<'_>| matches!(next, Remote::Record(next) if next.command == record.command);

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::error::Tail;
-use super::{Cancel, Host, HostError};
+use super::{Cancel, Host, HostError, Progress};
 use cluster::desired::ManagedUnit;
 use cluster::facts::{Answer, Facts, FactsQuery, Question, UnitFacts, problems};
 use model::PortRange;
@@ -11,11 +11,34 @@ use model::PortRange;
 /// The first and the longest pause between two checks.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
 
+/// When a wait says what it waits for: after 10 s, and then every 20 s.
+#[derive(Debug)]
+pub struct Reminder(Instant);
+
+impl Default for Reminder {
+    fn default() -> Self {
+        Self(Instant::now() + Duration::from_secs(10))
+    }
+}
+
+impl Reminder {
+    /// Whether it is time to say it.
+    pub fn is_due(&mut self) -> bool {
+        let now = Instant::now();
+        (now >= self.0).then(|| self.0 = now + Duration::from_secs(20)).is_some()
+    }
+}
+
 /// Waits until `unit` is active, all its health checks pass, and it has rejoined its cluster.
 ///
 /// # Errors
 /// The unit failed, exceeded its time limit, or the run was interrupted; with the end of its journal.
-pub fn await_healthy(host: &mut dyn Host, unit: &ManagedUnit, cancel: &Cancel) -> Result<(), HostError> {
+pub fn await_healthy(
+    host: &mut dyn Host,
+    unit: &ManagedUnit,
+    cancel: &Cancel,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Result<(), HostError> {
     let started = Instant::now();
     let (mut pause, longest) = PAUSES;
     let mut query =
@@ -39,6 +62,7 @@ pub fn await_healthy(host: &mut dyn Host, unit: &ManagedUnit, cancel: &Cancel) -
             let journal = Tail::of("its journal ends", host.journal(&unit.name).unwrap_or_default());
             return Err(HostError::Unhealthy { unit: unit.name.clone(), what, journal, is_displaced });
         }
+        progress(Progress::Waits(unit.name.as_str(), &what));
         // The host itself waits before the next check.
         query.pause = pause;
         pause = (pause * 2).min(longest);

@@ -37,6 +37,11 @@ impl Run<'_> {
         Ok(checks::run(&self.input(), &self.options.skip))
     }
 
+    /// The problems that the cluster has without any run.
+    pub fn standing(&self) -> Vec<Finding> {
+        checks::run_standing(&self.input())
+    }
+
     /// Refuses to continue if the cluster has a problem, and excludes hosts with problems. Shows these and warnings to the
     /// operator.
     ///

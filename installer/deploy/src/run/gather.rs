@@ -57,6 +57,7 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
         None => (host.facts(&query)?, None),
     };
     facts.derive_data(desired);
+    facts.derive_ends(desired);
     send_facts(desired, &facts, &options.events);
     Ok(ConnectedHost { host, facts, orphan })
 }
@@ -66,6 +67,7 @@ impl ConnectedHost<'_> {
     pub(super) fn gather(&mut self, desired: &DesiredHost, events: &Events) -> Result<(), HostError> {
         self.facts = self.host.facts(&FactsQuery::about(desired))?;
         self.facts.derive_data(desired);
+        self.facts.derive_ends(desired);
         send_facts(desired, &self.facts, events);
         Ok(())
     }

@@ -84,7 +84,7 @@ impl ConnectedHost<'_> {
         let (host, waits_for) = (Some(name.clone()), wait.unit.to_string());
         events.send(Event::Settling { host, waits_for, reason: reason.to_owned() });
         let wait = Action::AwaitHealthy(wait.clone());
-        self.host.perform(&[&wait], &mut |_, _| {}).map_err(|failed| failed.error)
+        self.host.perform(&[&wait], &mut |_| {}).map_err(|failed| failed.error)
     }
 }
 

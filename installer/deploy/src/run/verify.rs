@@ -51,7 +51,7 @@ impl Run<'_> {
             let may_wait = findings.iter().all(|finding| finding.ok) && !self.options.cancel.is_cancelled();
             let Some((check, _)) = settling.iter().find(|(_, within)| may_wait && begun.elapsed() < *within)
             else {
-                findings.extend(found);
+                findings.extend(found.into_iter().chain(self.standing()));
                 return Ok(findings);
             };
             if pause.is_zero() {

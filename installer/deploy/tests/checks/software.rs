@@ -4,6 +4,22 @@ use super::{Bench, INVENTORY, installed};
 use model::Digest;
 
 #[test]
+fn paths_that_root_cannot_change_exclude_a_host_whose_plan_changes_them() {
+    let mut bench = Bench::new();
+    bench.facts("a1").environment.read_only = ["/usr/", "/etc/hosts", "/etc/other"].map(str::to_owned).into();
+    bench.facts("a2").free.insert("/etc/hosts".to_owned(), 1 << 40);
+    let findings = bench.findings();
+    let seen: Vec<&str> = findings.lines().filter_map(|line| line.split(" | ").next()).collect();
+    assert_eq!(
+        seen,
+        [
+            "exclude paths a1: root cannot change /etc/hosts, /usr",
+            "exclude paths a2: root cannot change /etc/hosts"
+        ]
+    );
+}
+
+#[test]
 fn docker_and_what_is_provided_must_be_neither_too_old_nor_too_new() {
     for (version, found) in
         [("1.8.3", true), ("1.9.1", false), ("20.10.24", false), ("23.0.1", true), ("25.0", true)]

@@ -186,7 +186,7 @@ impl Host for Session<'_> {
     fn perform(
         &mut self,
         actions: &[&Action],
-        _progress: &mut dyn FnMut(usize, u64),
+        _progress: &mut dyn FnMut(deploy::host::Progress<'_>),
     ) -> Result<(), StepFailed> {
         for (done, action) in actions.iter().enumerate() {
             let performed =

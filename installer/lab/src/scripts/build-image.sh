@@ -21,7 +21,7 @@ if command -v mmdebstrap >/dev/null; then
 else
     debootstrap --force-check-gpg "$@"
 fi
-chroot merged sh -c "$customise"
+chroot merged bash -c "$customise"
 umount merged
 rm -rf work empty merged
 sync -f upper

@@ -1,6 +1,17 @@
-# Turns a fresh Debian into the base image of lab hosts; runs inside it.
+# Turns a fresh Debian into the base image of lab hosts; runs inside it, in bash.
 set -eu
 umask 022
+
+export DEBIAN_FRONTEND=noninteractive
+. /etc/os-release
+
+# The packages for lab hosts contain programs of Debian 12, which need its C library, and nginx its OpenSSL.
+if [ "$VERSION_ID" -lt 12 ]; then
+    sed -n "s/ $VERSION_CODENAME / bookworm /p" /etc/apt/sources.list > /etc/apt/sources.list.d/bookworm.list
+    apt-get -qq update
+    apt-get -qq install --no-install-recommends libc6 libc-bin libssl3
+    rm /etc/apt/sources.list.d/bookworm.list
+fi
 
 # What makes no sense in a container, or only costs time while it starts.
 systemctl mask --quiet \
@@ -95,23 +106,74 @@ done
 # Debian's rpm keeps its database in the user's home, so that nobody mixes it with dpkg's. Here it is the host's.
 mkdir -p /etc/rpm /etc/dnf/vars /etc/yum.repos.d
 printf '%%_dbpath /var/lib/rpm\n' > /etc/rpm/macros
-. /etc/os-release
 printf '%s\n' "$VERSION_ID" > /etc/dnf/vars/releasever
 rpm --initdb
+
+# As on Enterprise Linux, sh is bash.
+ln -sfn bash /bin/sh
+
+# Programs that a minimal Enterprise Linux lacks are moved out of sight. Those of these packages stay.
+work=$(mktemp -d)
+{
+    dpkg-query -W -f '${Package}\n' | grep -Ex 'bash|bsdutils|coreutils|curl|dbus.*|diffutils|dirmngr|dmsetup|dnf|e2fsprogs|findutils|'\
+'firewalld|gawk|gpg(-agent|conf|sm|v)?|grep|gzip|hostname|iproute2|ipset|iptables|kmod|libc-bin|libcap2-bin|libpam-modules-bin|login|'\
+'mount|ncurses-bin|nftables|openssh-.*|openssl|passwd|procps|python3[.0-9]*-minimal|rpm|rpm2cpio|sed|sudo|systemd.*|util-linux.*' |
+        xargs dpkg-query -L | sed -En 's,^(/usr)?/s?bin/,,p' | grep -Evx 'gendiff|rpm(build|graph|lua|sign|spec)'
+    printf '%s\n' awk pidof killall5 run-parts sh {arp,eb,ip,ip6}tables{,-restore,-save}
+} > "$work/stay"
+aside=/usr/lib/debian-only
+folders=$(realpath /bin /sbin /usr/bin /usr/sbin | sort -u)
+for folder in $folders; do
+    mkdir -p "$aside$folder"
+    (cd "$folder" && ls | grep -vxFf "$work/stay" | xargs -r mv -t "$aside$folder")
+done
+cat > /usr/local/bin/with-debian <<EOF
+#!/bin/sh
+# with-debian COMMAND: runs a command, such as dpkg, while Debian's own programs are in their places.
+cp -rsn $aside/* /
+"\$@"
+status=\$?
+find $(echo $folders) -lname '$aside/*' -delete
+exit "\$status"
+EOF
+chmod 0755 /usr/local/bin/with-debian
+
+# version PACKAGE: the version of one of Debian's packages, as rpm allows it.
+version() { with-debian dpkg-query -W -f '${source:Upstream-Version}' "$1" | tr -c 'A-Za-z0-9.+~' .; }
+
+# package NAME VERSION [PROGRAM]: builds a package with the tags on standard input, and with a program that was moved.
+package() {
+    {
+        printf '%s\n' "Name: $1" "Version: $2" 'Release: 1' 'License: Apache-2.0' 'AutoReq: no' \
+            'Summary: What the distribution of a lab host provides'
+        cat
+        printf '%s\n' '%description' 'Built from the base image itself.' '%install' 'mkdir -p %{buildroot}/usr/bin' \
+            ${3:+"cp -P $(find "$aside" -name "$3") %{buildroot}/usr/bin/"} '%files' ${3:+"/usr/bin/$3"}
+    } > "$work/$1.spec"
+    with-debian rpmbuild -bb --quiet --define "_topdir $work" --define '__os_install_post %{nil}' \
+        --define 'debug_package %{nil}' --define '_build_id_links none' "$work/$1.spec"
+}
+
+# The distribution's repository has the two of them that the cluster's packages require.
+java=1:$(version "$(with-debian dpkg-query -W -f '${Package}\n' | grep -x 'openjdk-.*-jre-headless')")
+printf '%s\n' 'Epoch: 1' "Provides: jre-headless = $java" "Provides: java-$(echo "$java" | cut -d : -f 2 | cut -d . -f 1)-headless = $java" |
+    package java-headless "${java#1:}" java
+package tar "$(version tar)" tar < /dev/null
+mkdir -p /usr/share/lab-repository
+mv "$work"/RPMS/*/*.rpm /usr/share/lab-repository
+with-debian createrepo_c --quiet --no-database /usr/share/lab-repository
+printf '%s\n' '[base]' 'name=The distribution of lab hosts' baseurl=file:///usr/share/lab-repository gpgcheck=0 > /etc/yum.repos.d/base.repo
 
 # The database knows nothing of what dpkg installed, so that no package with a requirement could be installed.
 # A package without files says what is there: the libraries by what they export, the programs by their paths, and
 # packages by the names that an RPM would ask for.
-work=$(mktemp -d)
 {
-    printf '%s\n' 'Name: lab-host-provides' 'Version: 1' 'Release: 1' 'BuildArch: noarch' 'License: Apache-2.0' \
-        'Summary: What the distribution of a lab host provides' 'Provides: rtld(GNU_HASH)'
-    find /usr/lib -name '*.so*' \( -type f -o -type l \) | /usr/lib/rpm/elfdeps --provides | sort -u | sed 's/^/Provides: /'
+    printf '%s\n' 'BuildArch: noarch' 'Provides: rtld(GNU_HASH)'
+    find /lib/ /lib64/ /usr/lib -name '*.so*' \( -type f -o -type l \) | /usr/lib/rpm/elfdeps --provides | sort -u | sed 's/^/Provides: /'
     find /bin/ /sbin/ /usr/bin /usr/sbin -maxdepth 1 \( -type f -o -type l \) | sed 's|//*|/|g' | grep -v '\[' |
         sort -u | sed 's/^/Provides: /'
-    while read -r name package epoch; do
-        version=$(dpkg-query -W -f '${source:Upstream-Version}' "$package")
-        printf 'Provides: %s = %s%s\n' "$name" "${epoch:-}" "$(printf '%s' "$version" | tr -c 'A-Za-z0-9.+~\n' .)"
+    while read -r name package; do
+        printf 'Provides: %s = %s\n' "$name" "$(version "$package")"
     done <<'EOF'
 bash bash
 coreutils coreutils
@@ -122,21 +184,16 @@ grep grep
 gzip gzip
 iproute iproute2
 iptables iptables
-java-headless openjdk-17-jre-headless 1:
-jre-headless openjdk-17-jre-headless 1:
-java-17-headless openjdk-17-jre-headless 1:
 procps-ng procps
 python3 python3-minimal
 sed sed
 shadow-utils passwd
 sudo sudo
 systemd systemd
-tar tar
 util-linux util-linux
 EOF
-    printf '%s\n' '%description' 'Built from the base image itself; has no files.' '%files'
-} > "$work/lab-host-provides.spec"
-rpmbuild -bb --quiet --define "_topdir $work" "$work/lab-host-provides.spec"
+} > "$work/provides"
+package lab-host-provides 1 < "$work/provides"
 rpm -i "$work"/RPMS/noarch/lab-host-provides-1-1.noarch.rpm
 rm -rf "$work" /root/.rpmdb
 

@@ -1,9 +1,11 @@
 //! Reads a TOML file as a type and collects all mistakes in it.
 
+use std::collections::{BTreeSet, HashSet};
+
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
-use super::refusal::Cause;
+use super::refusal::{Cause, Refusal};
 use super::tree::Node;
 use super::{Entry, Kind, Mistake, Mistakes, Place, Source, Table, Value, bounds, schema, spot};
 
@@ -13,7 +15,9 @@ pub struct Document {
     root: Value,
     mistakes: Mistakes,
     /// Lines with a syntax error; further mistakes on them are consequences and not reported.
-    broken_lines: Vec<usize>,
+    broken_lines: BTreeSet<usize>,
+    /// The offsets of the other mistakes.
+    refused: HashSet<usize>,
     incomplete: bool,
 }
 
@@ -21,21 +25,18 @@ impl Document {
     /// Parses `source`; syntax errors are the first mistakes.
     pub fn parse(source: &Source) -> Self {
         let (root, mistakes) = Table::parse(source);
-        let broken_lines: Vec<usize> = mistakes.iter().map(|mistake| mistake.place.position().line).collect();
-        let root = Value { place: root.place.clone(), kind: Kind::Table(root) };
-        Self { root, incomplete: !broken_lines.is_empty(), mistakes, broken_lines }
+        Self::new(root, mistakes)
     }
 
     /// A file in another format, with `mistake` as its only mistake.
     pub fn foreign(source: &Source, mistake: Mistake) -> Self {
-        let root = Table { place: source.place(0..0), entries: Vec::new() };
+        Self::new(Table { place: source.place(0..0), entries: Vec::new() }, mistake.into())
+    }
+
+    fn new(root: Table, mistakes: Mistakes) -> Self {
+        let broken_lines = mistakes.iter().map(|mistake| mistake.place.line()).collect();
         let root = Value { place: root.place.clone(), kind: Kind::Table(root) };
-        Self {
-            root,
-            broken_lines: vec![mistake.place.position().line],
-            mistakes: mistake.into(),
-            incomplete: true,
-        }
+        Self { root, incomplete: !mistakes.is_empty(), mistakes, broken_lines, refused: HashSet::new() }
     }
 
     /// Deserializes the file as a `T`. An invalid value is recorded as a mistake and removed together with the
@@ -76,7 +77,8 @@ impl Document {
     /// Records a mistake.
     pub fn push(&mut self, mistake: Mistake) {
         self.incomplete = true;
-        if !self.broken_lines.contains(&mistake.place.position().line) {
+        self.refused.insert(mistake.place.span().start);
+        if !self.broken_lines.contains(&mistake.place.line()) {
             self.mistakes.push(mistake);
         }
     }
@@ -112,23 +114,19 @@ impl Document {
         &at.place
     }
 
-    /// Whether the table at `place` has the key, even if its value is invalid, or if it was refused in a table below.
-    pub fn has_key(&self, place: &Place, key: &str) -> bool {
-        fn find<'a>(value: &'a Value, place: &Place) -> Option<&'a Table> {
-            match &value.kind {
-                Kind::Table(table) if value.place == *place => Some(table),
-                Kind::Table(table) => table.entries.iter().find_map(|entry| find(&entry.value, place)),
-                Kind::List(items) => items.iter().find_map(|item| find(item, place)),
-                _ => None,
-            }
-        }
-        let is_refused = |entry: &Entry| self.mistakes.iter().any(|mistake| mistake.place == entry.key.place);
+    /// Whether the table at `place` in the top-level `list` has the key, even if its value is invalid, or if it was refused in a
+    /// table below.
+    pub fn has_key(&self, list: &str, place: &Place, key: &str) -> bool {
+        let Kind::Table(root) = &self.root.kind else { return false };
+        let Some(Kind::List(items)) = root.get(list).map(|entry| &entry.value.kind) else { return false };
+        let found = items.binary_search_by_key(&place.span().start, |item| item.place.span().start);
+        let Ok(Kind::Table(table)) = found.map(|at| &items[at].kind) else { return false };
+        let is_refused = |entry: &Entry| self.refused.contains(&entry.key.place.span().start);
         let has_strayed = |entry: &Entry| match &entry.value.kind {
             Kind::Table(below) => below.get(key).is_some_and(is_refused),
             _ => false,
         };
-        find(&self.root, place)
-            .is_some_and(|table| table.get(key).is_some() || table.entries.iter().any(has_strayed))
+        table.get(key).is_some() || table.entries.iter().any(has_strayed)
     }
 
     /// The mistakes found so far.
@@ -160,26 +158,95 @@ pub(super) fn read<T: DeserializeOwned + JsonSchema + 'static>(mut root: Value, 
     }
     unusable.sort();
     unusable.iter().rev().for_each(|path| root.remove(path));
-    loop {
-        let refusal = match T::deserialize(Node::Value(&root)) {
-            Ok(value) => return Read { value: Some(value), mistakes, missing },
+    let mut record = |refusal: &Refusal, root: &Value| {
+        // Missing keys were reported above, or were removed as invalid.
+        if !matches!(refusal.cause, Cause::MissingKey(_)) || mistakes.is_empty() && missing.is_empty() {
+            mistakes.push(spot::mistake(refusal, root, &schema, name));
+        }
+    };
+    // Each refusal makes serde start again, so the members of long lists and tables are read one by one first.
+    let is_long = |entry: &Entry| entry.value.length() > LONG;
+    let place = root.place.clone();
+    if let Kind::Table(table) = &mut root.kind {
+        for Entry { key, value } in table.entries.iter_mut().filter(|entry| is_long(entry)) {
+            for member in value.take_members() {
+                let entries = vec![Entry { key: key.clone(), value: member }];
+                let mut alone = Value {
+                    place: place.clone(),
+                    kind: Kind::Table(Table { place: place.clone(), entries }),
+                };
+                without_refused::<T>(&mut alone, 2, &mut record);
+                if let Kind::Table(alone) = alone.kind {
+                    alone.entries.into_iter().for_each(|entry| value.add_members(entry.value));
+                }
+            }
+        }
+    }
+    let value = without_refused(&mut root, 0, &mut record);
+    Read { value, mistakes, missing }
+}
+
+/// The number of members from which a list or table is long.
+const LONG: usize = 100;
+
+/// The number of refusals after which a value is given up.
+const MOST_REFUSALS: usize = 200;
+
+/// Deserializes `root`, and removes what is refused in it. It stops at a refusal whose path is shorter than `depth`.
+fn without_refused<T: DeserializeOwned>(
+    root: &mut Value,
+    depth: usize,
+    record: &mut impl FnMut(&Refusal, &Value),
+) -> Option<T> {
+    for _ in 0..MOST_REFUSALS {
+        let refusal = match T::deserialize(Node::Value(root)) {
+            Ok(value) => return Some(value),
             Err(refusal) => refusal,
         };
-        // Missing keys were reported above, or were removed as invalid.
-        let known =
-            matches!(refusal.cause, Cause::MissingKey(_)) && !(mistakes.is_empty() && missing.is_empty());
-        if !known {
-            mistakes.push(spot::mistake(&refusal, &root, &schema, name));
-        }
         let path = refusal.unusable();
-        if path.is_empty() {
-            return Read { value: None, mistakes, missing };
+        if path.len() >= depth {
+            record(&refusal, root);
+        }
+        if path.len() < depth.max(1) {
+            break;
         }
         root.remove(&path);
     }
+    None
 }
 
 impl Value {
+    /// The number of items or entries.
+    fn length(&self) -> usize {
+        match &self.kind {
+            Kind::List(items) => items.len(),
+            Kind::Table(table) => table.entries.len(),
+            _ => 0,
+        }
+    }
+
+    /// Takes all items or entries, each in a list or table of its own.
+    fn take_members(&mut self) -> Vec<Self> {
+        let alone = |kind| Self { place: self.place.clone(), kind };
+        match &mut self.kind {
+            Kind::List(items) => items.drain(..).map(|item| alone(Kind::List(vec![item]))).collect(),
+            Kind::Table(Table { place, entries }) => {
+                let table = |entry| Kind::Table(Table { place: place.clone(), entries: vec![entry] });
+                entries.drain(..).map(table).map(alone).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Appends the items or entries of another value.
+    fn add_members(&mut self, other: Self) {
+        match (&mut self.kind, other.kind) {
+            (Kind::List(items), Kind::List(more)) => items.extend(more),
+            (Kind::Table(table), Kind::Table(more)) => table.entries.extend(more.entries),
+            _ => {}
+        }
+    }
+
     /// Removes the entry or item at a path of indices.
     fn remove(&mut self, path: &[usize]) {
         let [first, rest @ ..] = path else { return };

@@ -88,6 +88,11 @@ impl Place {
         self.span.clone()
     }
 
+    /// The line of the first byte, which costs less than its column.
+    pub fn line(&self) -> usize {
+        self.source.0.line_starts.partition_point(|start| *start <= self.span.start) + 1
+    }
+
     /// The position of the first byte.
     pub fn position(&self) -> Position {
         self.source.position(self.span.start)

@@ -111,48 +111,36 @@ impl Table {
         let mut text = source.text().to_owned();
         // One error a line: further errors on the same line are usually consequences of the first.
         let mut mistakes: BTreeMap<usize, Mistake> = BTreeMap::new();
+        // Each line at which the parser stops costs another pass. In a large file these are made table by table.
+        let mut is_apart = text.len() > LARGE;
+        let mut budget = 16 * LARGE + 6 * text.len();
         loop {
             let (document, errors) = DeTable::parse_recoverable(&text);
-            let mut ends: Vec<Range<usize>> = Vec::new();
-            let mut is_in_list = false;
-            for error in errors {
-                let place = source.place(error.span().unwrap_or(0..0));
-                if let Some(list) = open_list(&text, place.span().start) {
-                    let place = source.place(list.clone());
-                    if !is_in_list {
-                        drop(mistakes.split_off(&place.position().line));
-                        ends.clear();
-                    }
-                    let help = "write `]` behind its last value";
-                    let mistake = Mistake::new(&place, "not TOML: the list does not end").help(help);
-                    mistakes.insert(place.position().line, mistake);
-                    ends.push(list);
-                    is_in_list = true;
-                }
-                // What follows such a list was read as a part of it.
-                if is_in_list {
-                    continue;
-                }
-                let is_end = |end: &&str| error.message().starts_with(end);
-                if ["key with no value", "invalid key"].iter().any(is_end) || is_escape(error.message()) {
-                    ends.push(line_of(&text, place.span().start));
-                }
-                mistakes
-                    .entry(place.position().line)
-                    .or_insert_with(|| syntax_mistake(&place, error.message()));
-            }
-            ends.retain(|line| !text[line.clone()].trim().is_empty());
-            if ends.is_empty() {
+            let ends = stops(source, &text, (0, &errors), true, &mut mistakes);
+            budget = budget.saturating_sub(text.len());
+            if ends.is_empty() || budget == 0 {
                 let table = Self::read(source, source.place(0..0), document.get_ref());
                 let mut all = Mistakes::new();
                 all.extend(mistakes.into_values());
                 return (table, all);
             }
-            // The parser stops at such a line, or misreads it. The rest is parsed without it.
             drop(document);
-            for line in ends {
-                let blanks = " ".repeat(line.len());
-                text.replace_range(line, &blanks);
+            blank(&mut text, ends);
+            let headers = text.match_indices("\n[").map(|(newline, _)| newline + 1).chain([text.len()]);
+            let headers: Vec<usize> =
+                if std::mem::take(&mut is_apart) { headers.collect() } else { Vec::new() };
+            for table in headers.windows(2) {
+                // The next header shows a list that does not end.
+                let part = table[0]..line_of(&text, table[1]).end;
+                while budget > part.len() {
+                    budget -= part.len();
+                    let errors = DeTable::parse_recoverable(&text[part.clone()]).1;
+                    let ends = stops(source, &text, (part.start, &errors), false, &mut mistakes);
+                    if ends.is_empty() {
+                        break;
+                    }
+                    blank(&mut text, ends);
+                }
             }
         }
     }
@@ -175,6 +163,67 @@ impl Table {
     }
 }
 
+/// The bytes from which a file counts as large.
+const LARGE: usize = 64 << 10;
+
+/// The lines at which the parser stops, or which it misreads, by its errors about `text` from an offset on. Their mistakes are
+/// recorded, and with `all` those of other lines.
+fn stops(
+    source: &Source,
+    text: &str,
+    (from, errors): (usize, &[toml::de::Error]),
+    all: bool,
+    mistakes: &mut BTreeMap<usize, Mistake>,
+) -> Vec<Range<usize>> {
+    let (mut ends, mut line, mut is_in_list) = (Vec::new(), 0..0, false);
+    for error in errors {
+        let span = error.span().unwrap_or(0..0);
+        let place = source.place(from + span.start..from + span.end);
+        let at = place.span().start;
+        let is_new = !line.contains(&at);
+        if is_new {
+            line = line_of(text, at);
+        }
+        if let Some(list) = is_new.then(|| open_list(text, at)).flatten() {
+            let place = source.place(list.clone());
+            if all && !is_in_list {
+                // Those of lines that are blank by now are not found again.
+                let later = mistakes.split_off(&place.line()).into_iter();
+                mistakes.extend(later.filter(|(_, mistake)| {
+                    text[line_of(text, mistake.place.span().start)].trim().is_empty()
+                }));
+                ends.clear();
+            }
+            let help = "write `]` behind its last value";
+            mistakes.insert(place.line(), Mistake::new(&place, "not TOML: the list does not end").help(help));
+            ends.push(list);
+            is_in_list = true;
+        }
+        // What follows such a list was read as a part of it.
+        if is_in_list {
+            continue;
+        }
+        let message = error.message();
+        let is_end = ["key with no value", "invalid key"].iter().any(|end| message.starts_with(end))
+            || is_escape(message);
+        if is_end && ends.last() != Some(&line) {
+            ends.push(line.clone());
+        }
+        if is_end || all {
+            mistakes.entry(place.line()).or_insert_with(|| syntax_mistake(&place, message));
+        }
+    }
+    ends.retain(|line| !text[line.clone()].trim().is_empty());
+    ends
+}
+
+/// Replaces lines by blanks, so that the rest is parsed without them.
+fn blank(text: &mut String, lines: Vec<Range<usize>>) {
+    for line in lines {
+        text.replace_range(line.clone(), &" ".repeat(line.len()));
+    }
+}
+
 /// The line of a byte, without its line break.
 fn line_of(text: &str, offset: usize) -> Range<usize> {
     let start = text[..offset].rfind('\n').map_or(0, |newline| newline + 1);
@@ -184,12 +233,15 @@ fn line_of(text: &str, offset: usize) -> Range<usize> {
 
 /// The lines of a list without its `]`, if the text at `offset` was read as a part of it: a key or a table follows.
 fn open_list(text: &str, offset: usize) -> Option<Range<usize>> {
-    let begins = text[..line_of(text, offset).start].rfind("= [")?;
+    let line = line_of(text, offset).start;
+    // A file can have a mistake on each line, and no list.
+    let near = line_of(text, (0..=line.saturating_sub(4096)).rfind(|at| text.is_char_boundary(*at))?).start;
+    let begins = near + text[near..line].rfind("= [")?;
     let mut list = line_of(text, begins);
     let goes_on = |rest: &str| {
         !rest.trim_start_matches([' ', '\t', '[']).starts_with(|letter: char| letter.is_ascii_alphabetic())
     };
-    while list.end < text.len() && goes_on(&text[list.end + 1..]) {
+    while list.end < offset && goes_on(&text[list.end + 1..]) {
         list.end = line_of(text, list.end + 1).end;
     }
     let count = |bracket| text[begins..list.end].matches(bracket).count();
@@ -245,6 +297,11 @@ fn syntax_mistake(place: &Place, message: &str) -> Mistake {
         (
             "`\\` has a meaning of its own here",
             r"put the text between single quotes, or write `\\` for each `\`",
+        )
+    } else if cause.contains("recursion") {
+        (
+            "lists or tables are nested deeper than the limit of 80",
+            "look for brackets and braces that are not closed",
         )
     } else if cause.contains("duplicate") && is_table {
         (

@@ -1,5 +1,9 @@
 //! Text helpers for messages: lists, quantities, suggestions.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::hash::BuildHasher as _;
+
 /// The candidate that is closest to `word`, if one is close enough to be a misspelling.
 pub fn closest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.to_lowercase();
@@ -14,7 +18,18 @@ pub fn closest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 /// The remedy for an unknown `word`: the closest candidate, or a list of all. `what` names the candidates, for
 /// example "roles".
 pub fn suggestion<'a>(word: &str, what: &str, candidates: impl IntoIterator<Item = &'a str>) -> String {
-    let mut candidates: Vec<&str> = candidates.into_iter().collect();
+    thread_local! {
+        /// Thousands of hosts can have the same mistake, and comparing words takes longer than reading a host.
+        static KNOWN: RefCell<HashMap<u64, String>> = RefCell::default();
+    }
+    let candidates: Vec<&str> = candidates.into_iter().collect();
+    KNOWN.with_borrow_mut(|known| {
+        let key = known.hasher().hash_one((word, what, candidates.join("\n")));
+        known.entry(key).or_insert_with(|| suggest(word, what, candidates)).clone()
+    })
+}
+
+fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> String {
     candidates.sort_unstable();
     candidates.dedup();
     if candidates.is_empty() {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::link::{Call, Interrupted, Link};
 use super::options::after;
+use super::shell::{self, MARK};
 
 /// The chunk size for reading from disk; libssh2 sends packets of 32 KiB.
 const CHUNK: usize = 256 * 1024;
@@ -15,11 +16,16 @@ const BURST: usize = 8;
 /// The minimum number of bytes that are kept of standard error, from its end. Only messages need it.
 const SAID: usize = 64 * 1024;
 
+/// The time for the login shell to start a command whose input stays open.
+const START: Duration = Duration::from_secs(45);
+
 /// A finished command. Its standard output is in the caller's buffer.
 #[derive(Debug)]
 pub(super) struct Finished {
     pub(super) status: i32,
     pub(super) stderr: Vec<u8>,
+    /// Whether the login shell has started it. Otherwise the output is that of the shell, or of sudo.
+    pub(super) has_begun: bool,
     /// Whether its input was sent to the end.
     pub(super) has_all_input: bool,
 }
@@ -30,11 +36,13 @@ pub(super) enum ExchangeError {
     /// The command exceeded its total time limit.
     Limit,
     /// No byte arrived within the silence limit.
-    Silence,
+    Silence(Duration),
     /// The standard output exceeded its size limit.
     TooMuch,
     /// The connection was lost.
     Lost(Box<dyn std::error::Error + Send + Sync>),
+    /// The server allows no second channel.
+    Full,
     /// The server refuses to run commands.
     Refused(ssh2::Error),
     /// The local input cannot be read.
@@ -50,7 +58,7 @@ pub(super) struct Patience<'a> {
     pub(super) answer: u64,
 }
 
-/// Runs `line` in the user's shell, with standard input from `input` and standard output to `stdout`.
+/// Runs `line` in a POSIX shell, with standard input from `input` and standard output to `stdout`.
 ///
 /// # Errors
 /// See [`ExchangeError`]. An exit status other than 0 is not an error.
@@ -98,14 +106,18 @@ pub(super) fn hold(
         let mut exchange = Exchange::start(link, line, feed, stdout, patience)?;
         let mut answer = None;
         loop {
-            let before = exchange.stdout.len();
+            // A login script that has started another shell waits for the end of the input.
+            exchange.clock.patience.silence =
+                if exchange.has_begun { patience.silence } else { patience.silence.min(START) };
+            let before = if exchange.has_begun { exchange.stdout.len() } else { 0 };
             if exchange.step()? {
                 return exchange.finish().map(Held::Ended);
             }
             let end = exchange.stdout.iter().skip(before).position(|byte| *byte == 0);
-            answer = answer.or(end.map(|end| before + end));
+            answer = answer.or(end.filter(|_| exchange.has_begun).map(|end| before + end));
             if let Some(length) = answer.filter(|_| exchange.link.half_sent().is_none()) {
                 exchange.stdout.truncate(length);
+                link.holds.set(true);
                 return Ok(Held::Holding(exchange.channel));
             }
         }
@@ -129,7 +141,17 @@ fn start<'a>(
         }
         Interrupted::Failed(error) => ExchangeError::Lost(error.into()),
     };
-    let mut channel = link.wait(Call::Session, until, || link.session().channel_session()).map_err(start)?;
+    let last = link.last.take();
+    let open = || link.wait(Call::Session, until, || link.session().channel_session()).map_err(start);
+    let again = |error| if matches!(error, ExchangeError::Refused(_)) { open() } else { Err(error) };
+    // sshd counts a closed channel until it has answered the requests that arrived together with its end.
+    let mut channel = open().or_else(again).or_else(again).map_err(|error| match error {
+        ExchangeError::Refused(_) if last.is_some() || link.holds.get() => ExchangeError::Full,
+        error => error,
+    })?;
+    if let Some(mut last) = last {
+        link.wait(Call::Close(0), until, || last.close()).map_err(start)?;
+    }
     link.wait(Call::Session, until, || channel.exec(line)).map_err(start)?;
     Ok((channel, clock))
 }
@@ -153,7 +175,11 @@ impl Clock<'_> {
 
     /// The limit that has passed.
     fn which(&self) -> ExchangeError {
-        if Instant::now() >= self.end() { ExchangeError::Limit } else { ExchangeError::Silence }
+        if Instant::now() >= self.end() {
+            ExchangeError::Limit
+        } else {
+            ExchangeError::Silence(self.patience.silence)
+        }
     }
 }
 
@@ -204,6 +230,8 @@ struct Exchange<'a> {
     stdout: &'a mut Vec<u8>,
     buffer: Vec<u8>,
     closed: bool,
+    /// Whether the first mark has arrived, and was removed with all before it.
+    has_begun: bool,
     /// Whether there was data that the last step had not read.
     is_queued: bool,
 }
@@ -212,11 +240,13 @@ impl<'a> Exchange<'a> {
     fn start(
         link: &'a Link,
         line: &str,
-        feed: Input<'a>,
+        mut feed: Input<'a>,
         stdout: &'a mut Vec<u8>,
         patience: Patience<'a>,
     ) -> Result<Self, ExchangeError> {
-        let (channel, clock) = start(link, line, patience)?;
+        let (line, script) = shell::through_login(line);
+        feed.buffer = script.into_bytes();
+        let (channel, clock) = start(link, &line, patience)?;
         let buffer = vec![0; 64 * 1024];
         Ok(Self {
             link,
@@ -227,6 +257,7 @@ impl<'a> Exchange<'a> {
             stdout,
             buffer,
             closed: false,
+            has_begun: false,
             is_queued: false,
         })
     }
@@ -271,8 +302,10 @@ impl<'a> Exchange<'a> {
         let mut any = false;
         for _ in 0..BURST {
             let Some(count @ 1..) = self.read(0)? else { break };
+            let searched = self.stdout.len().saturating_sub(MARK.len());
             self.stdout.extend_from_slice(self.buffer.get(..count).unwrap_or_default());
-            if self.stdout.len() as u64 > self.clock.patience.answer {
+            self.has_begun = self.has_begun || shell::drop_to_mark(self.stdout, searched);
+            if self.stdout.len().saturating_sub(MARK.len()) as u64 > self.clock.patience.answer {
                 return Err(ExchangeError::TooMuch);
             }
             any = true;
@@ -359,7 +392,7 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// Reads the exit status and closes the channel on this side.
+    /// Reads the exit status. The channel is closed on this side, at the latest when the next one is open.
     fn finish(mut self) -> Result<Finished, ExchangeError> {
         let lost = |error: ssh2::Error| ExchangeError::Lost(error.into());
         let signal = self.channel.exit_signal().map_err(lost)?.exit_signal;
@@ -368,12 +401,21 @@ impl<'a> Exchange<'a> {
             None => self.channel.exit_status().map_err(lost)?,
         };
         let (link, channel) = (self.link, &mut self.channel);
-        link.wait(Call::Close(0), self.clock.next(), || channel.close()).map_err(|error| match error {
-            Interrupted::TimedOut => self.clock.which(),
-            Interrupted::Failed(error) => ExchangeError::Lost(error.into()),
-        })?;
+        if link.holds.get() {
+            link.wait(Call::Close(0), self.clock.next(), || channel.close()).map_err(
+                |error| match error {
+                    Interrupted::TimedOut => self.clock.which(),
+                    Interrupted::Failed(error) => ExchangeError::Lost(error.into()),
+                },
+            )?;
+        } else {
+            // A run that only looks thereby tries two channels at once, which one with a lock needs.
+            link.last.set(Some(self.channel));
+        }
+        shell::drop_from_mark(self.stdout);
+        shell::drop_to_mark(&mut self.stderr, 0);
         let has_all_input = self.feed.state == InputState::Done;
-        Ok(Finished { status, stderr: self.stderr, has_all_input })
+        Ok(Finished { status, stderr: self.stderr, has_begun: self.has_begun, has_all_input })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Key files, and what can be read of one without its passphrase.
 
-use std::io::{ErrorKind, Read as _};
+use std::io::ErrorKind;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
 use camino::Utf8Path;
@@ -10,6 +10,7 @@ use super::base64;
 use super::keys::PrivateKey;
 use super::wire::{field, key_type, number};
 use crate::Command;
+use model::text::decode;
 
 /// A file that `IdentityFile` names: a private key, or the public half of one that an agent holds.
 pub(super) struct KeyFile {
@@ -54,7 +55,7 @@ impl KeyFile {
                 None => return Err(error),
             },
         };
-        let text = SecretString::from(String::from_utf8_lossy(&bytes).into_owned());
+        let text = SecretString::from(decode(&bytes));
         let text = text.expose_secret();
         let is_open = text.contains("PRIVATE KEY-----") && mode & 0o077 != 0;
         let (locked, public, private) = inspect(text);
@@ -85,19 +86,16 @@ impl KeyFile {
 }
 
 fn read(file: &Utf8Path) -> std::io::Result<(Vec<u8>, u32)> {
-    let mut opened = fs_err::File::open(file)?;
-    let about = opened.metadata()?;
+    let about = fs_err::metadata(file)?;
     // As `sshkey_perm_ok` in authfile.c of OpenSSH, which accepts the keys of other users with any mode.
     let is_own = about.uid() == rustix::process::getuid().as_raw();
     let mode = if is_own { about.permissions().mode() & 0o7777 } else { 0 };
-    let mut bytes = Vec::new();
-    opened.read_to_end(&mut bytes)?;
-    Ok((bytes, mode))
+    Ok((local::read_limited(file)?, mode))
 }
 
 /// The public key or certificate in a file.
 pub(super) fn read_public(file: &Utf8Path) -> Option<Vec<u8>> {
-    public_line(&String::from_utf8_lossy(&fs_err::read(file).ok()?))
+    public_line(&decode(&local::read_limited(file).ok()?))
 }
 
 /// Why only an agent can use the key in `text`, its public half, and the key itself.

@@ -50,6 +50,10 @@ pub(super) struct Link {
     abandoned: Cell<bool>,
     /// The program at the other end of the socket, which ends with the link.
     proxy: Option<ProxyCommand>,
+    /// The channel of the last command, which has ended.
+    pub(super) last: Cell<Option<ssh2::Channel>>,
+    /// Whether a command keeps a channel beside those of the others.
+    pub(super) holds: Cell<bool>,
 }
 
 impl Link {
@@ -62,7 +66,8 @@ impl Link {
         let valve = Arc::new(Valve::new(socket)?);
         session.set_tcp_stream(valve.socket());
         session.set_blocking(false);
-        Ok(Self { session, valve, half_sent: Cell::new(None), abandoned: Cell::new(false), proxy: None })
+        let (half_sent, abandoned, last, holds) = Default::default();
+        Ok(Self { session, valve, half_sent, abandoned, proxy: None, last, holds })
     }
 
     /// Keeps the program at the other end of the socket running.
@@ -176,6 +181,7 @@ impl Link {
 impl Drop for Link {
     /// Sends a disconnect message if that does not block, and closes the connection. Never blocks.
     fn drop(&mut self) {
+        drop(self.last.take());
         if !self.abandoned.get() {
             let _ = self.attempt(Call::Session, || self.session.disconnect(None, "done", None));
         }

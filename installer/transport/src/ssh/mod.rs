@@ -33,6 +33,7 @@ mod proxy;
 mod relay;
 mod route;
 mod session;
+mod shell;
 mod sudo;
 mod valve;
 mod wire;
@@ -141,7 +142,7 @@ impl SshConnector {
         until: Instant,
     ) -> Result<Result<(), SudoError>, TransportError> {
         let with_password = matches!(elevation, Elevation::Password(_));
-        let line = if with_password { sudo::password_probe_line(elevation) } else { sudo::free_probe_line() };
+        let line = sudo::probe_line(elevation);
         let preamble = elevation.preamble();
         let left = until.saturating_duration_since(Instant::now());
         let patience = Patience { limit: &|| left, silence: left, answer: self.options.limits.answer };
@@ -149,14 +150,20 @@ impl SshConnector {
         let finished =
             exchange::run(link, &line, &mut preamble.expose_secret().as_bytes(), &mut stdout, patience)
                 .map_err(|broken| match broken {
-                    ExchangeError::Limit | ExchangeError::Silence => {
-                        self.dialer.timed_out(endpoint, "sudo did not answer")
+                    ExchangeError::Limit | ExchangeError::Silence(_) => {
+                        self.dialer.timed_out(endpoint, "sudo or a login script did not answer")
                     }
                     ExchangeError::TooMuch => no_commands(endpoint),
+                    ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
                     ExchangeError::Lost(error) => no_commands(endpoint).caused_by(error),
                     ExchangeError::Refused(error) => no_commands(endpoint).caused_by(error),
                     ExchangeError::Input(error) => no_commands(endpoint).caused_by(error),
                 })?;
+        if !finished.has_begun {
+            return Err(TransportError::unreachable(session::not_started(endpoint, &finished, &stdout)));
+        }
+        shell::drop_to_mark(&mut stdout, 0);
+        shell::drop_from_mark(&mut stdout);
         Ok(sudo::judge(finished.status, &stdout, &finished.stderr, with_password))
     }
 }

@@ -82,11 +82,21 @@ impl SshSession {
         let preamble = self.elevation.preamble();
         let mut input = preamble.expose_secret().as_bytes().chain(input);
         let patience = Patience { limit, silence: self.limits.silence, answer };
-        exchange::run(link, &self.elevation.line(command), &mut input, stdout, patience).map_err(|broken| {
-            // The late output of this command would mix with that of the next one.
-            self.link = None;
-            self.broken(what, broken, patience)
-        })
+        let finished = exchange::run(link, &self.elevation.line(command), &mut input, stdout, patience)
+            .map_err(|broken| {
+                // The late output of this command would mix with that of the next one.
+                self.link = None;
+                self.broken(what, broken, patience)
+            })?;
+        self.begun(finished, stdout)
+    }
+
+    /// Refuses the result of a command that was never started.
+    fn begun(&self, finished: Finished, stdout: &[u8]) -> Result<Finished, TransportError> {
+        match finished.has_begun {
+            true => Ok(finished),
+            false => Err(TransportError::broken(not_started(&self.endpoint, &finished, stdout))),
+        }
     }
 
     fn broken(&self, what: &str, broken: ExchangeError, patience: Patience<'_>) -> TransportError {
@@ -97,10 +107,10 @@ impl SshSession {
                  see with `ps` on the host what it is waiting for, then run this again",
                 write_duration((patience.limit)())
             )),
-            ExchangeError::Silence => TransportError::broken(format!(
+            ExchangeError::Silence(silence) => TransportError::broken(format!(
                 "{what} on {place}: nothing was heard for {}; the host may be gone or the command stuck\n\
-                 look whether the host is up, and with `ps` what the command is waiting for, then run this again",
-                write_duration(patience.silence)
+                 look whether the host is up, and with `ps` what the command or a login script is waiting for, then run this again",
+                write_duration(silence)
             )),
             ExchangeError::TooMuch => TransportError::broken(format!(
                 "{what} on {place} answered with more than {} MiB and was given up\n\
@@ -112,9 +122,10 @@ impl SshSession {
                  look whether the host is up and what its sshd says, then run this again"
             ))
             .caused_by(error),
+            ExchangeError::Full => TransportError::broken(one_channel(&self.endpoint)),
             ExchangeError::Refused(error) => TransportError::broken(format!(
                 "{place} does not run {what}\n\
-                 look for a ForceCommand, a shell that refuses logins, or MaxSessions in its sshd_config"
+                 look for a ForceCommand, a shell that refuses logins, or MaxSessions 0 in its sshd_config"
             ))
             .caused_by(error),
             ExchangeError::Input(error) => TransportError::broken(format!(
@@ -209,7 +220,8 @@ impl Session for SshSession {
                 self.held.push(channel);
                 Ok(Held::Holding(stdout))
             }
-            Ok(exchange::Held::Ended(Finished { status, stderr, .. })) => {
+            Ok(exchange::Held::Ended(finished)) => {
+                let Finished { status, stderr, .. } = self.begun(finished, &stdout)?;
                 Ok(Held::Ended(Output { status, stdout, stderr }))
             }
             Err(broken) => {
@@ -218,6 +230,28 @@ impl Session for SshSession {
             }
         }
     }
+}
+
+/// The error of a command that the login shell did not start.
+pub(super) fn not_started(endpoint: &Endpoint, finished: &Finished, stdout: &[u8]) -> String {
+    let said = String::from_utf8_lossy(&[stdout, &finished.stderr].concat()).into_owned();
+    let said: String = said.split_whitespace().flat_map(|word| word.chars().chain([' '])).take(300).collect();
+    format!(
+        "{} lets user `{}` in but does not start its commands (exit status {}): {said}\n\
+         look for an expired password, a ForceCommand, or a login script that ends or starts another shell",
+        endpoint.place(),
+        endpoint.user,
+        finished.status
+    )
+}
+
+/// The error of a server that allows one channel on a connection.
+pub(super) fn one_channel(endpoint: &Endpoint) -> String {
+    format!(
+        "{} allows no second session on a connection, and a run needs one for its lock and one for its commands\n\
+         set MaxSessions to at least 2 in its sshd_config",
+        endpoint.place()
+    )
 }
 
 /// A command as messages name it.

@@ -2,18 +2,18 @@
 //!
 //! `sudo` reads the password as the first line of its input. Whether it asks for one may change during a session, and
 //! then the password must not become input of the command. So a guard line follows the password, and a small shell
-//! program, already running as root, discards everything up to the guard before it becomes the command. `read`
+//! program, already running as root, discards everything up to the guard before it runs the command. `read`
 //! consumes single bytes from a pipe, so no input behind the guard is lost.
 
 use secrecy::{ExposeSecret, SecretString};
 
+use super::shell::MARKED;
 use crate::Command;
 
 /// The line between the input of sudo and the input of the command.
 const GUARD: &str = "--- input of the command begins ---";
 
-const DROP_TO_GUARD: &str =
-    r#"while IFS= read -r line; do if [ "$line" = "$0" ]; then exec "$@"; fi; done; exit 126"#;
+const DROP_TO_GUARD: &str = r#"until IFS= read -r line || exit 126; [ "$line" = "$0" ]; do :; done"#;
 
 /// How a command gets root's rights.
 #[derive(Debug, Clone)]
@@ -27,16 +27,21 @@ pub(super) enum Elevation {
 }
 
 impl Elevation {
-    /// The command line for the user's shell.
+    /// The command line for a POSIX shell. The marks are written behind sudo, which may print, too.
     pub(super) fn line(&self, command: &Command) -> String {
+        self.around(command).to_shell()
+    }
+
+    fn around(&self, command: &Command) -> Command {
         let prefix = match self {
-            Elevation::None => return command.to_shell(),
-            Elevation::Free => Command::new("sudo").args(["-n", "--"]),
+            Elevation::None => Command::new("sh").args(["-c", MARKED, "sh"]),
+            Elevation::Free => Command::new("sudo").args(["-n", "--", "sh", "-c", MARKED, "sh"]),
             Elevation::Password(_) => {
-                Command::new("sudo").args(["-S", "-k", "-p", "", "--", "sh", "-c", DROP_TO_GUARD, GUARD])
+                let script = format!("{DROP_TO_GUARD}\n{MARKED}");
+                Command::new("sudo").args(["-S", "-k", "-p", "", "--", "sh", "-c", &script, GUARD])
             }
         };
-        prefix.args(command.words().iter().cloned()).to_shell()
+        prefix.args(command.words())
     }
 
     /// The bytes ahead of the command's own input.
@@ -50,26 +55,14 @@ impl Elevation {
     }
 }
 
-/// The command that tests for root's rights: it prints `0`.
-pub(super) fn probe() -> Command {
-    Command::new("sh").args(["-c", "id -u"])
-}
-
-/// The command line that tests whether sudo works without a password; `-k` ignores cached credentials.
-pub(super) fn free_probe_line() -> String {
-    in_english(
-        &Command::new("sudo").args(["-k", "-n", "--"]).args(probe().words().iter().cloned()).to_shell(),
-    )
-}
-
-/// The same test with the password.
-pub(super) fn password_probe_line(elevation: &Elevation) -> String {
-    in_english(&elevation.line(&probe()))
-}
-
-/// sudo's messages are parsed in English.
-fn in_english(line: &str) -> String {
-    format!("env LC_ALL=C {line}")
+/// The command line that tests for root's rights: it prints `0` between two pairs of marks, one on each side of sudo.
+pub(super) fn probe_line(elevation: &Elevation) -> String {
+    let probe = elevation.around(&Command::new("id").arg("-u"));
+    // sudo's messages are parsed in English; `-k` ignores cached credentials.
+    let sudo = Command::new("env")
+        .args(["LC_ALL=C", "sudo"])
+        .args(matches!(elevation, Elevation::Free).then_some("-k"));
+    Elevation::None.line(&sudo.args(probe.words().iter().skip(1)))
 }
 
 /// Why `sudo` refused root's rights.
@@ -156,12 +149,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_for_the_shell() {
+    fn the_password_is_in_no_line() {
         let command = Command::new("printf").args(["%s", "a b"]);
-        insta::assert_snapshot!(Elevation::None.line(&command), @"printf '%s' 'a b'");
-        insta::assert_snapshot!(Elevation::Free.line(&command), @"sudo -n -- printf '%s' 'a b'");
         let password = Elevation::Password(SecretString::from("secret"));
-        insta::assert_snapshot!(password.line(&command), @r#"sudo -S -k -p '' -- sh -c 'while IFS= read -r line; do if [ "$line" = "$0" ]; then exec "$@"; fi; done; exit 126' '--- input of the command begins ---' printf '%s' 'a b'"#);
         assert!(!password.line(&command).contains("secret"));
         assert!(!format!("{password:?}").contains("secret"));
     }
@@ -169,7 +159,7 @@ mod tests {
     #[test]
     fn the_guard_keeps_the_password_from_the_command_whether_sudo_reads_it_or_not() {
         for sudo in ["read -r password; ", ""] {
-            let script = format!("{sudo}exec sh -c '{DROP_TO_GUARD}' '{GUARD}' cat");
+            let script = format!("{sudo}exec sh -c '{DROP_TO_GUARD}; cat' '{GUARD}'");
             let mut child = std::process::Command::new("sh")
                 .args(["-c", &script])
                 .stdin(std::process::Stdio::piped())

@@ -39,6 +39,30 @@ fn a_command_that_holds_something_answers_and_goes_on() {
 }
 
 #[test]
+fn two_sessions_on_a_connection_are_enough_and_are_tried_without_a_lock() {
+    let server = Server::with("MaxSessions 2");
+    for holds in [false, true] {
+        let mut session = server.session();
+        if holds {
+            assert_eq!(session.hold(&script("printf '\\0'; cat")).unwrap(), Held::Holding(Vec::new()));
+        }
+        (0..50).for_each(|_| assert!(session.run(&Command::new("true")).unwrap().success()));
+    }
+    let server = Server::with("MaxSessions 1");
+    let mut session = server.session();
+    session.run(&Command::new("true")).unwrap();
+    let text = session.run(&Command::new("true")).unwrap_err().to_string();
+    assert!(text.contains("set MaxSessions to at least 2"), "{text}");
+}
+
+#[test]
+fn a_command_that_never_starts_has_not_succeeded() {
+    let server = Server::with("ForceCommand echo Please login as the user centos");
+    let text = server.session().run(&Command::new("true")).unwrap_err().to_string();
+    assert!(text.contains("does not start its commands (exit status 0): Please login as"), "{text}");
+}
+
+#[test]
 fn a_signal_is_128_and_its_number() {
     let server = Server::start();
     let mut session = server.session();

@@ -8,7 +8,7 @@ use std::process::Command;
 use model::HostPath;
 use secrecy::SecretString;
 use transport::ssh::{Become, SshOptions};
-use transport::{Command as Remote, Upload};
+use transport::{Command as Remote, Held, Upload};
 
 use super::commands::noise;
 use super::server::{Folder, Server, connect, openssh, refusal, user};
@@ -18,6 +18,11 @@ const PASSWORD: &str = "it's a $ignal-7f3a";
 
 /// A server with the user `tester`, to whom these sudo rules apply.
 fn server(settings: &str, rules: &str) -> Server {
+    server_with_shell(settings, rules, "/bin/sh")
+}
+
+/// The same with another login shell, which the second root, `toor`, has too.
+fn server_with_shell(settings: &str, rules: &str, shell: &str) -> Server {
     assert_eq!(user(), "root", "run these tests as root: they make a mount namespace");
     assert!(std::path::Path::new("/usr/bin/sudo").exists(), "sudo is needed: apt-get install sudo openssl");
     let folder = Folder::new();
@@ -28,9 +33,12 @@ fn server(settings: &str, rules: &str) -> Server {
             format!("{}{line}\n", fs_err::read_to_string(file).unwrap()),
         )
     };
-    extended("/etc/passwd", "tester:x:54321:54321::/tmp:/bin/sh");
+    extended("/etc/passwd", &format!("tester:x:54321:54321::/tmp:{shell}\ntoor:x:0:0::/tmp:{shell}"));
     extended("/etc/group", "tester:x:54321:");
-    extended("/etc/shadow", &format!("tester:{}:20000:0:99999:7:::", hash.trim()));
+    extended(
+        "/etc/shadow",
+        &format!("tester:{0}:20000:0:99999:7:::\ntoor:{0}:20000:0:99999:7:::", hash.trim()),
+    );
     folder.write("sudoers", format!("Defaults !fqdn\n{rules}\n"));
     let script = "cd \"$1\"; chmod 755 .; chmod 440 sudoers
         for file in passwd group shadow sudoers; do mount --bind $file /etc/$file || exit; done
@@ -87,6 +95,50 @@ fn sudo_with_a_password() {
     let processes = session.run(&Remote::new("ps").arg("axww")).unwrap();
     assert!(!String::from_utf8_lossy(&processes.stdout).contains("ignal-7f3a"));
     assert!(!server.log().contains("ignal-7f3a"));
+}
+
+#[test]
+fn any_login_shell_will_do_whatever_it_prints() {
+    let home = Folder::new();
+    openssh("chmod", &["777", home.path.as_str()]);
+    let talk = "echo Authorised use only.; printf '\\0no line end'; sh -c 'echo noise >&2'\n";
+    fs_err::create_dir_all(home.path.join(".config/fish")).unwrap();
+    for file in [".cshrc", ".zshenv", ".config/fish/config.fish"] {
+        home.write(file, talk);
+    }
+    home.write(".bashrc", format!("{talk}read -r choice; trap 'echo bye' EXIT; set -x"));
+    let recorder =
+        home.write("recorder", format!("#!/bin/sh\n{talk}sh \"$@\"; status=$?; echo bye; exit $status"));
+    openssh("chmod", &["755", recorder.as_str()]);
+    let word = format!("it's \"a\" \\\\ !! $HOME `id` {{a,b}} ~ * ä\n{}", "long ".repeat(10_000));
+    let command = Remote::script("printf %s \"$1\"; bash -c 'id -u'; cat; echo said >&2; exit 3", [&word])
+        .stdin("input");
+    for shell in ["/bin/bash", "/bin/bsd-csh", "/bin/tcsh", "/bin/zsh", "/bin/fish", recorder.as_str()] {
+        assert!(std::path::Path::new(shell).exists(), "{shell} is needed: apt-get install csh tcsh zsh fish");
+        for (user, rule) in [("toor", ""), ("tester", "NOPASSWD:"), ("tester", "")] {
+            let settings = format!("SetEnv HOME={}", home.path);
+            let server = server_with_shell(&settings, &format!("tester ALL=(ALL) {rule} ALL"), shell);
+            let mut options = options(&server, Some(PASSWORD));
+            if user == "toor" {
+                options.targets.values_mut().for_each(|target| target.user = Some(user.to_owned()));
+                options.elevation = Become::None;
+            }
+            let mut session =
+                connect(options).unwrap_or_else(|error| panic!("{shell} {user} {rule}: {error}"));
+            let held = session.hold(&Remote::script("printf 'held\\0'; cat", [""])).unwrap();
+            assert_eq!(held, Held::Holding(b"held".to_vec()), "{shell} {user} {rule}");
+            let output = session.run(&command).unwrap();
+            assert!(output.stdout == format!("{word}0\ninput").as_bytes(), "{shell} {user} {rule}");
+            assert_eq!((output.status, &output.stderr[..]), (3, &b"said\n"[..]), "{shell} {user} {rule}");
+        }
+    }
+}
+
+#[test]
+fn a_shell_that_starts_no_command_is_not_blamed_on_sudo() {
+    let server = server_with_shell("", "tester ALL=(ALL) NOPASSWD: ALL", "/usr/sbin/nologin");
+    let text = refusal(options(&server, None));
+    assert!(text.contains("does not start its commands") && text.contains("not available"), "{text}");
 }
 
 #[test]

@@ -243,7 +243,7 @@ fn a_connection_that_is_killed_during_a_command() {
     let server = Server::start();
     let mut session = server.session();
     // The shell's parent is the sshd that serves the session.
-    let kill = Command::script("kill -9 $PPID; sleep 5", Vec::<String>::new());
+    let kill = Command::script("kill -9 $(ps -o ppid= $PPID); sleep 5", Vec::<String>::new());
     let text = broken(session.run(&kill));
     assert!(
         text.contains("the connection to host (127.0.0.1 port") && text.contains("was lost during"),

@@ -144,10 +144,10 @@ fn running_version(
 
 /// Reads the operator's definitions from a JSON file, and reports all mistakes at once.
 fn read(file: &Utf8Path) -> Result<Vec<AppDefinition>, Failure> {
-    let bytes = fs_err::read(file).map_err(Failure::usage)?;
+    let bytes = local::read_limited(file).map_err(Failure::usage)?;
     let text =
         Source::decode(file.as_str(), &bytes).map_err(|mistake| Failure::usage(Mistakes::from(mistake)))?;
-    let json: Value = serde_json::from_str(text.text().trim_start_matches('\u{feff}'))
+    let json: Value = serde_json::from_str(text.text())
         .map_err(|error| Failure::usage(format!("{file} is not JSON: {error}\ncorrect that place")))?;
     definitions(json).map_err(|bad| {
         Failure::usage(bad.iter().map(|bad| format!("{file}: {bad}")).collect::<Vec<_>>().join("\n"))
@@ -176,7 +176,7 @@ fn wait(
     app: &AppDefinition,
     until: Instant,
 ) -> Outcome {
-    let mut pause = Duration::ZERO;
+    let (mut pause, mut reminder) = (Duration::ZERO, deploy::host::Reminder::default());
     loop {
         let state = match marathon.call(&Call::app(&app.id()), pause) {
             Ok(json) => AppState::read(&json["app"]),
@@ -193,6 +193,9 @@ fn wait(
             let text =
                 format!("{why}: {}\nMarathon continues; `apps list` shows its progress", state.sentence());
             return outcome(AppOutcome::Waiting, false, text);
+        }
+        if reminder.is_due() {
+            crate::report::eprintln!("waiting for {} ({})", app.id(), state.sentence());
         }
         pause = PAUSE;
     }

@@ -16,7 +16,7 @@ END"#;
 /// Records how Mesos calls Docker, and makes a network and an image.
 const DOCKER: &str = r#"sed -i '1a echo "$*" >>/run/docker-calls' "$(cat /etc/mesos-slave/docker)" &&
 docker network create --driver calico --ipam-driver calico databases &&
-tar -ch --hard-dereference /bin/sh $(ldd /bin/sleep | grep -o '/[^ ]*') /bin/sleep 2>/dev/null | docker import - task:1"#;
+tar -ch --hard-dereference /bin/sh $({ ldd /bin/sh; ldd /bin/sleep; } | grep -o '/[^ ]*' | sort -u) /bin/sleep 2>/dev/null | docker import - task:1"#;
 
 #[test]
 fn mesos_and_net_modules() {

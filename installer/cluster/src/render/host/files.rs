@@ -151,11 +151,9 @@ impl<'a> Work<'_, 'a> {
             self.files.insert(path, (new, origin));
             return;
         };
-        std::mem::swap(&mut new.roles, &mut old.roles);
-        let same = new == *old;
-        std::mem::swap(&mut new.roles, &mut old.roles);
-        if same {
-            old.roles.extend(new.roles);
+        new.roles.clone_from(&old.roles);
+        if new == *old {
+            old.roles.push(role.name.clone());
         } else {
             let names = [old.roles.last().unwrap_or(&role.name), &role.name];
             let mistake = match (origin, *other) {

@@ -85,7 +85,7 @@ impl Parser<'_> {
             )));
         }
         // Names in another encoding may stand in comments and in blocks for other hosts.
-        fs_err::read(file).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).map_err(failed)
+        fs_err::read(file).map(|bytes| model::text::decode(&bytes)).map_err(failed)
     }
 
     /// The files that an `Include` argument matches, in order; matching none is allowed.

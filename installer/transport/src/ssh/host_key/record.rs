@@ -1,6 +1,6 @@
 //! Appends host keys to a `known_hosts` file, safely against concurrent threads and programs.
 
-use std::io::{Read, Seek, SeekFrom, Write};
+use std::io::{Read, Write};
 use std::os::unix::fs::DirBuilderExt as _;
 
 use camino::Utf8Path;
@@ -37,12 +37,14 @@ pub(super) fn record(file: &Utf8Path, name: &str, port: u16, key: &[u8]) -> Resu
 
 /// Appends one line in a single write, preceded by a line break if the last line lacks one.
 fn append(file: &mut fs_err::File, name: &str, port: u16, key: &[u8]) -> std::io::Result<()> {
-    let mut last = *b"\n";
-    if file.metadata()?.len() > 0 {
-        file.seek(SeekFrom::End(-1))?;
-        file.read_exact(&mut last)?;
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    // A line in UTF-8 would be unreadable behind others in UTF-16.
+    if bytes.iter().take(4).any(|byte| *byte == 0) {
+        bytes = model::text::decode(&bytes).into_bytes();
+        file.set_len(0).and_then(|()| file.write_all(&bytes))?;
     }
-    let separator = if last == *b"\n" { "" } else { "\n" };
+    let separator = if bytes.last().is_none_or(|last| *last == b'\n') { "" } else { "\n" };
     let line = format!("{separator}{} {} {}\n", spelling(name, port), key_type(key), base64::encode(key));
     file.write_all(line.as_bytes())
 }

@@ -34,7 +34,7 @@ impl KnownHostsFile {
         // Taken before the text, so that a concurrent change is noticed at the next use.
         let stamp = stamp(path);
         let text = match fs_err::read(path) {
-            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Ok(bytes) => model::text::decode(&bytes),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(error),
         };

@@ -1,0 +1,84 @@
+//! Checks that the secrets on the operator's machine are those of the cluster.
+
+use std::collections::BTreeSet;
+
+use secrecy::ExposeSecret as _;
+
+use super::{Input, Problem, Subject};
+use crate::finding::Level;
+use crate::resolve::Cluster;
+use model::RoleName;
+use model::diagnostic::few;
+
+/// A file that shares no secret with the hosts is not theirs. One that shares some replaces the others.
+pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
+    let mut problems = unasked(input);
+    let Cluster { secrets_file: Some(file), drafts, .. } = input.cluster else { return problems };
+    let compared: Vec<_> =
+        input.hosts.iter().map(|subject| (subject, compare(input.cluster, subject))).collect();
+    let is_theirs = compared.iter().any(|(_, (shares, _))| *shares);
+    let restore = format!(
+        "Get the cluster's {file} from its backup or from another operator. With `--limit`, include a host that has other secrets, \
+         too. To replace all secrets on purpose, add `--skip-check secrets`."
+    );
+    for (subject, (_, others)) in compared.into_iter().filter(|(_, (_, others))| !others.is_empty()) {
+        let others = Vec::from_iter(others);
+        problems.push(if drafts.begun.contains(file) {
+            subject.problem(Level::Failed, format!("it has secrets, and {file} is missing or empty"), &restore)
+        } else if !is_theirs {
+            let seen = format!("the hosts of the run have none of the secrets in {file}, which may be another cluster's");
+            subject.problem(Level::Failed, seen, &restore)
+        } else {
+            subject.warn(
+                format!("the run replaces its {}", few(&others)),
+                format!(
+                    "If you have not asked for that, {file} is an old or incomplete copy: get the current one. Hosts that take no \
+                     part in the run keep the old value, and can be refused until `apply` reaches them."
+                ),
+            )
+        });
+    }
+    problems
+}
+
+/// Whether the host has one of the secrets, and the names of those for which earlier runs gave it another value.
+fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&'a str>) {
+    let (mut shares, mut others) = (false, BTreeSet::new());
+    let receipt = subject.facts.receipt.as_ref().filter(|receipt| receipt.cluster == cluster.name);
+    for (path, file) in subject.desired.files.iter().filter(|(_, file)| file.secret) {
+        let Some(written) = receipt.and_then(|receipt| receipt.files.get(path)) else { continue };
+        let now = subject.facts.files.get(path);
+        let is_same = *written == file.digest() || now.is_some_and(|now| now.digest == Some(file.digest()));
+        // A file that was changed by hand says nothing.
+        let there = now.filter(|now| now.digest == Some(*written)).and_then(|now| now.content.as_deref());
+        for (name, secret) in &cluster.secrets {
+            let secret = secret.expose_secret();
+            let in_json = secret.replace('\\', r"\\").replace('"', r#"\""#);
+            let is_in = |text: &str| text.contains(secret) || text.contains(&in_json);
+            match there.map(|there| is_in(&String::from_utf8_lossy(there))) {
+                _ if !is_in(&file.content) => {}
+                has if is_same || has == Some(true) => shares = true,
+                has => others.extend(has.map(|_| name.as_str())),
+            }
+        }
+    }
+    (shares, others)
+}
+
+/// A new host has nothing to compare with. If it needs hosts that `--limit` leaves out, the cluster is older than this run.
+fn unasked(input: &Input<'_>) -> Vec<Problem> {
+    let Some(begun) = input.cluster.drafts.begun.first() else { return Vec::new() };
+    let desired = || input.hosts.iter().map(|subject| subject.desired).chain(input.missing.iter().copied());
+    let asked: BTreeSet<&RoleName> = desired().flat_map(|host| &host.roles).collect();
+    let problem = |subject: &Subject<'_>| {
+        let mut needs = subject.desired.units.iter().flat_map(|unit| &unit.needs);
+        let role = needs
+            .find(|role| !asked.contains(role) && input.cluster.with_role(role.as_str()).next().is_some())?;
+        Some(subject.problem(
+            Level::Failed,
+            format!("{begun} is missing or empty, and it needs the hosts with {role}, which `--limit` leaves out"),
+            format!("Get the cluster's {begun} from its backup or from another operator, or run without `--limit`."),
+        ))
+    };
+    input.hosts.iter().filter_map(problem).collect()
+}

@@ -1,0 +1,92 @@
+//! Secrets, keys and certificates that a run has made, until they are saved on the operator's machine.
+//!
+//! Only the hosts can tell whether a missing file was never there or is lost. So nothing is written before their checks have
+//! passed, and a refused run leaves no file.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use local::Lock;
+use secrecy::{ExposeSecret as _, SecretString};
+
+use model::Digest;
+
+/// Everything that a run has made.
+#[derive(Debug, Clone, Default)]
+pub struct Drafts {
+    /// The files in the order of writing, in groups with the file that locks them.
+    pub(crate) files: Vec<(Utf8PathBuf, Vec<Draft>)>,
+    /// The files that are begun from nothing, as for a new cluster.
+    pub(crate) begun: Vec<Utf8PathBuf>,
+    /// The generated secrets and authorities, as lines of the plan.
+    pub lines: Vec<String>,
+}
+
+/// The next content of a file; `None` deletes it.
+#[derive(Debug, Clone)]
+pub(crate) struct Draft {
+    path: Utf8PathBuf,
+    /// The digest of the content that it was made from; a missing file counts as empty.
+    before: Digest,
+    text: Option<SecretString>,
+}
+
+/// Why drafts were not saved.
+#[derive(Debug, thiserror::Error)]
+pub enum SaveError {
+    /// Another run was quicker.
+    #[error("{0} was changed during this run, probably by another one\nNo host was changed. Run again.")]
+    Changed(Utf8PathBuf),
+    /// A file cannot be written.
+    #[error(
+        "saving the cluster's secrets and certificates\nMake sure that their folders are yours to write."
+    )]
+    File(#[from] io::Error),
+}
+
+impl Draft {
+    /// The draft of a file that had the content `before`.
+    pub(crate) fn new(path: &Utf8Path, before: &[u8], text: Option<String>) -> Self {
+        Self { path: path.to_owned(), before: Digest::of(before), text: text.map(Into::into) }
+    }
+
+    /// The draft that replaces the present content of a file.
+    pub(crate) fn over(path: &Utf8Path, text: Option<String>) -> Self {
+        Self::new(path, &fs_err::read(path).unwrap_or_default(), text)
+    }
+
+    fn write(&self) -> io::Result<()> {
+        // A link stays: it may lead to an encrypted or shared folder.
+        let path = self.path.canonicalize_utf8().unwrap_or_else(|_| self.path.clone());
+        match &self.text {
+            Some(text) => local::replace(&path, text.expose_secret().as_bytes(), 0o600),
+            None if path.exists() => fs_err::remove_file(path),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Drafts {
+    /// Writes the files, each atomically and with mode 0600.
+    ///
+    /// # Errors
+    /// A file cannot be written, or has changed since it was read: concurrent runs must not use different secrets.
+    pub fn save(&self) -> Result<(), SaveError> {
+        for (lock, files) in self.files.iter().filter(|(_, files)| !files.is_empty()) {
+            let paths = [lock].into_iter().chain(files.iter().map(|file| &file.path));
+            let folders: BTreeSet<&Utf8Path> = paths.filter_map(|path| path.parent()).collect();
+            for folder in folders.into_iter().filter(|folder| !folder.as_str().is_empty()) {
+                std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+            }
+            let _held = Lock::wait(lock)?;
+            if let Some(file) = files.iter().find(|file| Draft::over(&file.path, None).before != file.before)
+            {
+                return Err(SaveError::Changed(file.path.clone()));
+            }
+            files.iter().try_for_each(Draft::write)?;
+        }
+        Ok(())
+    }
+}

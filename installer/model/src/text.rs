@@ -1,0 +1,47 @@
+//! The decoder of all text files that users supply.
+
+/// The text in a file's bytes, as if it was saved in UTF-8 with line feeds. Editors and shells on Windows write UTF-16, byte
+/// order marks and carriage returns. Bytes of other encodings become U+FFFD.
+pub fn decode(bytes: &[u8]) -> String {
+    let utf16 = |unit: fn([u8; 2]) -> u16| {
+        let (pairs, rest) = bytes.as_chunks();
+        let units: Vec<u16> = pairs.iter().copied().map(unit).chain(rest.first().map(|_| 0xfffd)).collect();
+        String::from_utf16_lossy(&units)
+    };
+    let text = match bytes {
+        [0xff, 0xfe, ..] | [1..=255, 0, ..] => utf16(u16::from_le_bytes),
+        [0xfe, 0xff, ..] | [0, 1..=255, ..] => utf16(u16::from_be_bytes),
+        _ => String::from_utf8_lossy(bytes).into_owned(),
+    };
+    // Beside line feeds, a single carriage return is content.
+    let end = if text.contains('\n') { "\r\n" } else { "\r" };
+    // Files that were joined have a mark at the beginning of each.
+    text.trim_start_matches('\u{feff}').replace(end, "\n").replace("\n\u{feff}", "\n")
+}
+
+/// The bytes of a key or certificate: decoded if they are text between `-----BEGIN` and `-----END`, else unchanged.
+pub fn decode_armoured(bytes: Vec<u8>) -> Vec<u8> {
+    let text = decode(&bytes);
+    if text.contains("-----BEGIN ") { text.into_bytes() } else { bytes }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_is_the_same_however_it_was_saved() {
+        let text = "# one\nname = \"bär 🐻\"\n";
+        for (mark, end) in
+            ["", "\u{feff}"].into_iter().flat_map(|mark| ["\n", "\r\n", "\r"].map(|end| (mark, end)))
+        {
+            let saved = format!("{mark}{}", text.replace('\n', end));
+            let utf16 = |bytes: fn(u16) -> [u8; 2]| saved.encode_utf16().flat_map(bytes).collect();
+            for bytes in [saved.clone().into_bytes(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+                assert_eq!(decode(&bytes), text, "{bytes:?}");
+            }
+        }
+        assert_eq!(decode("a\r\n\u{feff}b\rc\n".as_bytes()), "a\nb\rc\n");
+        assert_eq!(decode_armoured(b"0\x82\r\n".to_vec()), b"0\x82\r\n");
+    }
+}

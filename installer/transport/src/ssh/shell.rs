@@ -1,0 +1,60 @@
+//! Commands through any login shell, whatever its syntax is and whatever it prints.
+//!
+//! sshd passes one line to the user's shell. csh, fish and POSIX shells agree only on short words in single quotes, so that
+//! line starts `sh`, and the command is the beginning of its input. The command's output is between two marks.
+
+/// Written before the command's output on both streams, and behind its standard output.
+pub(super) const MARK: &[u8] = b"\x1ecalico-mesos-install\x1e";
+
+/// Runs its arguments between the marks. Neither sudo nor a login shell may have the folders of root's programs in the path.
+/// Under sshd, bash reads `.bashrc` again unless it is a shell within another.
+pub(super) const MARKED: &str = r#"export PATH="$PATH:/usr/sbin:/sbin" SHLVL=5; unset BASH_ENV CDPATH GREP_OPTIONS POSIXLY_CORRECT
+mark() { printf '\036calico-mesos-install\036'; }
+mark; mark >&2; "$@"; set -- $?; mark; exit "$1""#;
+
+/// The line for the login shell and the beginning of the input, which together run a line for a POSIX shell.
+pub(super) fn through_login(posix: &str) -> (String, String) {
+    // No part of it runs alone: a lost connection may cut its end off, and a login script may read its beginning.
+    let script = format!("{{ exec {posix}\n}}");
+    let read = format!(r#"while read -r l && [ -z "$l" ]; do :; done; set -- "$(head -c {})""#, script.len());
+    // The empty lines are for login scripts that wait for a key.
+    (
+        format!(r#"exec sh -c '{read}; case $1 in "{{ exec "*) eval "$1"; esac'"#),
+        format!("\n\n\n\n#\n{script}"),
+    )
+}
+
+/// Removes the first mark at or behind `from`, and all before it; whether there is one.
+pub(super) fn drop_to_mark(output: &mut Vec<u8>, from: usize) -> bool {
+    let found = output.windows(MARK.len()).skip(from).position(|bytes| bytes == MARK);
+    found.map(|at| drop(output.drain(..from + at + MARK.len()))).is_some()
+}
+
+/// Removes the last mark and all behind it.
+pub(super) fn drop_from_mark(output: &mut Vec<u8>) {
+    output.truncate(output.windows(MARK.len()).rposition(|bytes| bytes == MARK).unwrap_or(output.len()));
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    #[test]
+    fn a_command_that_is_not_whole_does_not_run() {
+        let (line, script) = through_login("sh -c '\necho ran\n'");
+        let output = |input: &str| {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", &line]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+            let mut child = shell.spawn().unwrap();
+            child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+            child.wait_with_output().unwrap().stdout
+        };
+        assert_eq!((output(&script), output(&script[4..])), (b"ran\n".to_vec(), b"ran\n".to_vec()));
+        for cut in 6..script.len() {
+            assert_eq!((output(&script[..cut]), output(&script[cut..])), (vec![], vec![]), "{cut}");
+        }
+    }
+}
