@@ -56,14 +56,14 @@ fn container(
     let scratch =
         tempfile::tempdir().map_err(|source| BuildError::io("making a folder for an image", source))?;
     let folder = Utf8Path::from_path(scratch.path()).unwrap_or(Utf8Path::new("/nonexistent"));
-    let (image, inspect, make) = prepare_image(&engine, distro, container, &packages, folder);
+    let user = (rustix::process::getuid().as_raw(), rustix::process::getgid().as_raw());
+    let (image, inspect, make) = prepare_image(&engine, distro, container, &packages, user, folder);
     if program::capture(&mut inspect.command(), "looking for the image").is_err() {
         if let Some((path, text)) = &make.file {
             fs_err::write(path, text).map_err(|source| BuildError::io(format!("writing {path}"), source))?;
         }
         program::capture(&mut make.command(), &format!("making the image {image} to build in"))?;
     }
-    let user = (rustix::process::getuid().as_raw(), rustix::process::getgid().as_raw());
     let builder = Builder::Container { engine: engine.clone(), image: image.clone(), user };
     let (program, arguments) = environment::question(distro.package_manager);
     let mut ask = CommandLine::new(

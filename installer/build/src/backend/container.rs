@@ -48,6 +48,7 @@ pub(crate) fn prepare_image(
     distro: &Distro,
     container: &Container,
     packages: &[String],
+    (uid, gid): (u32, u32),
     folder: &Utf8Path,
 ) -> (String, CommandLine, CommandLine) {
     let mut file = format!("FROM {}\n", container.image);
@@ -55,6 +56,12 @@ pub(crate) fn prepare_image(
         file.push_str(&format!("RUN {command}\n"));
     }
     file.push_str(&format!("RUN {} {}\n", distro.install, packages.join(" ")));
+    if engine.needs_user && uid != 0 {
+        // rpm 4.11 refuses sources whose owner or group has no name (`checkOwners` in build/parsePrep.c).
+        file.push_str(&format!(
+            "RUN groupadd -o -g {gid} builder && useradd -l -o -u {uid} -g {gid} builder\n"
+        ));
+    }
     let name = format!("calico-mesos-install/{}:{}", distro.id, Digest::of(&file).short());
     let inspect = CommandLine::new(
         &[engine.program.as_str(), "image", "inspect", "--format", "{{.Id}}", &name],
@@ -158,8 +165,12 @@ mod tests {
         let distro = Distro::load(&Data::built_in(), "debian12").unwrap();
         let packages = ["g++".to_owned(), "rpm".to_owned()];
         let container = distro.container.clone().unwrap();
-        let (name, inspect, build) =
-            prepare_image(&engines()[0], &distro, &container, &packages, Utf8Path::new("/scratch"));
+        let image = |engine| {
+            prepare_image(engine, &distro, &container, &packages, (1000, 100), Utf8Path::new("/scratch"))
+        };
+        let [podman, docker] = engines();
+        assert!(shown(&image(&docker).2).contains("useradd -l -o -u 1000 -g 100 builder"));
+        let (name, inspect, build) = image(&podman);
         insta::assert_snapshot!(format!("{name}\n{}{}", shown(&inspect), shown(&build)), @"
         calico-mesos-install/debian12:b265f991b43f
         in /scratch
