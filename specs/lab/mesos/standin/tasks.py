@@ -19,7 +19,8 @@ from standin.network import Failure, Network
 DOCKERS_SANDBOX = "/mnt/mesos/sandbox"
 DOCKERS_ADDRESSES = "{{.State.Running}}{{range .NetworkSettings.Networks}} {{.IPAddress}}{{end}}"
 RESOURCES = ("cpus", "mem", "disk")
-WAIT_FOR_GO = 'until [ -e "$0" ]; do sleep 0.05; done; exec "$@"'
+# The shell enters the sandbox: systemd 247 refuses a working directory with so long a path.
+WAIT_FOR_GO = 'until [ -e "$0" ]; do sleep 0.05; done; cd "$1" && shift && exec "$@"'
 # The properties of a unit. ExecMainCode is 1 for a process that exited, and another number after a signal.
 UNIT = "SubState,MainPID,ExecMainStatus,ExecMainCode"
 
@@ -195,7 +196,7 @@ class Tasks(dict):
         """Returns the `systemd-run` command for a task."""
         record, app, sandbox = task.record, task.app, task.record["sandbox"]
         line = ["systemd-run", f"--unit={task.unit}", "--service-type=exec", "--remain-after-exit"]
-        line += ["--slice=mesos_executors.slice", f"--description={task.id}", f"--working-directory={sandbox}"]
+        line += ["--slice=mesos_executors.slice", f"--description={task.id}"]
         line += [f"--property=TimeoutStopSec={self.flags.seconds('executor_shutdown_grace_period')}"]
         line += [f"--property=StandardOutput=append:{record['sandbox']}/stdout"]
         line += [f"--property=StandardError=append:{record['sandbox']}/stderr"]
@@ -206,7 +207,7 @@ class Tasks(dict):
             line += [f"--setenv={key}={value}" for key, value in record["environment"].items()]
             line += [f"--uid={app['user']}"] if app.get("user") else []
             words = ["/bin/sh", "-c", app["cmd"]] if app["cmd"] else app["args"]
-        words = ["/bin/sh", "-c", WAIT_FOR_GO, f"{task.folder}/go", *words]
+        words = ["/bin/sh", "-c", WAIT_FOR_GO, f"{task.folder}/go", sandbox, *words]
         # The dollar signs are doubled, or systemd would expand variables.
         return [*line, *(word.replace("$", "$$") for word in words)]
 

@@ -231,7 +231,7 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
         assert_eq!(value(lab, key), Value::Null, "{key}");
     }
     an_address_is_in_a_block_a_handle_and_an_endpoint(lab, running);
-    // So only `cleanup` and a list of addresses release one.
+    // The plug-in cannot release the addresses of a container by its id.
     assert_fails(lab, r#"plugin release '{"uid":"here"}'"#, "AssertionError");
     assert_fails(
         lab,
