@@ -3,9 +3,10 @@
 use super::named_files::{self, Missing};
 use super::{Input, Problem, Subject, membership};
 use crate::desired::ManagedUnit;
+use crate::ensemble::Quorums;
 use crate::facts::{Network, UnitFacts};
 use crate::plan::{Action, PackageChange};
-use crate::resolve::{ClusterHost, majority};
+use crate::resolve::ClusterHost;
 use crate::roles::requires::{
     BuiltFor, FactBounds, LastingFile, Majority, OwnNetwork, Requirement, Subject as About, VersionBounds,
 };
@@ -173,52 +174,23 @@ fn version_in(required: &str) -> &str {
     required.split('-').next().unwrap_or_default()
 }
 
-/// Members may be added only if the majority grows by at most one: otherwise the new members could outvote the old
-/// ones before they have received their data.
 fn majority_of(
     input: &Input<'_>,
     subject: &Subject<'_>,
     requirement: &Requirement,
     declared: &Majority,
 ) -> Vec<Problem> {
-    let fail = |seen: String, remedy: &str| subject.problem(requirement.level.into(), seen, remedy);
-    let Majority { of, fact, file, alone, alone_keeps } = declared;
-    let of = &of.value;
-    let members = input.cluster.with_role(of.as_str()).count();
-    let wanted = majority(members) as u64;
-    // Members that this run stops, or that an interrupted one has stopped.
+    let Majority { of, fact, file, alone_keeps, .. } = declared;
     let leaving = input.hosts.iter().filter(|subject| subject.leaves(of.as_str())).count();
-    // Ensembles have an odd size. With an even count one member is unaccounted for, and may come back with its vote.
-    let before = wanted.max((members + leaving).div_ceil(2) as u64);
-    let is_expected = |now: &u64| (wanted..=before).contains(now);
-    let mut problems = Vec::new();
-    let written = file.as_ref().and_then(|path| Some((path, subject.desired.files.get(path)?)));
-    let written = written.and_then(|(path, file)| Some((path, file.content.trim().parse::<u64>().ok()?)));
-    if let Some((path, written)) = written.filter(|(_, written)| !is_expected(written)) {
-        let seen =
-            format!("{path} would say {written}, and a majority of {members} hosts with {of} is {wanted}");
-        problems.push(fail(seen, &format!("Correct the template of {path}.")));
-    }
-    let now = subject.fact(fact.as_str()).and_then(|value| value.parse::<u64>().ok());
-    let Some(now) = now.filter(|now| !is_expected(now)) else { return problems };
-    let seen = format!(
-        "a running member has a quorum of {now}, and a majority of the inventory's {members} hosts with {of} is \
-         {wanted}"
-    );
+    let quorums = Quorums::new(declared, input.cluster.with_role(of.as_str()).count(), leaving);
+    let written =
+        file.as_ref().and_then(|path| quorums.refuses_file(path, &subject.desired.files.get(path)?.content));
     let keeps = alone_keeps.as_ref().and_then(|fact| subject.fact(fact.as_str()));
-    // The running members are told of a larger majority before new ones start.
-    let is_next = now.checked_add(1) == Some(wanted) && (now > 1 || alone.is_none());
-    if is_next || now == 1 && keeps.is_some_and(|keeps| keeps == "nothing") {
-        return problems;
-    }
-    problems.push(if let Some(alone) = alone.as_ref().filter(|_| now == 1) {
-        fail(seen, alone)
-    } else if now > wanted {
-        fail(seen, &requirement.remedy)
-    } else {
-        fail(seen, "Add two members at a time, and let each pair catch up before the next.")
-    });
-    problems
+    let running = subject
+        .fact(fact.as_str())
+        .and_then(|now| quorums.refuses_running(&now, keeps.as_deref(), &requirement.remedy));
+    let refused = written.into_iter().chain(running);
+    refused.map(|(seen, remedy)| subject.problem(requirement.level.into(), seen, &remedy)).collect()
 }
 
 fn overlap(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNetwork) -> Option<String> {

@@ -3,10 +3,14 @@
 //! More than 2q − 1 members could form two quorums of q. So the running members get a larger quorum before new ones start, and
 //! leaving ones stop before it is lowered. A single master is no obstacle, because three masters begin a new log.
 
+use std::ops::RangeInclusive;
+
 use super::roster::{Roster, State, names};
 use super::stage::Move::{Heal, Join, Prepare, Restart, RestartAtOnce, Start};
 use super::stage::{After, Move, Stage, Voters};
 use crate::resolve::majority;
+use crate::roles::requires::Majority;
+use model::HostPath;
 
 pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {
     // New members without data and an old one with data would wait for each other for ever.
@@ -38,4 +42,53 @@ pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     (with_log > 1 && majority(with_log) < quorum && !is_repairable).then(|| {
         format!("Repair {unhealthy} first: all running masters get the larger quorum before new ones start.")
     })
+}
+
+/// The quorums that members may have during a change. Refusals are pairs of an observation and a remedy.
+#[derive(Debug)]
+pub struct Quorums<'a> {
+    declared: &'a Majority,
+    members: usize,
+    expected: RangeInclusive<usize>,
+}
+
+impl<'a> Quorums<'a> {
+    /// `leaving` are the members that this run stops, or that an interrupted one has stopped.
+    pub fn new(declared: &'a Majority, members: usize, leaving: usize) -> Self {
+        // Ensembles have an odd size. With an even count one member is unaccounted for, and may come back with its vote.
+        let before = majority(members).max((members + leaving).div_ceil(2));
+        Self { declared, members, expected: majority(members)..=before }
+    }
+
+    /// Refuses a rendered file with another quorum.
+    pub fn refuses_file(&self, path: &HostPath, content: &str) -> Option<(String, String)> {
+        let written = content.trim().parse().ok().filter(|written| !self.expected.contains(written))?;
+        let (members, of, wanted) = (self.members, &self.declared.of.value, majority(self.members));
+        let seen =
+            format!("{path} would say {written}, and a majority of {members} hosts with {of} is {wanted}");
+        Some((seen, format!("Correct the template of {path}.")))
+    }
+
+    /// Refuses to raise the quorum of a running member by more than one: new members could outvote the old ones before they have
+    /// their data. `keeps` is what a single member has to lose, and `too_large` the remedy for a larger quorum.
+    pub fn refuses_running(
+        &self,
+        now: &str,
+        keeps: Option<&str>,
+        too_large: &str,
+    ) -> Option<(String, String)> {
+        let now: usize = now.parse().ok().filter(|now| !self.expected.contains(now))?;
+        let (members, of, wanted) = (self.members, &self.declared.of.value, majority(self.members));
+        let remedy = match self.declared.alone.as_deref().filter(|_| now == 1) {
+            _ if now == 1 && keeps == Some("nothing") => return None,
+            Some(alone) => alone,
+            None if now == wanted - 1 => return None,
+            None if now > wanted => too_large,
+            None => "Add two members at a time, and let each pair catch up before the next.",
+        };
+        let seen = format!(
+            "a running member has a quorum of {now}, and a majority of the inventory's {members} hosts with {of} is {wanted}"
+        );
+        Some((seen, remedy.to_owned()))
+    }
 }

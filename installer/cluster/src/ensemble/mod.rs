@@ -9,6 +9,7 @@
 
 mod fixed_quorum;
 mod own_lists;
+mod peers;
 mod refusal;
 mod repair;
 mod report;
@@ -17,7 +18,9 @@ mod round;
 mod shared_list;
 mod stage;
 
+pub use fixed_quorum::Quorums;
 pub use own_lists::departure;
+pub use peers::Peers;
 pub use refusal::Refusal;
 pub use report::has_joined;
 pub use roster::{Roster, in_receipt};

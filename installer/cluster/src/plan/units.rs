@@ -36,7 +36,7 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
 }
 
 /// The unhealthy units of the host, and those that get another authority: restarted members could not join them either.
-pub(super) fn unhealthy(desired: &DesiredHost, facts: &Facts) -> Vec<UnitName> {
+pub fn unhealthy(desired: &DesiredHost, facts: &Facts) -> Vec<UnitName> {
     let is_other = |path: &HostPath| {
         let there = facts.files.get(path).and_then(|now| now.content.as_deref());
         let wanted = desired.files.get(path).filter(|file| file.note.is_some());
@@ -238,7 +238,7 @@ pub(super) fn is_unit_file(path: &HostPath) -> bool {
 }
 
 /// Whether the unit depends on `path`: it reads the file, or the file defines the unit.
-fn reads(unit: &ManagedUnit, path: &HostPath) -> bool {
+pub(super) fn reads(unit: &ManagedUnit, path: &HostPath) -> bool {
     unit.reads.contains(path) || defines(path, &unit.name)
 }
 

@@ -5,7 +5,6 @@
 
 mod graph;
 mod nodes;
-mod others;
 mod parts;
 mod rules;
 mod stages;
@@ -13,7 +12,6 @@ mod teardown;
 
 pub use graph::{Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
 pub use nodes::PlannedHost;
-pub use others::wait_for_others;
 pub use teardown::teardown;
 
 use crate::inventory::Rollout;

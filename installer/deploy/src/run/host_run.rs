@@ -12,6 +12,7 @@ use crate::execute::{Executed, HostTask, TaskState};
 use crate::host::{Host, HostError};
 use crate::mission::{Checked, Mission, Target};
 use cluster::desired::{DesiredHost, ManagedUnit};
+use cluster::ensemble::Peers;
 use cluster::facts::{Answer, Facts, Question};
 use cluster::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanError};
 use cluster::receipt::Receipt;
@@ -180,9 +181,17 @@ impl HostRun<'_> {
         PlannedHost { desired: self.desired(), plan: self.steps() }
     }
 
+    /// Adds its members of ensembles to the `peers`, if it answered. Those that the mission leaves unchanged count as healthy.
+    pub(super) fn add_to(&self, peers: &mut Peers, mission: &dyn Mission) {
+        let Some(facts) = self.facts() else { return };
+        let desired = mission.desired(&self.inventory);
+        let unhealthy = desired.as_ref().map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
+        peers.add(self.resolved.address, desired.as_ref().unwrap_or(&self.inventory), &unhealthy);
+    }
+
     /// Plans the host. Unless `adopt` is set, a host that was installed for another cluster or under another name is
     /// refused.
-    pub(super) fn plan(&mut self, mission: &dyn Mission, cluster: &Cluster, adopt: bool) {
+    pub(super) fn plan(&mut self, mission: &dyn Mission, cluster: &Cluster, peers: &Peers, adopt: bool) {
         let connected = match &self.connection {
             Ok(connected) => connected,
             Err(error) => {
@@ -217,7 +226,11 @@ impl HostRun<'_> {
                         false => plan::with_drain(plan, cluster, &target.desired, facts),
                     };
                     let within = cluster.rollout.confirm_within.into();
-                    Ok(plan::with_guard(plan, within, &target.desired))
+                    Ok(plan::with_peers(
+                        plan::with_guard(plan, within, &target.desired),
+                        &target.desired,
+                        peers,
+                    ))
                 })
             }
         };

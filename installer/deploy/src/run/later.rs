@@ -6,9 +6,8 @@ use std::sync::Arc;
 use super::{HostRun, Run, RunError};
 use cluster::desired::DesiredHost;
 use cluster::finding::{Finding, Level};
-use cluster::plan::{self, Step};
+use cluster::plan;
 use model::HostName;
-use model::diagnostic::with_causes;
 
 impl Run<'_> {
     /// Leaves the hosts of leaving members out of a plan that repairs others. If a remaining member has no plan, the checks get
@@ -36,11 +35,9 @@ impl Run<'_> {
             let mut steps = String::new();
             for next in rendered {
                 let Some(before) = now.insert(next.host.clone(), Arc::clone(&next)) else { continue };
-                let text = |steps: &[Step]| steps.iter().map(|step| step.action.to_string()).collect();
-                let texts = match (deferred.remove(&next.host), plan::next(&before, &next)) {
-                    (Some(plan), _) => text(&plan.steps),
-                    (None, Ok(steps)) => text(&steps),
-                    (None, Err(error)) => vec![with_causes(&error)],
+                let texts = match deferred.remove(&next.host) {
+                    Some(plan) => plan.steps.iter().map(|step| step.action.to_string()).collect(),
+                    None => plan::preview(&before, &next),
                 };
                 if !texts.is_empty() {
                     steps += &format!("\n{}: {}", next.host, texts.join(", "));

@@ -25,11 +25,11 @@ use crate::execute::execute;
 use crate::host::{Cancel, Connect};
 use crate::mission::{Checked, Mission};
 use cluster::desired::DesiredHost;
-use cluster::ensemble::Round;
+use cluster::ensemble::{Peers, Round};
 use cluster::plan::{self, HostPlan, PlanError};
 use cluster::repository::VerifiedPackages;
 use cluster::resolve::{Cluster, Ensembles};
-use cluster::rollout::{self, PlannedHost};
+use cluster::rollout::PlannedHost;
 use model::diagnostic::Mistakes;
 
 /// Renders hosts with the members of a round.
@@ -150,15 +150,12 @@ impl<'a> Run<'a> {
     /// Plans all hosts that answered.
     pub fn plan(&mut self, mission: &dyn Mission) {
         let RunOptions { cluster, adopt, .. } = self.options;
-        self.hosts.iter_mut().for_each(|host| host.plan(mission, cluster, adopt));
+        let mut peers = Peers::default();
+        self.hosts.iter().for_each(|host| host.add_to(&mut peers, mission));
+        self.hosts.iter_mut().for_each(|host| host.plan(mission, cluster, &peers, adopt));
         if mission.checked() == Checked::All {
             self.defer_leaving();
         }
-        let planned = self.hosts.iter_mut().filter_map(|host| {
-            let desired = Arc::clone(host.desired());
-            Some((host.resolved.address, desired, host.plan.as_mut()?.as_mut().ok()?))
-        });
-        rollout::wait_for_others(&mut planned.collect::<Vec<_>>());
     }
 
     /// Refuses to continue if the repository can serve none of the hosts, which is the operator's mistake. A single

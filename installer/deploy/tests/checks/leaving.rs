@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use super::Bench;
 use super::ensembles::{masters, with_roles};
 use cluster::desired::{DesiredHost, ManagedUnit, Mirrors, Probe};
+use cluster::ensemble::Peers;
 use cluster::facts::{Answer, Facts, FactsQuery, UnitFacts};
 use cluster::inventory::Rollout;
-use cluster::plan::{Action, HostPlan};
+use cluster::plan::{Action, HostPlan, with_peers};
 use cluster::receipt::Receipt;
 use cluster::rollout::{self, Graph, Node, Opens, PlannedHost};
 use deploy::host::memory::MemoryHost;
@@ -47,11 +48,11 @@ fn changed(leader: u32, before: &str, after: &str) -> Bench {
 
 /// The plans of all hosts, in their order.
 fn planned(bench: &Bench) -> (Vec<HostPlan>, Graph) {
-    let mut plans: Vec<HostPlan> = bench.plans().into_iter().map(Result::unwrap).collect();
-    let hosts = bench.desired.iter().cloned().zip(&mut plans);
-    rollout::wait_for_others(
-        &mut hosts.map(|(host, plan)| (host.address, host.into(), plan)).collect::<Vec<_>>(),
-    );
+    let (plans, mut peers): (Vec<HostPlan>, _) =
+        (bench.plans().into_iter().map(Result::unwrap).collect(), Peers::default());
+    bench.desired.iter().zip(&plans).for_each(|(host, plan)| peers.add(host.address, host, &plan.unhealthy));
+    let plans: Vec<HostPlan> =
+        plans.into_iter().zip(&bench.desired).map(|(plan, host)| with_peers(plan, host, &peers)).collect();
     let planned = |(desired, plan)| PlannedHost { desired, plan: Some(plan) };
     let members: Vec<PlannedHost<'_>> = bench.desired.iter().zip(&plans).map(planned).collect();
     let graph = rollout::graph(&members, Rollout::default());

@@ -65,15 +65,11 @@ const CHANGES: [Change; 7] = [
 ];
 
 /// The rules that a fault of a host does break: the role, the change, a part of the history, and a part of the rule.
-const LIMITS: [[&str; 4]; 8] = [
+const LIMITS: [[&str; 4]; 5] = [
     // Nothing keeps a replaced master from coming back with its log.
     ["mesos-master", "a running member replaced", "m3 is lost", "two majorities"],
     // The only remaining master begins a new registry.
     ["mesos-master", "three to one", "m1 loses its data", "lacks the latest write"],
-    // A restart waits only for the servers that were healthy when the run began.
-    ["zookeeper", "three to five", "m4 is lost", "takes the quorum away"],
-    ["zookeeper", "a running member replaced", "; m4 ", "takes the quorum away"],
-    ["zookeeper", "a dead member replaced", "; m4 ", "takes the quorum away"],
     // An emptied server gets the longer list first, and joins only after the others have it.
     ["zookeeper", "three to five", "loses its data", "takes the quorum away"],
     // The fifth server counts as a voter before the others have it in their lists.
@@ -110,6 +106,8 @@ struct Simulation {
     unfinished: BTreeMap<String, String>,
     /// The broken rules, likewise.
     violations: BTreeMap<String, String>,
+    /// The [`LIMITS`] that were met, likewise.
+    limits: BTreeMap<[&'static str; 4], String>,
     log: String,
 }
 
@@ -125,8 +123,8 @@ impl Simulation {
         };
         let starts = change.before.iter().filter(|number| !is_gone(number)).map(start).collect();
         let inventory = inventory(roles, change.after, change.leaving, change);
-        let (seen, unfinished, violations, log) = Default::default();
-        Self { roles, change, inventory, starts, seen, unfinished, violations, log }
+        let (seen, unfinished, violations, limits, log) = Default::default();
+        Self { roles, change, inventory, starts, seen, unfinished, violations, limits, log }
     }
 
     /// Runs `apply` after a `history`, which is continued, and notes the broken rules.
@@ -147,15 +145,21 @@ impl Simulation {
         let paused = course.paused.iter().filter(|role| !may_pause(role));
         let paused = paused.map(|role| format!("{role}: a step takes the quorum away"));
         let stuck = errors.iter().filter(|error| error.contains("wait for each other")).cloned();
-        for rule in course.violations.iter().cloned().chain(paused).chain(stuck) {
-            let is_limit = |[role, change, fault, part]: &[&str; 4]| {
+        let is_wanted =
+            |event: &&String| self.change.after.iter().any(|it| event.contains(&format!(" on m{it}")));
+        let stopped = course.trace.iter().filter(|event| event.ends_with("is stopped")).filter(is_wanted);
+        let stopped = stopped.map(|event| format!("{event}, although the inventory has it"));
+        for rule in course.violations.iter().cloned().chain(paused).chain(stuck).chain(stopped) {
+            let is_limit = |[role, change, fault, part]: &&[&str; 4]| {
                 self.roles == [*role]
                     && *change == self.change.name
                     && history.contains(fault)
                     && rule.contains(part)
             };
             let has_fault = history.contains("is lost") || history.contains("loses its data");
-            if !(has_fault && LIMITS.iter().any(is_limit)) {
+            if let Some(limit) = LIMITS.iter().find(is_limit).filter(|_| has_fault) {
+                self.limits.entry(*limit).or_insert_with(|| history.clone());
+            } else {
                 self.violations.entry(rule).or_insert_with(|| history.clone());
             }
         }
@@ -209,6 +213,13 @@ impl Simulation {
         for (turn, start) in self.starts.clone().into_iter().enumerate() {
             let Applied { course, errors, shown } = self.apply(Course::new(start, None), &mut String::new());
             assert!(errors.is_empty() && self.is_complete(&course.world), "{errors:?} {:#?}", course.trace);
+            for (start, world) in course.unsettled.iter().enumerate() {
+                let history = format!(
+                    "killed before new server {start} has its data, of: {}\n",
+                    course.trace.join("; ")
+                );
+                self.resume(Course::new(world.clone(), None), history);
+            }
             if turn == 0 {
                 text += &shown;
             }
@@ -253,6 +264,9 @@ fn simulate(roles: &'static [&'static str]) {
         }
         for (reason, history) in &simulation.unfinished {
             writeln!(text, "{history}→ {reason}\n").unwrap();
+        }
+        for ([.., rule], history) in &simulation.limits {
+            writeln!(text, "{history}→ known limit: {rule}\n").unwrap();
         }
         for (rule, history) in &simulation.violations {
             writeln!(wrong, "{}\n{history}→ {rule}\n", change.name).unwrap();

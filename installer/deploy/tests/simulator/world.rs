@@ -48,6 +48,8 @@ pub(crate) struct Course {
     pub(crate) fault: Option<(usize, Fault)>,
     /// The moments at which a fault can hit: before the run, and after each change of a service or its list.
     pub(crate) moments: Vec<Moment>,
+    /// The worlds that a run leaves if it is killed before a new ZooKeeper server gets its data.
+    pub(crate) unsettled: Vec<World>,
     /// What happened to the services.
     pub(crate) trace: Vec<String>,
     /// The rules that were broken.
@@ -150,8 +152,8 @@ impl World {
 
 impl Course {
     pub(crate) fn new(world: World, fault: Option<(usize, Fault)>) -> Self {
-        let (moments, trace, violations, paused) = Default::default();
-        let mut course = Self { world, fault, moments, trace, violations, paused };
+        let (moments, unsettled, trace, violations, paused) = Default::default();
+        let mut course = Self { world, fault, moments, unsettled, trace, violations, paused };
         course.moment(None);
         course
     }
@@ -274,6 +276,14 @@ impl Course {
         let (role, all) = (MODELS[service].role(), &mut self.world.ensembles[service]);
         let (served, state) = (all.serves(), if all.state(at) == "leader" { ", the leader," } else { "" });
         let changed = change(MODELS[service], all, &mut self.world.hosts[at]);
+        let server = &all.servers[at];
+        if self.fault.is_none()
+            && role == "zookeeper"
+            && server.process.is_some()
+            && server.data == Data::Empty
+        {
+            self.unsettled.push(self.world.clone());
+        }
         let failed = if changed.is_err() { ", which fails" } else { "" };
         self.settle(format!("{role} on m{}{state} {what}{failed}", at + 1));
         if served && !self.world.ensembles[service].serves() {

@@ -1,0 +1,96 @@
+//! The members whose health checks must pass before another one restarts or stops. They were healthy when the facts were gathered,
+//! but a run takes time.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe, Protocol};
+use crate::resolve::majority;
+use model::{HostName, UnitName};
+
+/// The members of all ensembles on the hosts that answered: an input of planning.
+#[derive(Debug, Default)]
+pub struct Peers(BTreeMap<UnitName, Members>);
+
+#[derive(Debug, Default)]
+struct Members {
+    healthy: BTreeMap<HostName, Vec<HealthCheck>>,
+    unhealthy: Vec<Vec<HealthCheck>>,
+    /// The leaving member that keeps its vote.
+    last: Vec<HealthCheck>,
+    /// Whether it is sure to run during the restarts. It stops earlier if they wait for another service of its host.
+    is_last_sure: bool,
+}
+
+impl Peers {
+    /// Adds the members of a host. Others reach it at `address`; its services may listen at another one.
+    pub fn add(&mut self, address: IpAddr, desired: &DesiredHost, unhealthy: &[UnitName]) {
+        let checks = |unit: &ManagedUnit| -> Vec<HealthCheck> {
+            unit.health.iter().map(|check| HealthCheck { address, ..check.clone() }).collect()
+        };
+        for unit in desired.units.iter().filter(|unit| unit.quorum) {
+            let members = self.0.entry(unit.name.clone()).or_default();
+            if unhealthy.contains(&unit.name) {
+                members.unhealthy.push(checks(unit));
+            } else {
+                members.healthy.insert(desired.host.clone(), checks(unit));
+            }
+        }
+        let votes = |unit: &&ManagedUnit| unit.leaves_last.is_some_and(|last| last.preparation.is_some());
+        for unit in desired.left.iter().filter(votes) {
+            let members = self.0.entry(unit.name.clone()).or_default();
+            (members.last, members.is_last_sure) = (checks(unit), desired.units.is_empty());
+        }
+    }
+
+    /// The unit with the health checks that must pass before it restarts on `host`.
+    pub fn before_restart(
+        &self,
+        host: &HostName,
+        unit: &ManagedUnit,
+        steps_down: bool,
+    ) -> Option<ManagedUnit> {
+        let members = self.0.get(&unit.name)?;
+        let (mut others, unhealthy) =
+            (members.without(host, unit)?, members.unhealthy.iter().flatten().cloned());
+        if steps_down {
+            // The election needs the votes of all remaining members. Those that look for a leader listen.
+            others.health.extend(unhealthy.map(|check| HealthCheck { probe: Probe::Tcp, ..check }));
+        } else if members.healthy.contains_key(host) && members.needs_the_unhealthy_one(unit) {
+            others.health.extend(unhealthy);
+        }
+        Some(others)
+    }
+
+    /// The unit with the health checks that must pass before it leaves on `host`, its own included.
+    pub fn before_leaving(&self, host: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
+        let members = self.0.get(&unit.name)?;
+        let mut all = members.without(host, unit)?;
+        let last = members.last.iter().filter(|_| unit.leaves_last.is_none());
+        all.health.extend(last.chain(&unit.health).cloned());
+        Some(all)
+    }
+}
+
+impl Members {
+    fn quorum(&self) -> usize {
+        majority(self.healthy.len() + self.unhealthy.len())
+    }
+
+    /// The unit with the health checks of the other healthy members; `None` if there are none, or no quorum to keep.
+    fn without(&self, own: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
+        let others = self.healthy.iter().filter(|(host, _)| *host != own);
+        // An unhealthy member may be what the leaving one is waiting for.
+        let last = self.last.iter().filter(|_| self.healthy.contains_key(own) && self.is_last_sure);
+        let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks).chain(last).cloned().collect();
+        let is_needed = self.healthy.len() >= self.quorum() && !health.is_empty();
+        is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })
+    }
+
+    /// Whether a restart keeps the quorum only with the member that the run starts or repairs before. New Mesos masters start after
+    /// the restarts.
+    fn needs_the_unhealthy_one(&self, unit: &ManagedUnit) -> bool {
+        let starts_first = !matches!(unit.protocol, Protocol::FixedQuorum { .. });
+        starts_first && self.unhealthy.len() == 1 && self.healthy.len() == self.quorum()
+    }
+}

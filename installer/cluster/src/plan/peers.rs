@@ -1,0 +1,32 @@
+//! Has the restarts and stops of members of ensembles wait for their peers.
+
+use super::{Action, HostPlan, Payload};
+use crate::desired::DesiredHost;
+use crate::ensemble::Peers;
+use model::UnitName;
+
+/// The plan with the health checks of other members: in each restart, in the files that wait for it, and in the wait before a member
+/// leaves.
+pub fn with_peers(mut plan: HostPlan, desired: &DesiredHost, peers: &Peers) -> HostPlan {
+    let before_restart = |name: &UnitName, steps_down: bool| {
+        let unit = desired.units.iter().chain(&desired.left).find(|unit| unit.name == *name);
+        Payload::new(unit.and_then(|unit| peers.before_restart(&desired.host, unit, steps_down)))
+    };
+    for step in &mut plan.steps {
+        match (step.action.held_by().cloned(), &mut step.action) {
+            (_, Action::Restart(restart)) => {
+                restart.others = before_restart(&restart.unit, restart.steps_down)
+            }
+            (Some(unit), Action::WriteFile(file)) => file.others = before_restart(&unit, false),
+            (_, Action::AwaitHealthy(wait)) if desired.units.iter().all(|unit| unit.name != wait.unit) => {
+                if let Some(all) =
+                    wait.managed.get().ok().and_then(|own| peers.before_leaving(&desired.host, own))
+                {
+                    wait.managed = Payload::new(all);
+                }
+            }
+            _ => {}
+        }
+    }
+    plan
+}

@@ -1,0 +1,30 @@
+//! The steps of a later plan. Members may have to join an ensemble one after another, each with a plan of its own, and the
+//! operator agrees to the whole change before the first.
+
+use super::units::reads;
+use crate::desired::{DesiredHost, ManagedFile, Setting};
+
+/// The differences between the desired states of a host in two rounds, in the words of steps.
+pub fn preview(now: &DesiredHost, next: &DesiredHost) -> Vec<String> {
+    let changed = || {
+        next.files
+            .iter()
+            .filter(|(path, file)| now.files.get(*path).map(ManagedFile::digest) != Some(file.digest()))
+    };
+    let verb = |path| if now.files.contains_key(path) { "replace" } else { "create" };
+    let mut steps: Vec<String> = changed().map(|(path, _)| format!("{} {path}", verb(path))).collect();
+    for unit in &next.units {
+        let before = now.units.iter().find(|before| before.name == unit.name);
+        for Setting { name, wanted, .. } in &unit.settings {
+            let set = before.iter().flat_map(|before| &before.settings).find(|set| set.name == *name);
+            let is_set = set.map_or(wanted.is_empty(), |set| set.wanted == *wanted);
+            steps.extend((!is_set).then(|| format!("set {name} to `{wanted}`")));
+        }
+        if before.is_none() {
+            steps.extend(["enable", "start"].map(|verb| format!("{verb} {}", unit.name)));
+        } else if changed().any(|(path, _)| reads(unit, path)) {
+            steps.push(format!("restart {}", unit.name));
+        }
+    }
+    steps
+}
