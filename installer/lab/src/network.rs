@@ -43,6 +43,13 @@ pub(super) fn check_subnet(id: &LabId, subnet: Ipv4Net) -> Result<(), Error> {
     }
 }
 
+/// Loads the kernel modules that Felix needs and that the kernel does not load on demand: hosts cannot do that. A failure is no
+/// error, since they may be built in.
+pub(super) fn load_modules() {
+    let mut modprobe = program::command("modprobe");
+    drop(program::run(modprobe.args(["-q", "-a", "ip_tables", "ip6_tables"]), "loading kernel modules"));
+}
+
 /// The number of attempts to read consistent routes.
 const ATTEMPTS: usize = 10;
 

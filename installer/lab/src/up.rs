@@ -79,6 +79,7 @@ pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Erro
     layout.write_inventory(&mut record, &new, &contents)?;
     record.save(&layout.record())?;
 
+    network::load_modules();
     network::raise_bridge(&record)?;
     for host in &record.hosts {
         network::plug(&record, host)?;
