@@ -121,6 +121,20 @@ impl Judge {
                 self.wrong(&format!("/{key}"), "must be a list");
             }
         }
+        for key in ["env", "labels"] {
+            // Marathon 1.2 and later also take an object that names a secret.
+            let is_wrong = |value: &Value| !(value.is_string() || key == "env" && value.is_object());
+            for (name, value) in
+                app[key].as_object().into_iter().flatten().filter(|(_, value)| is_wrong(value))
+            {
+                let why = if value.is_null() {
+                    "must be a text"
+                } else {
+                    "must be a text: put it in double quotes"
+                };
+                self.wrong(&format!("/{key}/{name}"), why);
+            }
+        }
         let is_set = |key: &str| match &app[key] {
             Value::String(text) => !text.is_empty(),
             Value::Array(items) => !items.is_empty(),
@@ -138,6 +152,7 @@ impl Judge {
                 "has an `ipAddress` and ports of its host; name its ports in `ipAddress.discovery`",
             );
         }
+        self.constraints(&app["constraints"]);
         self.container(&app["container"]);
         self.discovery(&app["ipAddress"]["discovery"]["ports"]);
     }
@@ -153,6 +168,21 @@ impl Judge {
         for part in text.split('/').filter(|part| !part.split('.').all(good)) {
             let allowed = "lower-case letters, digits and inner `-` and `.`";
             self.wrong("/id", format!("`{part}` cannot be a part of an id: use {allowed}"));
+        }
+    }
+
+    fn constraints(&mut self, constraints: &Value) {
+        const OPERATORS: [&str; 7] = ["UNIQUE", "CLUSTER", "GROUP_BY", "LIKE", "UNLIKE", "MAX_PER", "IS"];
+        for (index, constraint) in constraints.as_array().into_iter().flatten().enumerate() {
+            let words =
+                constraint.as_array().filter(|words| words.len() <= 3 && words.iter().all(Value::is_string));
+            if words.and_then(|words| words.get(1)?.as_str()).is_none_or(|it| !OPERATORS.contains(&it)) {
+                let why = format!(
+                    "must be texts like [\"rack\", \"LIKE\", \"a\"], with one of {}",
+                    OPERATORS.join(", ")
+                );
+                self.wrong(&format!("/constraints/{index}"), why);
+            }
         }
     }
 
@@ -280,6 +310,13 @@ mod tests {
         for (app, wrong) in [
             (json!({"id": "x"}), "needs `cmd`"),
             (json!({"cmd": "x"}), "is missing: write for example"),
+            (json!({"id": "x", "cmd": "x", "env": {"PORT": 25}}), "/env/PORT: must be a text"),
+            (json!({"id": "x", "cmd": "x", "labels": {"ON": true}}), "/labels/ON: must be a text"),
+            (json!({"id": "x", "cmd": "x", "constraints": [["hostname", "unique"]]}), "one of UNIQUE"),
+            (
+                json!({"id": "x", "cmd": "x", "constraints": ["hostname", "UNIQUE"]}),
+                "/constraints/0: must be",
+            ),
             (json!([]), "an app is a JSON object"),
             (json!({"id": "x", "container": {"type": "DOCKER"}}), "/container/docker: is missing"),
         ] {
