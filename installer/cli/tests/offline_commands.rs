@@ -310,4 +310,6 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
     }
     tool(&["plan", "inventory.toml"]);
     assert_eq!(stdout(&tool(&["report"])).matches("apply").count(), 4);
+    let full = stderr(&tool(&["plan", "inventory.toml", "--log-file", "/dev/full"]));
+    assert_eq!(full.matches("this log is incomplete").count(), 1, "{full}");
 }

@@ -73,10 +73,10 @@ pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Res
         Exposed::Io(source) => SecretsError::File { path: path.clone(), source },
         exposed => SecretsError::Exposed(exposed),
     })?;
-    let source = Source::decode(path.as_str(), &bytes).map_err(|_| SecretsError::Mistakes {
-        path: path.clone(),
-        mistakes: vec!["it is not in UTF-8: save it again with this encoding".to_owned()],
-    })?;
+    let wrong = |mistake: String| SecretsError::Mistakes { path: path.clone(), mistakes: vec![mistake] };
+    model::text::if_encrypted(&bytes).map(wrong).map_or(Ok(()), Err)?;
+    let source = Source::decode(path.as_str(), &bytes)
+        .map_err(|_| wrong("it is not in UTF-8: save it again with this encoding".to_owned()))?;
     let text = source.text();
     let mut secrets = parse(path, text, &cluster.roles)?;
     let roles = cluster.roles.clone();

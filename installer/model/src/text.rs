@@ -25,6 +25,21 @@ pub fn decode_armoured(bytes: Vec<u8>) -> Vec<u8> {
     if text.contains("-----BEGIN ") { text.into_bytes() } else { bytes }
 }
 
+/// The remedy for a file that a team keeps encrypted in git, if the bytes are those of such a file.
+pub fn if_encrypted(bytes: &[u8]) -> Option<String> {
+    let marks = [
+        ("\0GITCRYPT", "git-crypt"),
+        ("$ANSIBLE_VAULT;", "ansible-vault"),
+        ("ENC[AES256_GCM,", "SOPS"),
+        ("age-encryption.org/", "age"),
+        ("-----BEGIN AGE ENCRYPTED", "age"),
+        ("-----BEGIN PGP MESSAGE", "GnuPG"),
+    ];
+    let text = String::from_utf8_lossy(bytes);
+    let (_, program) = marks.into_iter().find(|(mark, _)| text.contains(mark))?;
+    Some(format!("it is encrypted with {program}: decrypt it"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,10 +7,14 @@ use jiff::Timestamp;
 use local::{Exposed, append_private};
 use serde::Serialize;
 
+use super::eprintln;
 use crate::escape::escape_json;
 
 /// A file that events are appended to.
-pub struct Log(fs_err::File);
+pub struct Log {
+    file: fs_err::File,
+    has_failed: bool,
+}
 
 #[derive(Serialize)]
 struct Entry<'a, T> {
@@ -20,13 +24,17 @@ struct Entry<'a, T> {
 }
 
 impl Log {
+    fn new(file: fs_err::File) -> Self {
+        Self { file, has_failed: false }
+    }
+
     /// Opens a log file for appending, or creates it with mode 0600: diffs may contain text that
     /// only root can read on the hosts.
     ///
     /// # Errors
     /// Other users can read the file or have made it, or it cannot be written.
     pub fn open(path: &Utf8Path) -> Result<Self, Exposed> {
-        append_private(path).map(Self)
+        append_private(path).map(Self::new)
     }
 
     /// Creates a new file with mode 0600.
@@ -37,14 +45,19 @@ impl Log {
         let mut options = fs_err::OpenOptions::new();
         options.write(true).create_new(true);
         std::os::unix::fs::OpenOptionsExt::mode(options.options_mut(), 0o600);
-        options.open(file).map(Self)
+        options.open(file).map(Self::new)
     }
 
     /// Appends a line with a timestamp.
     pub fn line(&mut self, line: &impl Serialize) {
         let entry = Entry { time: Timestamp::now(), line };
         // A full disk must not interrupt a run that is changing hosts.
-        let _ = writeln!(self.0, "{}", escape_json(&serde_json::to_string(&entry).unwrap_or_default()));
+        let json = serde_json::to_string(&entry).unwrap_or_default();
+        if let Err(error) = writeln!(self.file, "{}", escape_json(&json))
+            && !std::mem::replace(&mut self.has_failed, true)
+        {
+            eprintln!("warning: {error}; the run goes on, and this log is incomplete");
+        }
     }
 }
 

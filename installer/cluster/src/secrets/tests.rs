@@ -104,6 +104,7 @@ fn mistakes_are_told_without_what_is_secret() {
     for text in ["gate_key = \"a\"\ndoor_key = hidden\n", "gate_key = \"hidden\"\ngate_key = \"hidden\"\n"] {
         assert!(said(text).starts_with("line 2 is invalid"), "{text}");
     }
+    assert_eq!(said("$ANSIBLE_VAULT;1.1;AES256\n6162"), "it is encrypted with ansible-vault: decrypt it");
     bench.write("");
     fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
     assert!(bench.load(Access::Read).unwrap_err().to_string().contains("chmod 600"));

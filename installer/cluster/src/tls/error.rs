@@ -20,6 +20,14 @@ pub enum TlsError {
     /// A later version wrote the folder.
     #[error("{0} {1}")]
     Later(Utf8PathBuf, model::LaterFormat),
+    /// A file is encrypted as a whole.
+    #[error("{path} cannot be used; {remedy}")]
+    Locked {
+        /// The file.
+        path: Utf8PathBuf,
+        /// The program that it is encrypted with, and what to do.
+        remedy: String,
+    },
     /// A file is damaged.
     #[error(
         "{path} is damaged: it holds no {what}\n\

@@ -49,7 +49,10 @@ fn read_as<T>(
     match load(path).map(model::text::decode_armoured) {
         Ok(bytes) => match read(&bytes) {
             Some(value) => Ok(Some(value)),
-            None => Err(TlsError::Damaged { path: path.to_owned(), what }),
+            None => Err(match model::text::if_encrypted(&bytes) {
+                Some(remedy) => TlsError::Locked { path: path.to_owned(), remedy },
+                None => TlsError::Damaged { path: path.to_owned(), what },
+            }),
         },
         Err(Exposed::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(Exposed::Io(error)) => Err(TlsError::file(format!("reading {path}"))(error)),

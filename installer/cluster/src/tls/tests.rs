@@ -290,6 +290,8 @@ fn a_damaged_or_half_authority_is_never_replaced() {
     assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::HalfAnAuthority { .. })));
     local::replace(&bench.path("tls/ca.key"), b"not a key", 0o600).unwrap();
     assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::Damaged { .. })));
+    fs_err::write(bench.path("tls/ca.key"), b"\0GITCRYPT\0\xff").unwrap();
+    assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::Locked { .. })));
     fs_err::write(bench.path("tls/ca.key"), key).unwrap();
     bench.issue(now());
     // A key that others can read is no longer the cluster's alone.
