@@ -199,7 +199,7 @@ pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
 
 /// The problems that a cluster has without any run, for `verify` and `status`.
 pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
-    run_some(input, |requirement| requirement.verified, &["tls-expiry"])
+    run_some(input, |requirement| requirement.verified, &["tls-authority", "tls-expiry"])
 }
 
 /// The problems that the checks with one of these requirements find, and those that are named.

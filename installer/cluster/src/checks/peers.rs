@@ -130,6 +130,9 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
                 );
                 let remedy = "Correct its /etc/hosts or the DNS, or the address in the inventory.";
                 problems.push(subject.exclude(seen, remedy));
+            } else if let Some(other) = shadowing(subject, name, &addresses) {
+                let seen = format!("`{name}` also resolves to {other} there, which services may use");
+                problems.push(subject.warn(seen, "Remove that line from its /etc/hosts."));
             }
         }
         if !unknown.is_empty() && !brought {
@@ -173,6 +176,13 @@ fn in_block(subject: &Subject<'_>, name: &str) -> BTreeSet<IpAddr> {
         address.filter(|_| words.any(|word| word == name))
     };
     texts.flat_map(|text| text.lines().filter_map(of_line).collect::<Vec<_>>()).collect()
+}
+
+/// An address that another line than the tool's gives to a name.
+fn shadowing(subject: &Subject<'_>, name: &str, addresses: &BTreeSet<IpAddr>) -> Option<IpAddr> {
+    let ours = Some(addresses).filter(|all| all.len() > 1).map(|_| in_block(subject, name))?;
+    let is_like = |other: &&IpAddr| ours.iter().any(|own| own.is_ipv4() == other.is_ipv4());
+    addresses.difference(&ours).filter(is_like).find(|other| !other.is_loopback()).copied()
 }
 
 pub(super) fn reachability(input: &Input<'_>) -> Vec<Problem> {

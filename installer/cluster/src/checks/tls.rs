@@ -10,7 +10,7 @@ use model::diagnostic::few;
 /// if the folder of the first is missing on the operator's machine.
 pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
-        let own = subject.host.credentials.as_ref()?;
+        let Some(own) = subject.host.credentials.as_ref() else { return not_here(input, subject) };
         let (ca, certificate) = (own.ca.pem.as_bytes(), own.certificate.pem.as_bytes());
         let (path, seen) = replaced(subject, &own.ca).find_map(|(path, there)| {
             let is_dropped = |(_, old): (_, &[u8])| {
@@ -35,6 +35,19 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
         ))
     };
     input.hosts.iter().filter_map(problem).collect()
+}
+
+/// `status` and `verify` issue no certificates, and without them ask services as if they had no TLS.
+fn not_here(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
+    let mut written = subject.facts.receipt.iter().flat_map(|receipt| receipt.files.keys());
+    let path = written.find(|path| path.as_str().ends_with("/tls/ca.pem"))?;
+    input.cluster.issues_certificates.then(|| {
+        subject.warn(
+            format!("it has {path}, and the folder of `[tls]` lacks its certificate, so services with TLS seem not to answer"),
+            "Get the cluster's folder from its backup or from another operator. If you have deleted a certificate to replace it, \
+             run `apply`.",
+        )
+    })
 }
 
 /// Certificates must be replaced before they expire: services make no new connections afterwards.

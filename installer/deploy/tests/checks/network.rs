@@ -154,4 +154,11 @@ fn a_host_that_has_moved_is_still_known_by_its_old_address() {
     let block = ("/etc/hosts".parse().unwrap(), b"10.0.0.9 m1\n"[..].into());
     bench.facts("a1").blocks.extend([block]);
     assert_eq!(bench.findings(), "", "the plan replaces its own block");
+    bench.answer("a1", |question| match question {
+        Question::Resolve(name) if name == "m1" => Answer::Bytes(b"10.0.0.9\n10.0.0.1\n".to_vec()),
+        Question::Resolve(_) => Answer::Failed { status: 2, said: String::new() },
+        _ => Answer::Bytes(Vec::new()),
+    });
+    bench.facts("a1").blocks.insert("/etc/hosts".parse().unwrap(), b"10.0.0.1 m1\n"[..].into());
+    assert!(bench.findings().contains("`m1` also resolves to 10.0.0.9"), "{}", bench.findings());
 }

@@ -181,6 +181,10 @@ fn an_authority_is_replaced_in_three_steps_or_at_once() {
         assert!(go(from, to).of_check("tls-authority", "a1").contains(seen), "{from} to {to}");
     }
     assert_eq!(go(0, 3).takes_turns(), [false; 3]);
+    // As `status` sees it without the folder.
+    let mut without = go(0, 0);
+    without.cluster.hosts.iter_mut().for_each(|host| host.credentials = None);
+    assert!(without.of_check("tls-authority", "m1").contains("lacks its certificate"));
 }
 
 #[test]
