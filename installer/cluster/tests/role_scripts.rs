@@ -10,6 +10,8 @@ mod common;
 mod distributions;
 #[path = "role_scripts/programs.rs"]
 mod programs;
+#[path = "role_scripts/proxies.rs"]
+mod proxies;
 
 use std::fs::Permissions;
 use std::io::{BufRead as _, BufReader, Write as _};

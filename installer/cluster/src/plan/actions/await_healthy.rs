@@ -94,7 +94,7 @@ pub(super) fn ask(HealthCheck { address, port, probe }: &HealthCheck, sign: Opti
 
 /// A shell command that sends an HTTP request and checks that the response contains the text.
 fn fetch(files: &str, url: &str, contains: Option<&str>) -> String {
-    let answer = format!("curl -fsS -m 3{files} {}", quoted(url));
+    let answer = format!("curl --noproxy '*' -fsS -m 3{files} {}", quoted(url));
     match contains {
         None => format!("{answer} >/dev/null"),
         // Some services escape each `/` inside JSON strings.
