@@ -88,10 +88,10 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
 
     lab.run("reset", &["--yes"]).exit(0);
     for (host, ..) in INNER {
+        assert!(!lab.on(host, "firewall-cmd --get-policies").contains("calico"), "{host}");
         lab.on(host, "firewall-cmd -q --reload");
         let left = lab.on(host, "firewall-cmd --list-rich-rules; firewall-cmd --get-ipsets");
         assert_eq!(left, "", "{host}");
-        assert!(!lab.on(host, "firewall-cmd --get-policies").contains("calico"), "{host}");
     }
     assert_eq!(open(&lab, "agent-1", ""), ["9/tcp"]);
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::keys;
 use super::units::is_unit_file;
 use super::{
     Action, Forget, HostPlan, PackageChange, Packages, Payload, PurgeData, ReloadSystemd, RemoveBlock,
     RemoveFile, Restart, RestoreFile, Step, Stop, UnsetSystem,
 };
+use super::{keys, system};
 use crate::desired::{DesiredHost, ManagedUnit, SystemSetting};
 use crate::facts::{Facts, UnitFacts};
 use crate::receipt::{MOST, Receipt};
@@ -34,8 +34,10 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
             _ => false,
         };
         let reload = packages.is_some() || files.iter().any(concerns_systemd);
+        let reloads = system::reloads(desired, facts, &files);
         steps.extend(files);
         steps.extend(of_system(desired.address, receipt, facts));
+        steps.extend(reloads);
         steps.extend(packages);
         steps.extend(keys::forget(receipt));
         if reload {
