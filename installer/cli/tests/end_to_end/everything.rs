@@ -52,6 +52,6 @@ fn without_the_authority(lab: &Lab) {
     let refused = lab.apply().exit(4);
     assert!(refused.to_string().contains("tls-authority"), "{refused}");
     assert_eq!(digests(), before);
-    fs_err::remove_dir_all(lab.path("tls")).unwrap();
+    assert!(!lab.path("tls").exists(), "a refused run has created an authority");
     fs_err::rename(lab.path("tls-kept"), lab.path("tls")).unwrap();
 }

@@ -113,8 +113,11 @@ pub(super) fn hold(
             if exchange.step()? {
                 return exchange.finish().map(Held::Ended);
             }
-            let end = exchange.stdout.iter().skip(before).position(|byte| *byte == 0);
-            answer = answer.or(end.filter(|_| exchange.has_begun).map(|end| before + end));
+            // Each byte is searched once: a login shell may print without end.
+            if exchange.has_begun && answer.is_none() {
+                let end = exchange.stdout.iter().skip(before).position(|byte| *byte == 0);
+                answer = end.map(|end| before + end);
+            }
             if let Some(length) = answer.filter(|_| exchange.link.half_sent().is_none()) {
                 exchange.stdout.truncate(length);
                 link.holds.set(true);
