@@ -3,6 +3,7 @@
 import json
 import math
 from statistics import median
+from typing import Any
 from xml.sax.saxutils import escape
 
 import targets
@@ -25,6 +26,8 @@ def keep(part, figures, command):
     known[part] = {"machine": machine(), "command": command, "figures": rounded}
     file.write_text("{\n" + ",\n".join(f'"{name}": {json.dumps(kept)}' for name, kept in known.items()) + "\n}\n")
     write(known)
+    if part in targets.OF_PART:
+        print(verdicts(targets.OF_PART[part](rounded)))
 
 
 def write(known):
@@ -38,8 +41,8 @@ def write(known):
     results = BENCH / "RESULTS.md"
     before, _, rest = results.read_text().partition(BEGIN)
     results.write_text(before + BEGIN + "\n" + "\n".join(parts) + "\n" + END + rest.partition(END)[2])
-    if "hosts" in known:
-        (BENCH / "results.svg").write_text(chart(known["hosts"]["figures"]["seconds"]))
+    if "cluster" in known:
+        (BENCH / "results.svg").write_text(chart(known["cluster"]["figures"]["seconds"]))
 
 
 def table(head, rows):
@@ -64,11 +67,22 @@ def durations(rows, ratios):
                                         for row, by in rows.items()])
 
 
+def cluster(figures: dict[str, Any]) -> str:
+    quick = figures["quick start"]
+    return (f"### A cluster of {figures['masters']} masters and {figures['agents']} agents\n\nRelease `lab`, with both containerizers. "
+            f"{profiled(figures)}\n![The same as multiples of plain SSH](results.svg)\n\nIn the quick start, the first `apply` takes "
+            f"{quick['apply']:.0f} s and `verify --tasks` {quick['verify']:.0f} s.\n")
+
+
 def hosts(figures):
+    return f"### {figures['hosts']} hosts with three small services\n\n{profiled(figures)}"
+
+
+def profiled(figures: dict[str, Any]) -> str:
     profiles = [[workload, *(f"{median(run.get(key, 0) for run in runs):.2f}" for key in [*PHASES, "tool", "machine"])]
                 for workload, runs in figures["profiles"].items()]
-    return (f"### {figures['hosts']} booted hosts\n\nSeconds: the median, in brackets the lowest and the highest of several runs."
-            f"\n\n{durations(figures['seconds'], ratios=False)}\n![The same as multiples of plain SSH](results.svg)\n\n"
+    return ("Seconds: the median, in brackets the lowest and the highest of several runs."
+            f"\n\n{durations(figures['seconds'], ratios=False)}\n"
             "The profile of this tool: the seconds of each phase, and the processor time of the tool and of the whole machine, "
             f"hosts included.\n\n{table(['workload', *PHASES, 'CPU of the tool', 'CPU of the machine'], profiles)}")
 
@@ -81,7 +95,7 @@ def sizes(runs):
 def load(runs):
     rows = [[idle.what, f"{loaded.measured / idle.measured - 1:+.0%}"]
             for idle, loaded in zip(*map(targets.ratios, runs))]
-    return ("### On a loaded machine\n\nHow an endless loop on each processor changes the ratios of the targets.\n\n"
+    return ("### On a loaded machine\n\nHow an endless loop on each processor changes the ratios.\n\n"
             + table(["workload", "change"], rows))
 
 
@@ -133,7 +147,7 @@ def release(figures):
             "of each crate, from `cargo build --timings`:\n\n" + table(["crate", "seconds"], [[name, f"{took:.0f}"] for name, took in rows]))
 
 
-TEXTS = {text.__name__: text for text in (hosts, sizes, load, wire, mirror, light, offline, limits, page, quickstart, release)}
+TEXTS = {text.__name__: text for text in (cluster, hosts, sizes, load, wire, mirror, light, offline, limits, page, quickstart, release)}
 
 
 def chart(seconds):

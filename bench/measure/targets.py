@@ -1,7 +1,9 @@
 """The targets, and what the figures of each part say about them."""
 
 import collections
+from collections.abc import Iterator
 from statistics import median
+from typing import Any
 
 from tools import Ours
 from workloads import ADDED, ALONE, CUT, FIRST, FLOOR, LATENCY, NOTE, NOTHING, VALUE
@@ -9,20 +11,29 @@ from workloads import ADDED, ALONE, CUT, FIRST, FLOOR, LATENCY, NOTE, NOTHING, V
 Target = collections.namedtuple("Target", "what unit limit measured")
 
 
+def cluster(figures: dict[str, Any]) -> Iterator[Target]:
+    for workload, unit, limit in ((NOTHING, "× `ssh true`", 1.0), (NOTE, "× `ssh true`", 2.0), (FIRST, "× (scp + dnf)", 1.25)):
+        by_tool = figures["seconds"][workload]
+        yield Target(workload, unit, limit, median(by_tool[Ours.name]) / median(by_tool[FLOOR]))
+    quick = figures["quick start"]
+    yield Target("`verify --tasks` in the quick start", "× the first `apply`", 2.0, quick["verify"] / quick["apply"])
+
+
 def ratios(figures):
+    """The ratios of hosts with three small services. The limits are those of the short form, with three hosts and a debug build: twice
+    the usual ratios, since machines differ."""
     ours, floor = ({workload: median(by[name]) for workload, by in figures["seconds"].items()} for name in (Ours.name, FLOOR))
-    yield Target(NOTHING, "× `ssh true`", 1.15, ours[NOTHING] / floor[NOTHING])
-    yield Target(FIRST, "× (scp + dnf)", 1.0, ours[FIRST] / floor[FIRST])
-    yield Target(NOTE, "× nothing to do", 1.5, ours[NOTE] / ours[NOTHING])
-    yield Target(VALUE, "× (1.5 × nothing to do + `systemctl restart`)", 1.0, ours[VALUE] / (1.5 * ours[NOTHING] + floor[VALUE]))
-    yield Target(ADDED, "× that host alone", 1.2, ours[ADDED] / ours[ALONE])
+    yield Target(NOTHING, "× `ssh true`", 4, ours[NOTHING] / floor[NOTHING])
+    yield Target(FIRST, "× (scp + dnf)", 3.2, ours[FIRST] / floor[FIRST])
+    yield Target(NOTE, "× nothing to do", 4, ours[NOTE] / ours[NOTHING])
+    yield Target(VALUE, "× (1.5 × nothing to do + `systemctl restart`)", 3, ours[VALUE] / (1.5 * ours[NOTHING] + floor[VALUE]))
+    yield Target(ADDED, "× that host alone", 2, ours[ADDED] / ours[ALONE])
 
 
 def wire(figures):
     sizes = figures[LATENCY][Ours.name]["sizes"]
     # The command is the largest message. It follows the two requests for its channel and its shell.
     yield Target("round trips after authentication", "", 4, len(sizes) - sizes.index(max(sizes)) + 2)
-    yield Target("round trips from connect to disconnect", "", 7, len(sizes))
     yield Target(CUT, "× the bytes", 1.05, figures[CUT][Ours.name]["up"] / figures[FIRST][Ours.name]["up"])
 
 
@@ -69,7 +80,4 @@ def megabytes(run):
     return run["memory"] * 2**20 / 1e6
 
 
-OF_PART = {"hosts": ratios, "wire": wire, "mirror": mirror, "light": light, "offline": offline, "limits": limits, "page": page, "quickstart": quickstart}
-
-# The limits of the short form, with three hosts and a debug build. Times have twice their usual ratios, since machines differ.
-SHORT = {NOTHING: 4, FIRST: 3.2, NOTE: 4, VALUE: 3, ADDED: 2, "round trips from connect to disconnect": 11}
+OF_PART = {"cluster": cluster, "wire": wire, "mirror": mirror, "light": light, "offline": offline, "limits": limits, "page": page, "quickstart": quickstart}

@@ -2,15 +2,37 @@
 
 import json
 import os
+import pathlib
 import subprocess
 import sys
 import time
+from typing import Any
 
 from hosts import TUNED
 from shell import ROOT, Failed, busy, call
 
 WORK = ROOT / "bench/work"
 UNIT = WORK / "calico-mesos-install/templates/bench/unit"
+
+
+def profile(command: list[str | pathlib.Path]) -> tuple[dict[str, float], dict[str, Any]]:
+    """Runs an `apply`. Returns the seconds of each phase with the processor time of the tool and of the whole machine, and the summary."""
+    marks, before, lines = [("start", time.monotonic())], busy(), []
+    process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    for line in process.stdout:
+        lines.append(line)
+        if '"type":"phase"' in line:
+            marks.append((json.loads(line)["phase"], time.monotonic()))
+    _, status, usage = os.wait4(process.pid, 0)
+    if status != 0:
+        raise Failed(f"`apply` failed:\n{''.join(lines)[-4000:]}")
+    marks.append(("end", time.monotonic()))
+    phases = {}
+    # A run with several plans repeats its phases.
+    for (phase, begin), (_, end) in zip(marks, marks[1:]):
+        phases[phase] = phases.get(phase, 0) + end - begin
+    costs = {"all": marks[-1][1] - marks[0][1], "tool": usage.ru_utime + usage.ru_stime, "machine": busy() - before}
+    return phases | costs, json.loads(lines[-1])
 
 
 class Ours:
@@ -20,7 +42,7 @@ class Ours:
         self.program, self.inventory, self.repository = program, folder / "inventory.toml", rpm.parents[3]
 
     def run(self, hosts, value=0, note=0, mirrors=(), packages=""):
-        """One `apply`; its profile: the seconds of each phase, and the processor time of the tool and of the whole machine."""
+        """One `apply`; its profile."""
         text = (f'[cluster]\nname = "bench"\nrelease = "lab"\ncontainerizers = ["mesos"]\n'
                 f'[packages]\nrepo = "{self.repository}"\n{packages}\n'
                 f'[ssh]\nuser = "root"\nidentity_file = "{hosts[0].key}"\nknown_hosts = "{hosts[0].known_hosts}"\n'
@@ -32,18 +54,7 @@ class Ours:
                      f'ssh = {{ address = "{host.door}", port = {host.port} }}\n')
         self.inventory.write_text(text)
         command = [self.program, "--roles", WORK / self.name, "apply", self.inventory, "--yes", "--json", "--skip-check", "names"]
-        marks, before, lines = [("start", time.monotonic())], busy(), []
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        for line in process.stdout:
-            lines.append(line)
-            if '"type":"phase"' in line:
-                marks.append((json.loads(line)["phase"], time.monotonic()))
-        _, status, usage = os.wait4(process.pid, 0)
-        if status != 0:
-            raise Failed(f"`apply` failed:\n{''.join(lines)[-4000:]}")
-        marks.append(("end", time.monotonic()))
-        phases = {phase: end - begin for (phase, begin), (_, end) in zip(marks, marks[1:])}
-        return phases | {"tool": usage.ru_utime + usage.ru_stime, "machine": busy() - before}
+        return profile(command)[0]
 
 
 class Rival:

@@ -1,5 +1,7 @@
 //! The inventory of a lab.
 
+use std::collections::BTreeMap;
+
 use camino::{Utf8Component, Utf8Path, Utf8PathBuf};
 
 use model::{ContainerizerName, RoleName};
@@ -15,6 +17,8 @@ pub struct Contents {
     pub packages: Utf8PathBuf,
     /// The containerizer of the agents.
     pub containerizer: ContainerizerName,
+    /// The variables of all hosts. A value is a string unless it is valid TOML.
+    pub vars: BTreeMap<String, String>,
     /// The roles of masters.
     pub masters: Vec<RoleName>,
     /// The roles of agents.
@@ -27,6 +31,8 @@ pub(super) fn inventory(record: &Record, contents: &Contents) -> String {
     let packages = quote(contents.packages.as_str());
     let release = quote(&contents.release);
     let containerizer = &contents.containerizer;
+    let vars: String = contents.vars.iter().map(|(name, value)| variable(name, value)).collect();
+    let vars = if vars.is_empty() { vars } else { format!("\n[vars]\n{vars}") };
     format!(
         r#"# Local hosts made by `lab up`. Change what you like: `lab up` only ever adds hosts at the end.
 
@@ -42,7 +48,7 @@ repo = {packages}
 user = "root"
 identity_file = "id_ed25519"
 known_hosts = "known_hosts"
-{hosts}"#
+{vars}{hosts}"#
     )
 }
 
@@ -56,6 +62,13 @@ pub(super) fn host_table(host: &Host, contents: &Contents) -> String {
     let roles: Vec<String> = roles.iter().map(|role| format!("\"{role}\"")).collect();
     let roles = roles.join(", ");
     format!("\n[[hosts]]\nname = \"{name}\"\naddress = \"{address}\"\nroles = [{roles}]\n")
+}
+
+/// The line of a variable.
+fn variable(name: &str, value: &str) -> String {
+    let is_bare = name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+    let name = if is_bare { name.to_owned() } else { quote(name) };
+    format!("{name} = {}\n", value.parse::<toml::Value>().unwrap_or_else(|_| value.into()))
 }
 
 /// A TOML string.
@@ -83,6 +96,7 @@ pub(crate) mod tests {
             release: "lab".to_owned(),
             packages: packages.into(),
             containerizer,
+            vars: BTreeMap::new(),
             masters: role("master"),
             agents: role("agent"),
         }
@@ -127,6 +141,18 @@ pub(crate) mod tests {
         let odd = "a \"b\" \\c";
         let table: toml::Table = inventory(&record, &contents(odd)).parse().unwrap();
         assert_eq!(table["packages"]["repo"].as_str(), Some(odd));
+    }
+
+    #[test]
+    fn variables_arrive_with_their_types() {
+        let mut record = Record::new(LabId::of(Utf8Path::new("/x")), "172.24.197.0/24".parse().unwrap());
+        record.grow(1, 0).unwrap();
+        let vars = toml::toml! { pause = "2s"  count = 3  "odd name" = { a = ["b"] } };
+        let given = [("pause", "2s"), ("count", "3"), ("odd name", r#"{ a = ["b"] }"#)];
+        let given = given.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let text = inventory(&record, &Contents { vars: given, ..contents("dist") });
+        let table: toml::Table = text.parse().unwrap();
+        assert_eq!((table["vars"].as_table(), table["hosts"].as_array().unwrap().len()), (Some(&vars), 1));
     }
 
     #[test]

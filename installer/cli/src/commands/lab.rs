@@ -91,8 +91,18 @@ struct Up {
     /// The release in the inventory of a new lab
     #[arg(long, value_name = "RELEASE", default_value = "lab")]
     release: String,
+    /// A variable for `[vars]` in the inventory of a new lab, a string unless it is valid TOML; may be repeated
+    #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]
+    vars: Vec<(String, String)>,
     #[command(flatten)]
     image: Image,
+}
+
+/// A name with its value.
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) =
+        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("write NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 /// The cache and the origin of the base image.
@@ -147,7 +157,7 @@ impl From<lab::Error> for Failure {
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let output = Output { json: common.json, start: Instant::now() };
     let (name, result) = match &args.command {
-        Command::Up(args) => ("up", up(&output, args, contents(common, &args.release)?)),
+        Command::Up(args) => ("up", up(&output, args, contents(common, args)?)),
         Command::Down(Dir { dir }) => ("down", down(&output, dir)),
         Command::Status(Dir { dir }) => ("status", status(&output, dir)),
         // `ssh` replaces this process and has its own output.
@@ -201,8 +211,8 @@ fn mend(output: &Output, Mend { dir, name }: &Mend) -> Result<Counts, lab::Error
 
 /// The settings of a lab's inventory: hosts get the roles that the role files assign to new hosts, and agents the
 /// first containerizer.
-fn contents(common: &Common, release: &str) -> Result<Contents, Failure> {
-    let data = common.data()?;
+fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
+    let (data, release) = (common.data()?, args.release.as_str());
     let releases = || data.stems("specs/releases", ".toml");
     if !releases().any(|known| known == release) {
         let help = suggestion(release, "releases", releases());
@@ -217,6 +227,7 @@ fn contents(common: &Common, release: &str) -> Result<Contents, Failure> {
         containerizer: containerizer.ok_or_else(|| {
             Failure::usage("no role defines a containerizer\nadd `[[containerizers]]` to a role file")
         })?,
+        vars: args.vars.iter().cloned().collect(),
         masters: names(HostKind::Masters),
         agents: names(HostKind::Agents),
     })

@@ -57,22 +57,22 @@ impl Desk {
             .count()
     }
 
-    fn lab(&self, verb: &str) -> Output {
+    fn lab(&self, arguments: &[&str]) -> Output {
         let mut tool = Command::new(self.root().join("bin/calico-mesos-install"));
-        tool.args(["lab", verb]).current_dir(self.root()).output().unwrap()
+        tool.arg("lab").args(arguments).current_dir(self.root()).output().unwrap()
     }
 }
 
 impl Drop for Desk {
     fn drop(&mut self) {
-        self.lab("down");
+        self.lab(&["down"]);
     }
 }
 
 #[test]
 fn the_readme_shows_what_the_first_command_ends_with() {
     let desk = Desk::new();
-    let up = desk.lab("up");
+    let up = desk.lab(&["up", "--var", "mesos_dns_refresh=2s"]);
     assert!(up.status.success(), "{}", text(&up.stderr));
     assert!(desk.follow(&Page::read("README.md".as_ref())) > 0);
 }

@@ -1,0 +1,152 @@
+"""The main job: a cluster of three masters and seven agents with both containerizers, and the cluster of the quick start."""
+
+import collections
+import concurrent.futures
+import contextlib
+import dataclasses
+import json
+import pathlib
+import sys
+import tomllib
+from collections.abc import Iterator
+from typing import Any
+
+from hosts import Host, ssh
+from shell import Failed, call, seconds
+from tools import WORK, Ours, Pyinfra, profile
+from workloads import FIRST, FLOOR, FLOORS, NOTE, NOTHING
+
+MASTERS, AGENTS = 3, 7
+RECEIPT = "cat /var/lib/calico-mesos-install/receipt.json"
+# Short runs vary most.
+REPETITIONS = 5
+
+
+@dataclasses.dataclass(frozen=True)
+class Bed:
+    """Where clusters are booted: the tool, the folder of the lab with `dist` beside it, and the subnet."""
+
+    program: pathlib.Path
+    lab: pathlib.Path
+    subnet: str
+
+    @property
+    def inventory(self) -> pathlib.Path:
+        return self.lab / "inventory.toml"
+
+    @contextlib.contextmanager
+    def booted(self, masters: int, agents: int, *options: str) -> Iterator[list[Host]]:
+        """New hosts, with the inventory that `lab up` writes."""
+        self.down()
+        try:
+            sizes = ["--masters", masters, "--agents", agents]
+            call(self.program, "lab", "up", "--dir", self.lab, "--subnet", self.subnet, *sizes, *options, cwd=self.lab.parent)
+            made = tomllib.loads(self.inventory.read_text())["hosts"]
+            yield [Host(host["name"], host["address"], host["address"], 22, self.lab) for host in made]
+        finally:
+            self.down()
+
+    def down(self) -> None:
+        if (self.lab / "lab.json").exists():
+            self.inventory.unlink(missing_ok=True)
+            call(self.program, "lab", "down", "--dir", self.lab)
+
+    def command(self, *words: str) -> list[str | pathlib.Path]:
+        return [self.program, "--roles", WORK / Ours.name, words[0], self.inventory, *words[1:]]
+
+
+class Cluster:
+    """Durations by workload and tool. Each host also has ten files that no service reads, for a change without a restart."""
+
+    def __init__(self, bed: Bed, rival: Pyinfra | None) -> None:
+        self.bed, self.rival, self.note = bed, rival, 0
+        self.seconds: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
+        self.profiles: dict[str, list[dict[str, float]]] = collections.defaultdict(list)
+
+    def measure(self, rounds: int) -> dict[str, Any]:
+        for number in range(rounds):
+            with self.booted() as hosts:
+                self.keep(FIRST, FLOOR, self.install(hosts))
+            with self.booted() as hosts:
+                self.apply(FIRST, changed=len(hosts))
+                call(*self.bed.command("verify"))
+                for _ in range(REPETITIONS):
+                    self.apply(NOTHING, changed=0)
+                    self.floor(NOTHING, hosts)
+                    self.change()
+                    self.apply(NOTE, changed=len(hosts))
+                    self.floor(NOTE, hosts)
+                if self.rival and number == 0:
+                    self.compare(self.rival, hosts)
+        return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles}
+
+    @contextlib.contextmanager
+    def booted(self) -> Iterator[list[Host]]:
+        with self.bed.booted(MASTERS, AGENTS, "--var", f"bench_note={self.note}") as hosts:
+            self.edit('containerizers = ["mesos"]', 'containerizers = ["mesos", "docker"]')
+            self.edit("roles = [", 'roles = ["bench-notes", ')
+            yield hosts
+
+    def edit(self, old: str, new: str) -> None:
+        text = self.bed.inventory.read_text()
+        if old not in text:
+            raise Failed(f"{self.bed.inventory} lacks `{old}`")
+        self.bed.inventory.write_text(text.replace(old, new))
+
+    def change(self) -> None:
+        self.edit(f"bench_note = {self.note}\n", f"bench_note = {self.note + 1}\n")
+        self.note += 1
+
+    def keep(self, workload: str, name: str, took: float) -> None:
+        print(f"cluster, {workload}, {name}: {took:.2f} s", file=sys.stderr)
+        self.seconds[workload][name].append(took)
+
+    def apply(self, workload: str, changed: int) -> None:
+        """Times a run, which must change so many hosts."""
+        phases, summary = profile(self.bed.command("apply", "--yes", "--json"))
+        if summary["hosts"]["changed"] != changed:
+            raise Failed(f"{workload}: {summary['hosts']['changed']} hosts were changed instead of {changed}")
+        self.keep(workload, Ours.name, phases["all"])
+        self.profiles[workload].append(phases)
+
+    def floor(self, workload: str, hosts: list[Host]) -> None:
+        for name, options in FLOORS.items():
+            self.keep(workload, name, seconds(ssh, hosts, "true", options))
+
+    def install(self, hosts: list[Host]) -> float:
+        """The seconds of scp and then dnf for the packages that the plan uploads, on all hosts at once."""
+        events = map(json.loads, call(*self.bed.command("plan", "--json")).splitlines())
+        steps = {event["host"]: event["steps"] for event in events if event["type"] == "plan"}
+        files = {path.stem: path for path in self.bed.lab.parent.glob("dist/lab/*/*/*.rpm")}
+
+        def on(host: Host) -> None:
+            rpms = [files[step["package"]] for step in steps[host.name] if step["action"] == "upload"]
+            call("scp", "-q", *host.options, *rpms, f"{host.door}:/root/")
+            ssh([host], "dnf -y install /root/*.rpm", FLOORS[FLOOR])
+
+        with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+            return float(seconds(lambda: list(pool.map(on, hosts))))
+
+    def compare(self, rival: Pyinfra, hosts: list[Host]) -> None:
+        """Has pyinfra maintain the same packages, files and units. It cannot form the cluster, so it makes no first run."""
+        rendered = self.bed.lab.parent / "rendered"
+        receipts = map(json.loads, ssh(hosts, RECEIPT))
+        entries = [(host.name, {"ssh_hostname": host.door, "ssh_user": "root", "ssh_key": str(host.key),
+                                "ssh_known_hosts_file": str(host.known_hosts), "rendered": str(rendered / host.name),
+                                **{key: list(receipt[key]) for key in ("packages", "files", "units")}})
+                   for host, receipt in zip(hosts, receipts, strict=True)]
+        (rival.folder / "cluster_hosts.py").write_text(f"hosts = {entries!r}\n")
+        for workload in (NOTHING, NOTE):
+            if workload == NOTE:
+                self.change()
+            call(*self.bed.command("render", "--out", str(rendered)))
+            deploy = [rival.venv / "bin/pyinfra", "-y", "cluster_hosts.py", WORK / "pyinfra/cluster.py"]
+            self.keep(workload, rival.name, seconds(call, *deploy, cwd=rival.folder))
+            # It ends with 0 only if pyinfra has left what this tool would.
+            call(*self.bed.command("plan", "--detailed-exitcode"))
+
+
+def quick_start(bed: Bed) -> dict[str, float]:
+    """The seconds of the first `apply` and of `verify --tasks`, as `scripts/quickstart` runs them."""
+    with bed.booted(1, 2, "--var", "mesos_dns_refresh=2s"):
+        return {"apply": seconds(call, *bed.command("apply", "--yes")), "verify": seconds(call, *bed.command("verify", "--tasks"))}
