@@ -21,7 +21,7 @@ use model::{
 };
 
 /// The desired state of one host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredHost {
     /// The host.
     pub host: HostName,
@@ -35,7 +35,6 @@ pub struct DesiredHost {
     pub units: Vec<ManagedUnit>,
     /// Units of ensembles, and of services with tasks, that none of its roles has. If an earlier run left one here, it must stop in
     /// the right order.
-    #[serde(skip)]
     pub left: Vec<ManagedUnit>,
     /// The address that its services listen on.
     pub address: std::net::IpAddr,
@@ -44,48 +43,38 @@ pub struct DesiredHost {
     /// Settings of the operating system, in the order in which they are applied.
     pub system: Vec<SystemSetting>,
     /// Flag folders, in which a program reads every file as an option.
-    #[serde(default)]
     pub flag_folders: Vec<FlagFolder>,
     /// The facts that its roles define, for their requirements.
-    #[serde(default)]
     pub facts: Vec<HostFact>,
     /// Packages whose versions its roles have requirements on, whether they are to be installed or not.
-    #[serde(default)]
     pub looked_at: Vec<PackageName>,
     /// The scripts of its roles' `verify` rules, by template name.
-    #[serde(default)]
     pub scripts: BTreeMap<String, Text>,
     /// The accepted keys of packages. If empty, signatures are not verified.
-    #[serde(default)]
     pub keys: Vec<PackageKey>,
     /// The hosts from which it takes packages; `None` if all come from the operator's machine.
-    #[serde(default)]
     pub mirrors: Option<Mirrors>,
     /// The packages that other hosts take from it.
-    #[serde(default)]
     pub mirrored: BTreeSet<PackageName>,
     /// The data folders of its services.
-    #[serde(default)]
     pub data: Vec<HostPath>,
 }
 
 /// A public key for the signatures of packages.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PackageKey {
     /// The fingerprint of the primary key.
     pub fingerprint: KeyFingerprint,
     /// The owner according to the key.
     pub owner: String,
     /// The content of its file.
-    #[serde(serialize_with = "as_text", deserialize_with = "from_text")]
     pub text: Arc<str>,
     /// What the keys in its file demand of rpm. It is checked before they are imported, so records leave it out.
-    #[serde(skip)]
     pub kind: model::KeyKind,
 }
 
 /// A folder in which a program reads every file as an option.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FlagFolder {
     /// The folder.
     pub path: HostPath,
@@ -133,7 +122,7 @@ impl DesiredHost {
 }
 
 /// A package to be installed.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DesiredPackage {
     /// Its name.
     pub name: PackageName,
@@ -214,14 +203,6 @@ pub struct ManagedBlock {
 pub const MODULES_FILE: &str = "/etc/modules-load.d/calico-mesos-install.conf";
 /// The file that sets kernel parameters at boot.
 pub const SYSCTL_FILE: &str = "/etc/sysctl.d/90-calico-mesos-install.conf";
-
-fn as_text<S: serde::Serializer>(text: &Arc<str>, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(text)
-}
-
-fn from_text<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Arc<str>, D::Error> {
-    String::deserialize(deserializer).map(Arc::from)
-}
 
 /// A unit that must be enabled, running and healthy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -407,7 +388,7 @@ impl Setting {
 }
 
 /// A value that a script prints.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostFact {
     /// Its name.
     pub name: FactName,

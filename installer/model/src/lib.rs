@@ -29,3 +29,23 @@ pub use package::{Arch, Nevra, ParseNevraError};
 pub use path::{HostPath, HostPathError, Mode};
 pub use port::{PortRange, PortRangeError};
 pub use version::{Version, VersionError};
+
+/// Implements the conversions that `#[serde(try_from = "String", into = "String")]` needs, by `FromStr` and `Display`.
+#[macro_export]
+macro_rules! stored_as_text {
+    ($type:ty) => {
+        impl TryFrom<String> for $type {
+            type Error = <Self as std::str::FromStr>::Err;
+
+            fn try_from(text: String) -> Result<Self, Self::Error> {
+                text.parse()
+            }
+        }
+
+        impl From<$type> for String {
+            fn from(value: $type) -> String {
+                value.to_string()
+            }
+        }
+    };
+}

@@ -82,19 +82,7 @@ impl FromStr for Nevra {
     }
 }
 
-impl TryFrom<String> for Nevra {
-    type Error = ParseNevraError;
-
-    fn try_from(text: String) -> Result<Self, ParseNevraError> {
-        text.parse()
-    }
-}
-
-impl From<Nevra> for String {
-    fn from(nevra: Nevra) -> String {
-        nevra.to_string()
-    }
-}
+crate::stored_as_text!(Nevra);
 
 impl fmt::Display for Nevra {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -68,19 +68,7 @@ impl FromStr for HostPath {
     }
 }
 
-impl TryFrom<String> for HostPath {
-    type Error = HostPathError;
-
-    fn try_from(text: String) -> Result<Self, HostPathError> {
-        text.parse()
-    }
-}
-
-impl From<HostPath> for String {
-    fn from(path: HostPath) -> String {
-        path.0.as_ref().to_owned()
-    }
-}
+crate::stored_as_text!(HostPath);
 
 impl fmt::Display for HostPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -114,19 +102,7 @@ impl FromStr for Mode {
     }
 }
 
-impl TryFrom<String> for Mode {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
-
-impl From<Mode> for String {
-    fn from(mode: Mode) -> String {
-        mode.to_string()
-    }
-}
+crate::stored_as_text!(Mode);
 
 impl fmt::Display for Mode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -68,19 +68,7 @@ impl FromStr for PortRange {
     }
 }
 
-impl TryFrom<String> for PortRange {
-    type Error = PortRangeError;
-
-    fn try_from(text: String) -> Result<Self, PortRangeError> {
-        text.parse()
-    }
-}
-
-impl From<PortRange> for String {
-    fn from(range: PortRange) -> String {
-        range.to_string()
-    }
-}
+crate::stored_as_text!(PortRange);
 
 impl fmt::Display for PortRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,11 +1,9 @@
 //! The mirrors of a host, and the files by which its package manager knows them.
 
-use serde::{Deserialize, Serialize};
-
 use model::RoleName;
 
 /// The hosts from which others take packages.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mirrors {
     /// The role of these hosts.
     pub role: RoleName,

@@ -201,19 +201,7 @@ impl FromStr for SystemSetting {
     }
 }
 
-impl TryFrom<String> for SystemSetting {
-    type Error = SystemSettingError;
-
-    fn try_from(text: String) -> Result<Self, SystemSettingError> {
-        text.parse()
-    }
-}
-
-impl From<SystemSetting> for String {
-    fn from(setting: SystemSetting) -> String {
-        setting.to_string()
-    }
-}
+model::stored_as_text!(SystemSetting);
 
 #[cfg(test)]
 mod tests {
