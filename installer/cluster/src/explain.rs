@@ -6,7 +6,7 @@
 use std::fmt::Write as _;
 
 use model::HostName;
-use model::diagnostic::quantity;
+use model::diagnostic::{commas, quantity};
 
 use crate::desired::DesiredHost;
 use crate::inventory::Rollout;
@@ -61,7 +61,12 @@ impl<'a> Explanation<'a> {
     }
 
     fn head(&self, desired: &DesiredHost) -> String {
-        let roles: Vec<String> = desired.roles.iter().map(|role| format!("`{role}`")).collect();
+        let roles = commas(desired.roles.iter().map(|role| format!("`{role}`")));
+        let counts = [
+            (desired.packages.len(), "package"),
+            (desired.files.len(), "file"),
+            (desired.units.len(), "unit"),
+        ];
         format!(
             "# {} of {} by hand\n\n\
              What `calico-mesos-install apply` does on this host, as steps for a person: {}. The roles are {}.\n\n\
@@ -69,13 +74,8 @@ impl<'a> Explanation<'a> {
              step says otherwise. A step is done before the next one begins.\n",
             desired.host,
             self.cluster,
-            [
-                quantity(desired.packages.len(), "package"),
-                quantity(desired.files.len(), "file"),
-                quantity(desired.units.len(), "unit"),
-            ]
-            .join(", "),
-            roles.join(", "),
+            commas(counts.map(|(count, what)| quantity(count, what))),
+            roles,
             desired.host,
         )
     }
@@ -83,7 +83,7 @@ impl<'a> Explanation<'a> {
     /// The hosts of these nodes.
     fn hosts(&self, nodes: &[usize]) -> String {
         let host = |node: &usize| Some(self.hosts.get(self.graph.nodes.get(*node)?.host)?.0.host.as_str());
-        nodes.iter().filter_map(host).collect::<Vec<_>>().join(", ")
+        commas(nodes.iter().filter_map(host))
     }
 }
 

@@ -12,7 +12,7 @@ use crate::report::{Format, eprintln, json_line, print, println, show_earlier_ru
 use deploy::event::{Outcome, Totals};
 use deploy::mission::{NoTarget, Rollback, earlier_runs};
 use deploy::run::{HostRun, Run, outcome_of};
-use model::diagnostic::with_causes;
+use model::diagnostic::{commas, with_causes};
 use model::{HostName, RunName};
 
 /// Arguments of `rollback`.
@@ -60,7 +60,7 @@ fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<R
             "run {} is ignored: only {} has a record of it, and this machine did not start it\n\
              If it was a regular run, choose the run to return to with `--to`.",
             later.name,
-            later.hosts.iter().map(HostName::as_str).collect::<Vec<_>>().join(", "),
+            commas(&later.hosts),
         );
     }
     for host in rollback.absent() {

@@ -17,7 +17,7 @@ pub fn count_checks(checks: &[Finding]) -> String {
     let (passed, skipped) = (count(Level::Passed), count(Level::Skipped));
     let failed: Vec<&str> =
         checks.iter().filter(|check| check.fails()).map(|check| check.name.as_str()).collect();
-    let names: Vec<&str> = failed.iter().copied().collect::<BTreeSet<_>>().into_iter().collect();
+    let names = BTreeSet::from_iter(&failed);
     let names = if names.is_empty() { String::new() } else { format!(" ({})", few(&names)) };
     let warned = Some(count(Level::Warned)).filter(|count| *count > 0);
     let warned = warned.map_or_else(String::new, |count| format!(", {}", quantity(count, "warning")));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Show, eprintln};
 use deploy::event::{Event, Phase};
 use model::HostName;
-use model::diagnostic::{elapsed, few};
+use model::diagnostic::{elapsed, few, quantity};
 
 pub(super) struct Lines {
     verbosity: u8,
@@ -73,7 +73,7 @@ pub(super) fn settling_line(host: Option<&HostName>, waits_for: &str, reason: &s
 
 /// What a phase does, in one line.
 pub(super) fn phase_line(phase: Phase, hosts: usize) -> String {
-    let hosts = if hosts == 1 { "1 host".to_owned() } else { format!("{hosts} hosts") };
+    let hosts = quantity(hosts, "host");
     match phase {
         Phase::Facts => format!("gathering facts from {hosts}"),
         Phase::Survey => format!("testing the connections of {hosts}"),

@@ -38,7 +38,7 @@ use std::time::Duration;
 use crate::escape::escape_json;
 use crate::line::{Line, Summary};
 use deploy::event::{Event, Events, Message};
-use model::diagnostic::elapsed;
+use model::diagnostic::{commas, elapsed};
 
 /// The longest time that a run is silent.
 const SILENCE: Duration = Duration::from_secs(30);
@@ -189,9 +189,8 @@ pub fn show_summary(format: Format, summary: &Summary) {
         (t.unreachable, "unreachable"),
         (t.skipped, "skipped"),
     ];
-    let hosts: Vec<String> =
-        parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
-    show_summary_as(format, summary, &hosts.join(", "));
+    let hosts = parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}"));
+    show_summary_as(format, summary, &commas(hosts));
 }
 
 /// Shows the end of a run, with `result` in place of the hosts' outcomes unless the format is JSON.

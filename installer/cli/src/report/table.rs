@@ -14,7 +14,7 @@ use cluster::finding::{Edge, Finding, Level};
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
 use model::HostName;
-use model::diagnostic::elapsed;
+use model::diagnostic::{commas, elapsed, quantity};
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
@@ -78,8 +78,7 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
             EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
-        let hosts: Vec<&str> = run.hosts.iter().map(HostName::as_str).collect();
-        table.add_row([name, hosts.join(", "), run.packages.join(", ")]);
+        table.add_row([name, commas(&run.hosts), run.packages.join(", ")]);
     }
     let closed = |run: &EarlierRun| {
         Some(format!("no way back to {}: {}\n", run.name, run.error.as_ref()?.lines().next()?))
@@ -272,8 +271,7 @@ fn drift(changes: &Result<usize, String>) -> String {
     match changes {
         Err(_) => "unknown".yellow().to_string(),
         Ok(0) => "none".green().to_string(),
-        Ok(1) => "1 change".yellow().to_string(),
-        Ok(changes) => format!("{changes} changes").yellow().to_string(),
+        Ok(changes) => quantity(*changes, "change").yellow().to_string(),
     }
 }
 

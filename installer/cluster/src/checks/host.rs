@@ -8,7 +8,7 @@ use super::{Input, Problem, Subject};
 use crate::desired::SystemSetting;
 use crate::facts::{CACHE_DIR, Facts, ModuleState, STATE_DIR};
 use crate::plan::{Action, PackageChange, PlanError};
-use model::diagnostic::few;
+use model::diagnostic::{commas, few};
 use model::{Digest, KeyKind};
 
 /// The space in bytes that must remain free after an installation, for rpm's database and the services' first files.
@@ -79,7 +79,7 @@ fn unwritable(subject: &Subject<'_>) -> Option<Problem> {
         environment.read_only.iter().any(|found| found.trim_end_matches('/') == *path)
             || free.contains_key(*path) && !["/usr", STATE_DIR, CACHE_DIR].contains(path)
     };
-    let stuck = Vec::from_iter(changed.chain([STATE_DIR]).filter(is_stuck).collect::<BTreeSet<_>>());
+    let stuck: BTreeSet<&str> = changed.chain([STATE_DIR]).filter(is_stuck).collect();
     let remedy = "Look with `findmnt -T PATH` for a read-only file system or a mounted file, and with `lsattr` for the attribute `i` \
                   of the file or its folder. With `name_resolution = \"dns\"`, /etc/hosts stays as it is.";
     (!stuck.is_empty()).then(|| subject.exclude(format!("root cannot change {}", few(&stuck)), remedy))
@@ -184,31 +184,23 @@ pub(super) fn kernel_modules(input: &Input<'_>) -> Vec<Problem> {
             _ => None,
         });
         let wanted = loaded.filter_map(|name| subject.facts.environment.modules.get_key_value(name));
-        let of = |wanted: ModuleState| {
-            move |(name, state): (&String, &ModuleState)| (*state == wanted).then(|| name.clone())
-        };
-        let missing: Vec<String> = wanted.clone().filter_map(of(ModuleState::Missing)).collect();
-        let forbidden: Vec<String> = wanted.clone().filter_map(of(ModuleState::Forbidden)).collect();
-        let unknown: Vec<String> = wanted.filter_map(of(ModuleState::Unknown)).collect();
+        let with =
+            |state: ModuleState| commas(wanted.clone().filter(|(_, is)| **is == state).map(|(name, _)| name));
+        let [missing, forbidden, unknown] =
+            [ModuleState::Missing, ModuleState::Forbidden, ModuleState::Unknown].map(with);
         if !missing.is_empty() {
-            let seen = format!("its kernel {} has no module {}", subject.facts.kernel, missing.join(", "));
+            let seen = format!("its kernel {} has no module {missing}", subject.facts.kernel);
             let remedy = "Install the package with the kernel's modules (on EL `kernel-modules-extra`).";
             problems.push(subject.exclude(seen, remedy));
         }
         if !forbidden.is_empty() {
-            let seen = format!(
-                "its settings prevent that these kernel modules are loaded: {}",
-                forbidden.join(", ")
-            );
+            let seen = format!("its settings prevent that these kernel modules are loaded: {forbidden}");
             let remedy = "Remove their lines `install …` from /etc/modprobe.d. If `kernel.modules_disabled` or SELinux's \
                           `secure_mode_insmod` is 1, load them at boot, in /etc/modules-load.d, and reboot.";
             problems.push(subject.exclude(seen, remedy));
         }
         if !unknown.is_empty() {
-            let seen = format!(
-                "it does not report whether these kernel modules are available: {}",
-                unknown.join(", ")
-            );
+            let seen = format!("it does not report whether these kernel modules are available: {unknown}");
             problems
                 .push(subject.warn(seen, "Load them with `modprobe` on the machine that runs its kernel."));
         }

@@ -6,7 +6,7 @@ use jiff::SignedDuration;
 
 use super::{Input, Problem, Subject};
 use crate::finding::Level;
-use model::diagnostic::few;
+use model::diagnostic::{commas, few};
 use model::{Digest, HostName};
 
 /// The accepted clock offset in seconds. Services tolerate more; certificates and logs do not.
@@ -56,16 +56,12 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
 
 /// Compares the offsets, since a time zone has several names.
 pub(super) fn time_zone(input: &Input<'_>) -> Vec<Problem> {
-    let zone = |subject: &Subject<'_>| subject.facts.zone.clone();
-    let mut hosts: BTreeMap<String, usize> = BTreeMap::new();
-    input
-        .hosts
-        .iter()
-        .map(zone)
-        .filter(|zone| !zone.is_empty())
-        .for_each(|zone| *hosts.entry(zone).or_default() += 1);
+    let mut hosts: BTreeMap<&str, usize> = BTreeMap::new();
+    for subject in input.hosts.iter().filter(|subject| !subject.facts.zone.is_empty()) {
+        *hosts.entry(&subject.facts.zone).or_default() += 1;
+    }
     // Of two equally frequent zones, UTC.
-    let usual = hosts.iter().max_by_key(|(zone, count)| (**count, *zone == "+0000"));
+    let usual = hosts.iter().max_by_key(|(zone, count)| (**count, **zone == "+0000"));
     let Some((usual, _)) = usual else { return Vec::new() };
     let problem = |subject: &Subject<'_>| {
         let own = &subject.facts.zone;
@@ -95,11 +91,9 @@ pub(super) fn address(input: &Input<'_>) -> Vec<Problem> {
         if networks.is_empty() {
             return None;
         }
-        let all: Vec<String> = networks
-            .iter()
-            .map(|network| format!("{} ({})", network.address.addr(), network.interface))
-            .collect();
-        let seen = format!("none of its interfaces has the address {own}: they have {}", all.join(", "));
+        let all =
+            networks.iter().map(|network| format!("{} ({})", network.address.addr(), network.interface));
+        let seen = format!("none of its interfaces has the address {own}: they have {}", commas(all));
         let remedy = format!(
             "Write the one that the other hosts reach as `address`, and `ssh = {{ address = \"{own}\" }}` if SSH needs that. Behind a \
              router that translates addresses, add `listen = \"…\"` with the interface's."
@@ -144,8 +138,8 @@ fn shared(
     for (value, subjects) in by_value.iter().filter(|(_, subjects)| subjects.len() > 1) {
         for subject in subjects {
             let others = subjects.iter().map(|other| other.host.name.as_str());
-            let others: Vec<&str> = others.filter(|name| *name != subject.host.name.as_str()).collect();
-            problems.extend(problem(subject, value, &few(&others)));
+            let others = few(others.filter(|name| *name != subject.host.name.as_str()));
+            problems.extend(problem(subject, value, &others));
         }
     }
     problems

@@ -19,18 +19,13 @@ pub(super) fn images(input: &Input<'_>) -> Vec<Problem> {
         }
     }
     let mut problems = Vec::new();
-    for (name, mut digests) in by_name {
-        let Some(most) =
-            digests.iter().max_by_key(|(_, hosts)| hosts.len()).map(|(digest, _)| digest.clone())
-        else {
-            continue;
-        };
-        let others = digests.remove(&most).unwrap_or_default();
-        let others: Vec<&str> = others.iter().map(|subject| subject.host.name.as_str()).collect();
-        for (digest, hosts) in digests {
-            let seen = format!("its image {name} is {digest}, and that of {} is {most}", few(&others));
+    for (name, digests) in by_name {
+        let Some((most, others)) = digests.iter().max_by_key(|(_, hosts)| hosts.len()) else { continue };
+        let others = few(others.iter().map(|subject| &subject.host.name));
+        for (digest, hosts) in digests.iter().filter(|(digest, _)| *digest != most) {
+            let seen = format!("its image {name} is {digest}, and that of {others} is {most}");
             let remedy = format!("Write the image with its digest in `[vars]`: `{name}@{most}`.");
-            problems.extend(hosts.into_iter().map(|subject| subject.warn(seen.clone(), &remedy)));
+            problems.extend(hosts.iter().map(|subject| subject.warn(seen.clone(), &remedy)));
         }
     }
     problems

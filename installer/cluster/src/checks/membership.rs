@@ -8,7 +8,7 @@ use crate::facts::{Answer, Facts, Question, UnitFacts};
 use crate::finding::{Finding, Level};
 use crate::resolve::{Cluster, ListedMember};
 use crate::roles::{PathRef, Role};
-use model::diagnostic::Spanned;
+use model::diagnostic::{Spanned, commas};
 use model::{HostName, UnitName};
 
 impl Input<'_> {
@@ -117,7 +117,7 @@ fn elsewhere(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
         PathRef::Path(path) => path.to_string(),
         PathRef::Var(name) => format!("`{name}`"),
     };
-    let folders = role.data.iter().map(name).collect::<Vec<_>>().join(", ");
+    let folders = commas(role.data.iter().map(name));
     let seen = format!("{} runs with another data folder than {folders} of the inventory", role.name);
     let remedy = format!(
         "Write the folder that it uses as {folders}. To move the data, stop the service, move the folder, and run again."
@@ -173,7 +173,7 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
             !input.hosts.iter().any(|it| it.leaves(role.as_str()) && known.is_on(it.host))
         };
         let running = roster.must_stop().into_iter().filter(runs).filter(stays);
-        let running = running.map(|known| known.address.as_str()).collect::<Vec<_>>().join(", ");
+        let running = commas(running.map(|known| &known.address));
         let units = roster.role.units.iter().map(|unit| unit.name.as_str()).collect::<Vec<_>>().join(" ");
         let seen = format!("the inventory no longer has {role} on {running}, and it runs there");
         let remedy = format!(

@@ -41,7 +41,7 @@ use crate::repository::PackageSet;
 use crate::resolve::{Cluster, ClusterHost};
 use crate::roles::Catalogue;
 use crate::roles::requires::{Requirement, Severity};
-use model::diagnostic::beginning;
+use model::diagnostic::{beginning, quantity};
 use model::{HostName, HostPath};
 
 /// The description of a check.
@@ -157,8 +157,7 @@ pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
         };
         problems.extend(requirements::of_check(input, &check.name));
         if problems.is_empty() && !input.hosts.is_empty() {
-            let hosts = if looked_at == 1 { "1 host" } else { &format!("{looked_at} hosts") };
-            let seen = format!("no problems on {hosts}");
+            let seen = format!("no problems on {}", quantity(looked_at, "host"));
             findings.push(Finding::new(&check.name, None, Level::Passed, seen));
         }
         findings.extend(first_of_each_host(problems).into_iter().map(|problem| {

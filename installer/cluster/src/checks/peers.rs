@@ -11,7 +11,7 @@ use crate::finding::Level;
 use crate::plan::{Action, Step};
 use crate::resolve::{Cluster, ClusterHost, Ensemble};
 use crate::roles::{Catalogue, PortRef, Protocol, Role, Where, applies};
-use model::diagnostic::few;
+use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 
 /// The maximum number of peers of its own role that a host is asked about, ensembles apart: those that follow it in the inventory,
@@ -122,12 +122,8 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
             if addresses.is_empty() {
                 unknown.push(name.as_str());
             } else if !is_replaced() && !addresses.contains(&host.address) {
-                let seen: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-                let seen = format!(
-                    "`{name}` resolves to {} there, but the inventory has {}",
-                    seen.join(", "),
-                    host.address
-                );
+                let (there, wanted) = (commas(&addresses), host.address);
+                let seen = format!("`{name}` resolves to {there} there, but the inventory has {wanted}");
                 let remedy = "Correct its /etc/hosts or the DNS, or the address in the inventory.";
                 problems.push(subject.exclude(seen, remedy));
             } else if let Some(other) = shadowing(subject, name, &addresses) {
@@ -161,9 +157,8 @@ impl Unreached<'_> {
     /// The failed ports and the reasons, in words.
     fn in_words<'f>(failed: impl Iterator<Item = &'f (u16, String)> + Clone) -> String {
         let ports: BTreeSet<u16> = failed.clone().map(|(port, _)| *port).collect();
-        let ports: Vec<String> = ports.iter().map(ToString::to_string).collect();
         let why: BTreeSet<&str> = failed.map(|(_, why)| why.as_str()).collect();
-        format!("on {}: {}", ports.join(", "), why.into_iter().collect::<Vec<_>>().join("; "))
+        format!("on {}: {}", commas(ports), why.into_iter().collect::<Vec<_>>().join("; "))
     }
 }
 
@@ -247,17 +242,13 @@ fn unreached(
 ) -> Vec<Problem> {
     let own = &subject.host.name;
     if let Some(target) = targets.get(own).filter(|target| target.is_to_blame()) {
-        let by: Vec<&str> = target.failed.keys().map(|name| name.as_str()).collect();
-        let seen =
-            format!("{} cannot reach it {}", few(&by), Unreached::in_words(target.failed.values().flatten()));
-        return vec![
-            subject.exclude(seen, format!("Open the ports of {own} in firewalls and security groups.")),
-        ];
+        let (by, how) = (few(target.failed.keys()), Unreached::in_words(target.failed.values().flatten()));
+        let remedy = format!("Open the ports of {own} in firewalls and security groups.");
+        return vec![subject.exclude(format!("{by} cannot reach it {how}"), remedy)];
     }
     let is_needed = |target: &HostName| {
         let target = cluster.host(target.as_str());
-        let has =
-            |role: &Role| target.is_some_and(|host| host.roles.iter().any(|name| name.value == role.name));
+        let has = |role: &Role| target.is_some_and(|host| host.has(role.name.as_str()));
         let mut roles = subject.host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
         roles.any(|role| relied_on(&cluster.roles, subject.host, role).any(has))
     };

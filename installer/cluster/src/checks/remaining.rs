@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Input, Problem};
 use crate::desired::DesiredHost;
 use crate::finding::{Finding, Level};
-use model::diagnostic::few;
+use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 
 /// Refuses a run that excludes most hosts, or those that the remaining ones need.
@@ -26,9 +26,8 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
     }
     let go_on = "To continue with the remaining hosts, add `--skip-check remaining-hosts`.";
     if excluded.len() * 2 > hosts {
-        let names: Vec<&str> = excluded.iter().map(|name| name.as_str()).collect();
         problems.push(problem(
-            format!("{} of {hosts} hosts are excluded: {}", excluded.len(), few(&names)),
+            format!("{} of {hosts} hosts are excluded: {}", excluded.len(), few(&excluded)),
             format!("Look for a common cause, for example a value in the inventory. {go_on}"),
         ));
     }
@@ -51,8 +50,7 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
         }
     }
     if !roles.is_empty() {
-        let names = few(&names.into_iter().collect::<Vec<_>>());
-        let roles = roles.into_iter().collect::<Vec<_>>().join(", ");
+        let (names, roles) = (few(names), commas(roles));
         problems.push(problem(
             format!("without {names} no majority remains of the hosts with {roles}, which others need"),
             format!("Correct the problems of {names} first. {go_on}"),

@@ -22,7 +22,6 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
          too. To replace all secrets on purpose, add `--skip-check secrets`."
     );
     for (subject, (_, others)) in compared.into_iter().filter(|(_, (_, others))| !others.is_empty()) {
-        let others = Vec::from_iter(others);
         problems.push(if drafts.begun.contains(file) {
             subject.problem(Level::Failed, format!("it has secrets, and {file} is missing or empty"), &restore)
         } else if !is_theirs {

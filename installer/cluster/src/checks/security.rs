@@ -2,12 +2,9 @@
 
 use super::{Input, Problem, Subject};
 use crate::desired::{Caller, Opening, SystemSetting};
-use crate::facts::Effect;
+use crate::facts::{Effect, UnitFacts};
 use crate::plan::Action;
-
-fn runs(subject: &Subject<'_>, unit: &str) -> bool {
-    subject.facts.units.get(unit).is_some_and(|unit| unit.is_running())
-}
+use model::diagnostic::commas;
 
 pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {
     let concerned = |subject: &&Subject<'_>| {
@@ -40,7 +37,8 @@ pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {
 
 pub(super) fn firewalld(input: &Input<'_>) -> Vec<Problem> {
     let deaf = |subject: &&Subject<'_>| {
-        runs(subject, "firewalld.service") && subject.facts.system.firewall.is_none()
+        subject.facts.units.get("firewalld.service").is_some_and(UnitFacts::is_running)
+            && subject.facts.system.firewall.is_none()
     };
     let mut problems = Vec::new();
     for subject in input.hosts.iter().filter(deaf) {
@@ -50,18 +48,12 @@ pub(super) fn firewalld(input: &Input<'_>) -> Vec<Problem> {
             }
             _ => None,
         });
-        let let_through: Vec<String> = let_through.collect();
+        let let_through = commas(let_through);
         if !let_through.is_empty() {
-            let remedy = format!(
-                "Find out why `firewall-cmd --state` fails, or open these by hand: {}.",
-                let_through.join(", ")
-            );
-            problems.push(
-                subject.warn(
-                    "firewalld is running, but `firewall-cmd` fails, so ports cannot be opened",
-                    remedy,
-                ),
-            );
+            let seen = "firewalld is running, but `firewall-cmd` fails, so ports cannot be opened";
+            let remedy =
+                format!("Find out why `firewall-cmd --state` fails, or open these by hand: {let_through}.");
+            problems.push(subject.warn(seen, remedy));
         }
     }
     problems
@@ -81,13 +73,11 @@ pub(super) fn open_ports(input: &Input<'_>) -> Vec<Problem> {
             }
             _ => None,
         });
-        let open: Vec<String> = for_all
-            .filter(|open| subject.facts.system.effect(open) == Effect::InEffect && !closes(open))
-            .map(|open| open.to_string())
-            .collect();
+        let is_open = |open: &SystemSetting| subject.facts.system.effect(open) == Effect::InEffect;
+        let open = commas(for_all.filter(|open| is_open(open) && !closes(open)));
         (!open.is_empty()).then(|| {
             subject.warn(
-                format!("firewalld accepts connections from everywhere, by rules that the tool did not make: {}", open.join(", ")),
+                format!("firewalld accepts connections from everywhere, by rules that the tool did not make: {open}"),
                 "Remove these rules (`firewall-cmd --list-all` shows them), and add the networks of your clients to `[access]`.",
             )
         })

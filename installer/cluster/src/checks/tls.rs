@@ -71,9 +71,8 @@ pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
 
 /// Names the certificates that the run revokes, and says if others become valid again.
 pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
-    let (Some(list), owners) = (&input.cluster.revoked, &input.cluster.revoked_hosts) else {
-        return Vec::new();
-    };
+    let Some(list) = &input.cluster.revoked else { return Vec::new() };
+    let owners = &input.cluster.revoked_hosts;
     let mut problems = Vec::new();
     for subject in &input.hosts {
         let Some(there) = replaced(subject, list).find_map(|(_, there)| tls::serials(there)) else {

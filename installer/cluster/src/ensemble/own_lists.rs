@@ -9,12 +9,13 @@
 //! the leaving servers, the spare, keeps its vote until the end. Only four servers run then, and so any two majorities share one.
 
 use super::report::Report;
-use super::roster::{Former, Roster, State, list, names};
+use super::roster::{Former, Roster, State, names};
 use super::stage::Move::{AwaitHealthy, HandOver, Leave, LeaveLast, Restart, RestartAtOnce, Start};
 use super::stage::{After, Move, Stage, Voters, remaining_are_ready};
 use crate::desired::{LeavesLast, ManagedUnit, Preparation};
 use crate::resolve::{ListedMember, Member, majority};
 use model::HostName;
+use model::diagnostic::commas;
 
 /// The order of a shrink. Without a spare, all leaving servers stop in the first stage.
 pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
@@ -122,7 +123,7 @@ pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
         |(_, it): (_, &Report)| it.knows.iter().filter(is_gone).count() >= majority(it.knows.len());
     if unhealthy.len() == old && !joining.is_empty() && !lost.is_empty() && roster.reports().any(is_outvoted)
     {
-        let lost = list(lost.iter().map(|known| &known.address));
+        let lost = commas(lost.iter().map(|known| &known.address));
         return Some(format!(
             "Start {service} on {lost}: the latest writes may be only there. To go on without them, add `--skip-check membership`."
         ));

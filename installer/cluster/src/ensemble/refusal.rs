@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use super::own_lists;
 use super::report::Report;
-use super::roster::{Roster, Seat, State, list, names};
+use super::roster::{Roster, Seat, State, names};
 use crate::resolve::{Member, majority};
 use model::HostName;
+use model::diagnostic::commas;
 
 /// Why a run must not change an ensemble.
 #[derive(Debug)]
@@ -82,7 +83,7 @@ impl Roster<'_> {
                 format!("Give the leaving hosts their roles back for one run, which repairs {emptied}.");
             (format!("{emptied} has lost its data"), remedy)
         };
-        let seen = format!("{role} would be stopped on {}, and {why}", list(leaving));
+        let seen = format!("{role} would be stopped on {}, and {why}", commas(leaving));
         Some(Refusal { host, seen, remedy })
     }
 }
@@ -114,9 +115,9 @@ pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: S
         remedy += " If several members are lost for good, go on with the others first: take the lost ones out of the inventory, \
                    run `apply` with `--skip-check quorum`, and add new members afterwards.";
     }
-    let known = Some(list(roster.known().iter().map(|known| &known.address))).filter(|it| !it.is_empty());
+    let known = Some(commas(roster.known().iter().map(|known| &known.address))).filter(|it| !it.is_empty());
     let (role, known) = (&roster.role.name, known.as_deref().unwrap_or("none"));
-    let wanted = list(roster.wanted.members.iter().map(|member| &member.address));
+    let wanted = commas(roster.wanted.members.iter().map(|member| &member.address));
     refusal(about, format!("{role} runs with the members {known}, and the inventory has {wanted}"), remedy)
 }
 

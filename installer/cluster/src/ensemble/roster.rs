@@ -8,6 +8,7 @@ use crate::desired::Protocol;
 use crate::facts::{Facts, UnitFacts};
 use crate::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
 use crate::roles::Role;
+use model::diagnostic::commas;
 use model::{HostName, UnitName};
 
 /// The desired and the existing members of an ensemble.
@@ -85,13 +86,8 @@ pub fn in_receipt<'f>(facts: &'f Facts, role: &Role) -> impl Iterator<Item = &'f
     all.filter(|name| role.units.iter().any(|unit| unit.name.value == **name))
 }
 
-/// A list for a message.
-pub(super) fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
-    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
-}
-
 pub(super) fn names(members: &[&Member]) -> String {
-    list(members.iter().map(|member| &member.name))
+    commas(members.iter().map(|member| &member.name))
 }
 
 impl<'a> Roster<'a> {

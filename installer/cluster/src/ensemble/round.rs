@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use super::own_lists;
 use super::repair::{self, Repair};
-use super::roster::{Roster, list};
+use super::roster::Roster;
 use crate::facts::Facts;
 use crate::resolve::{Cluster, Ensemble, Ensembles, Member, majority};
+use model::diagnostic::commas;
 use model::{Digest, HostName};
 
 /// The members in one plan of a run: an input of rendering, like certificates.
@@ -101,9 +102,9 @@ impl Round {
                 let old = hosts(wanted.members.iter().filter(|member| !new.contains(&member.name)));
                 next.ensembles.insert(role.clone(), changing(changed, old, new.get(1..).unwrap_or_default()));
             }
-            joins.extend((!new.is_empty()).then(|| format!("{} joins {role}", list(&new))));
+            joins.extend((!new.is_empty()).then(|| format!("{} joins {role}", commas(&new))));
         }
-        let reason = match self.repair.as_ref().map(|it| (list(&it.emptied), list(&it.deferred))) {
+        let reason = match self.repair.as_ref().map(|it| (commas(&it.emptied), commas(&it.deferred))) {
             Some((emptied, hosts)) => {
                 format!("the members on {hosts} leave after this plan, which gives {emptied} its lost data")
             }

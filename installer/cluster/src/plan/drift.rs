@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Action, HostPlan};
 use model::HostName;
+use model::diagnostic::commas;
 
 /// The hosts whose `new` plans have other changes than the `agreed` ones, each with the difference in words; none if
 /// both agree.
@@ -40,9 +41,7 @@ fn difference(was: &[&Action], now: &[&Action]) -> Option<String> {
         ("needs other content for", &before & &after),
     ];
     let said = parts.into_iter().filter(|(_, actions)| !actions.is_empty());
-    let said: Vec<String> = said
-        .map(|(verb, actions)| format!("{verb}: {}", actions.into_iter().collect::<Vec<_>>().join(", ")))
-        .collect();
+    let said: Vec<String> = said.map(|(verb, actions)| format!("{verb}: {}", commas(actions))).collect();
     Some(if said.is_empty() { "needs its changes in another order".to_owned() } else { said.join("; ") })
 }
 

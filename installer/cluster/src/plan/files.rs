@@ -7,6 +7,7 @@ use super::{
 use crate::desired::{DesiredHost, ManagedFile};
 use crate::facts::{Facts, FileFacts};
 use model::HostPath;
+use model::diagnostic::commas;
 
 /// The reason for replacing what an earlier run wrote.
 pub(super) const CHANGED: &str = "the inventory, a role or a template changed";
@@ -38,7 +39,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
         let ours = facts.receipt.iter().any(|receipt| receipt.blocks.contains(path));
         let reason = match now {
             None if ours => "it was removed since the last run".to_owned(),
-            None => format!("required by {}", list(&block.roles)),
+            None => format!("required by {}", commas(&block.roles)),
             Some(_) => format!("{CHANGED}, or the block was edited"),
         };
         let digest = block.content.digest();
@@ -69,7 +70,7 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
         None if receipt.is_some() => {
             (FileChange::Create, false, "it was deleted since the last run".to_owned())
         }
-        None => (FileChange::Create, false, format!("required by {}", list(&file.roles))),
+        None => (FileChange::Create, false, format!("required by {}", commas(&file.roles))),
         Some(now) if now.kind == "symbolic link" => {
             (FileChange::Replace, true, "it is a link, whose target may belong to others".to_owned())
         }
@@ -143,8 +144,4 @@ fn attributes(file: &ManagedFile, now: &FileFacts) -> Option<String> {
         differ.push(format!("group is {}", now.group));
     }
     (!differ.is_empty()).then(|| differ.join(", "))
-}
-
-fn list<T: ToString>(items: &[T]) -> String {
-    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }

@@ -40,7 +40,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
         return plan;
     };
     let HostPlan { host, mut steps, unhealthy } = plan;
-    let names: Vec<String> = kept.iter().map(Kept::to_string).collect();
+    let names = few(&kept);
     // Only units that nothing waits for: the others keep their place in the order across hosts.
     let units = desired.units.iter().filter(|unit| {
         let reads = |kept: &Kept| matches!(kept, Kept::File(path) if unit.reads.contains(path));
@@ -67,7 +67,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     kept.dedup();
     let arm = Action::Arm(Arm { seconds: within.as_secs().max(1), kept: Payload::new(kept) });
     steps.insert(last + 1, Step::new(Action::Confirm(Confirm {}), "otherwise the host undoes them"));
-    steps.insert(first, Step::new(arm, format!("they could cut it off: {}", few(&names))));
+    steps.insert(first, Step::new(arm, format!("they could cut it off: {names}")));
     HostPlan { unhealthy, ..HostPlan::new(host, steps) }
 }
 

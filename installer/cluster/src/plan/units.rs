@@ -8,6 +8,7 @@ use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
 use crate::ensemble::{self, Move};
 use crate::facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
 use crate::tls;
+use model::diagnostic::commas;
 use model::{HostPath, UnitName};
 
 /// The steps that stop units of earlier runs that no role requires. They come first, because a unit cannot be stopped
@@ -118,8 +119,7 @@ fn of_unit(
                 _ => "it is new".to_owned(),
             };
             if let Some(first) = first.filter(|first| !first.joins.is_empty()) {
-                let others: Vec<&str> = first.joins.iter().map(|name| name.as_str()).collect();
-                reason = format!("{reason}, and joins {}", others.join(", "));
+                reason = format!("{reason}, and joins {}", commas(&first.joins));
             }
             let first = Payload::new(first.map(|first| first.script.clone()));
             step(Action::Start(Start { unit: name(), first }), reason);

@@ -17,6 +17,7 @@ use std::sync::Arc;
 use camino::{Utf8Component, Utf8Path, Utf8PathBuf};
 
 use crate::desired::PackageKey;
+use model::diagnostic::commas;
 use model::{Digest, OsRelease, PackageName};
 
 pub use error::{Fault, RepositoryError};
@@ -112,7 +113,7 @@ impl Repository {
                 folder: self.folder.clone(),
                 release: self.release.clone(),
                 host: format!("{} {} {arch}", os.id, os.version_id),
-                known: known.collect::<Vec<_>>().join(", "),
+                known: commas(known),
             }
         })
     }

@@ -10,7 +10,7 @@ use serde_json::{Map, Value as Json};
 use super::{Cluster, ClusterHost, SYSTEM};
 use crate::inventory::{Inventory, Offer};
 use crate::roles::{PathRef, Role, VarKind};
-use model::diagnostic::{Kind, Mistake, Mistakes, Place, Value};
+use model::diagnostic::{Kind, Mistake, Mistakes, Place, Value, commas};
 use model::{HostPath, PortRange, RoleName, VarName};
 
 /// Networks to suggest instead of a conflicting one.
@@ -250,9 +250,8 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mista
                 };
                 let taken: BTreeSet<(PortRange, &RoleName)> =
                     taken.iter().map(|(ports, role, _)| (*ports, &role.name)).collect();
-                let taken: Vec<String> =
-                    taken.iter().map(|(ports, role)| format!("{ports} of `{role}`")).collect();
-                let message = format!("ports of services would be offered to tasks: {}", taken.join(", "));
+                let taken = commas(taken.iter().map(|(ports, role)| format!("{ports} of `{role}`")));
+                let message = format!("ports of services would be offered to tasks: {taken}");
                 mistakes.push(Mistake::new(place, message).help(help));
             }
         }

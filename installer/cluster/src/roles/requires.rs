@@ -6,7 +6,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use model::diagnostic::Spanned;
+use model::diagnostic::{Spanned, commas};
 use model::{
     CheckName, ContainerizerName, FactName, HostPath, PackageName, RoleName, UnitName, VarName, Version,
 };
@@ -261,8 +261,7 @@ impl Requirement {
     /// The data that it uses, in words.
     pub fn looks_at(&self) -> String {
         let version = |bounds: &VersionBounds| {
-            let packages =
-                bounds.packages.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+            let packages = commas(bounds.packages.iter().map(|name| format!("`{name}`")));
             let fact = bounds.fact.as_ref().map(|fact| format!("the fact `{}`", fact.value));
             match (packages.is_empty(), fact) {
                 (true, fact) => fact.unwrap_or_default(),
@@ -279,7 +278,7 @@ impl Requirement {
             Subject::NamedFiles(named) => format!("what `{}` names", named.file),
             Subject::LastingFile(file) => format!("`{}` and {}", file.path, file.unit),
         });
-        looks_at.collect::<Vec<_>>().join(", ")
+        commas(looks_at)
     }
 
     /// The packages whose versions it uses.

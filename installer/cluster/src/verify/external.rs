@@ -5,12 +5,13 @@ use serde_json::Value as Json;
 use super::read::{read_answer, text};
 use crate::desired::DesiredHost;
 use crate::facts::{HttpRequest, Question};
-use crate::finding::{Finding, Level};
+use crate::finding::Finding;
 use crate::proof::{Asked, Proof};
 use crate::resolve::{Cluster, ClusterHost, Ensemble, Member};
 use crate::roles::verify::{Ask, VerifyRule};
 use crate::roles::{Role, Where, applies};
 use model::HostPath;
+use model::diagnostic::commas;
 
 /// The number of hosts that ask: one of them may be cut off from the service.
 const ASKING: usize = 2;
@@ -124,12 +125,8 @@ fn of_rule(
             .filter_map(|expected| expected.is.as_ref())
             .all(|words| count(&|said| words.iter().any(|word| word == said)) == states.len()),
     };
-    let seen: Vec<String> = states
-        .iter()
-        .map(|(member, said)| {
-            format!("{}:{}: {}", member.address, member.port, said.as_ref().unwrap_or_else(|why| why))
-        })
-        .collect();
-    let level = if holds && all_answer { Level::Passed } else { Level::Failed };
-    Some(Finding::new(rule.name.as_str(), Some(&asked.host.name), level, seen.join(", ")))
+    let seen = states.iter().map(|(member, said)| {
+        format!("{}:{}: {}", member.address, member.port, said.as_ref().unwrap_or_else(|why| why))
+    });
+    Some(Finding::proof(rule.name.as_str(), Some(&asked.host.name), holds && all_answer, commas(seen)))
 }

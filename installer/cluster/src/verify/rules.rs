@@ -13,6 +13,7 @@ use crate::proof::{Asked, Proof};
 use crate::resolve::{Cluster, ClusterHost};
 use crate::roles::verify::{AddressOf, Expectation, HostProperty, LineForEach, OnOneHost, VerifyRule};
 use crate::roles::{Catalogue, Role, TimeRef, applies};
+use model::diagnostic::commas;
 
 /// The time that a service may need to read its data, in addition to its polling interval.
 const READING: Duration = Duration::from_secs(15);
@@ -105,10 +106,10 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
     }
     if let Some(wanted) = rule.on_one_host() {
         let states: Vec<State<'_>> = hosts.iter().map(|asked| state(rule, wanted, asked)).collect();
-        let seen: Vec<&str> = states.iter().map(|state| state.seen.as_str()).collect();
+        let seen = commas(states.iter().map(|state| &state.seen));
         let holds = states.iter().filter(|state| state.is_it).count() == 1
             && states.iter().all(|state| state.answered);
-        return vec![Finding::proof(name, None, holds, seen.join(", "))];
+        return vec![Finding::proof(name, None, holds, seen)];
     }
     if rule.expect.iter().any(|expected| expected.same_everywhere == Some(true)) {
         let said: Vec<_> = hosts.iter().map(|asked| (asked, own_value(rule, asked))).collect();
@@ -116,15 +117,11 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
             .iter()
             .map(|(_, value)| value.as_ref().ok().filter(|value| !value.is_null()).map(text))
             .collect();
-        let seen: Vec<String> = said
-            .iter()
-            .map(|(asked, value)| {
-                let seen = value.as_ref().map_or_else(Clone::clone, text);
-                format!("{}: {seen}", asked.host.name)
-            })
-            .collect();
+        let seen = commas(said.iter().map(|(asked, value)| {
+            format!("{}: {}", asked.host.name, value.as_ref().map_or_else(Clone::clone, text))
+        }));
         let holds = values.len() == 1 && !values.contains(&None);
-        return vec![Finding::proof(name, None, holds, seen.join(", "))];
+        return vec![Finding::proof(name, None, holds, seen)];
     }
     let at = match &rule.at {
         None => None,

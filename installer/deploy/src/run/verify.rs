@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use model::diagnostic::with_causes;
+use model::diagnostic::{commas, with_causes};
 use model::{RoleName, UnitName};
 
 use super::{HostRun, Run, RunError};
@@ -183,16 +183,14 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
         .filter_map(|(unit, problem)| Some(format!("{}: {}", unit.name, problem.as_ref()?)))
         .collect();
     let healthy = sick.is_empty();
-    let names: Vec<&str> = units.iter().map(|(unit, _)| unit.name.as_str()).collect();
-    let seen = if healthy { names.join(", ") } else { sick.join("; ") };
+    let seen = if healthy { commas(units.iter().map(|(unit, _)| &unit.name)) } else { sick.join("; ") };
     let drift = match host.drift() {
         None => (false, "it was not planned".to_owned()),
         Some(Ok(plan)) if plan.steps.is_empty() => {
             (true, "packages, files and units match the inventory".to_owned())
         }
         Some(Ok(plan)) => {
-            let steps: Vec<String> = plan.steps.iter().map(|step| step.action.to_string()).collect();
-            (false, format!("`apply` would: {}", steps.join(", ")))
+            (false, format!("`apply` would: {}", commas(plan.steps.iter().map(|step| &step.action))))
         }
         Some(Err(error)) => (false, with_causes(error)),
     };

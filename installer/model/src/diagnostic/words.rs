@@ -110,12 +110,18 @@ pub fn beginning(text: impl Into<String>) -> String {
 }
 
 /// The first five words and the number of the others: a message about each of many hosts must not name all of them.
-pub fn few<S: AsRef<str>>(words: &[S]) -> String {
-    let mut text = words.iter().take(5).map(AsRef::as_ref).collect::<Vec<_>>().join(", ");
-    if words.len() > 5 {
-        text.push_str(&format!(" and {} others", words.len() - 5));
+pub fn few(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut items = items.into_iter();
+    let first = commas(items.by_ref().take(5));
+    match items.count() {
+        0 => first,
+        others => format!("{first} and {others} others"),
     }
-    text
+}
+
+/// All items, separated by commas.
+pub fn commas(items: impl IntoIterator<Item = impl ToString>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
 /// `1 host`, `2 hosts`.
