@@ -83,7 +83,7 @@ pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Res
     let used = roles.variables().filter(|(name, variable)| {
         variable.kind == VarKind::Secret
             && !secrets.contains_key(*name)
-            && cluster.with_role(variable.role.as_str()).next().is_some()
+            && cluster.has(variable.role.as_str())
     });
     let missing: Vec<(&VarName, &Variable)> = used.collect();
     if access == Access::Issue && !missing.is_empty() {

@@ -44,9 +44,9 @@ pub fn show_addresses<'a>(cluster: &Cluster, hosts: impl IntoIterator<Item = &'a
     let mut found: Vec<(&str, Vec<String>)> = Vec::new();
     for desired in hosts {
         let Some(host) = cluster.host(desired.host.as_str()) else { continue };
-        let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-        let ports = roles.flat_map(|role| &role.ports);
-        for (name, port) in ports.filter_map(|it| Some((it.web.as_deref()?, host.ports(&it.port)?.only()?))) {
+        for (name, port) in
+            cluster.ports_of(host).filter_map(|(ports, _, it)| Some((it.web.as_deref()?, ports.only()?)))
+        {
             // Only the rendered health checks say whether this service uses TLS.
             let mut checks = desired.units.iter().flat_map(|unit| &unit.health);
             let tls = checks.any(|check| check.port == port && matches!(check.probe, Probe::Https { .. }));

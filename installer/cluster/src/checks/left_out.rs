@@ -3,24 +3,20 @@
 use super::{Input, Problem, Subject};
 use crate::desired::ManagedUnit;
 use crate::facts::{Answer, Question};
-use crate::plan::Action;
+use crate::plan::restarts;
 use crate::resolve::{ClusterHost, majority};
 use model::diagnostic::few;
 
 pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
-    let subject_of = |host: &ClusterHost| input.hosts.iter().find(|subject| subject.host.name == host.name);
-    // The order of the run takes care of the others.
-    let is_left_out = |host: &&ClusterHost| {
-        subject_of(host).is_none() && input.missing.iter().all(|missing| missing.host != host.name)
-    };
     let mut problems = Vec::new();
     for (subject, asked) in input.asked() {
         for unit in restarted(subject) {
             let members = || input.cluster.with_role(unit.role.as_str());
-            if !members().any(|host| is_left_out(&host)) {
+            // The order of the run takes care of the others.
+            if !members().any(|host| input.leaves_out(host.name.as_str())) {
                 continue;
             }
-            let serves = |host: &ClusterHost| match subject_of(host) {
+            let serves = |host: &ClusterHost| match input.subject(&host.name) {
                 Some(member) => member.plan.is_ok_and(|plan| !plan.unhealthy.contains(&unit.name)),
                 None => connects(asked, host, unit),
             };
@@ -44,13 +40,12 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
 /// The healthy units that form a quorum and that the plan of the host restarts.
 fn restarted<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a ManagedUnit> {
     let plan = subject.plan.ok();
-    let restarts = move |unit: &&ManagedUnit| {
-        let is_it = |action: &Action| matches!(action, Action::Restart(restart) if restart.unit == unit.name);
+    let is_restarted = move |unit: &&ManagedUnit| {
         plan.is_some_and(|plan| {
-            !plan.unhealthy.contains(&unit.name) && plan.steps.iter().any(|step| is_it(&step.action))
+            !plan.unhealthy.contains(&unit.name) && plan.steps.iter().any(|step| restarts(step, &unit.name))
         })
     };
-    subject.desired.units.iter().filter(|unit| unit.quorum).filter(restarts)
+    subject.desired.units.iter().filter(|unit| unit.quorum).filter(is_restarted)
 }
 
 /// Whether the asked host could connect to the unit on another one.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Input, Problem, Subject};
 use crate::ensemble::{Refusal, Roster, in_receipt};
-use crate::facts::{Answer, Facts, Question, UnitFacts};
+use crate::facts::{Answer, Facts, Question};
 use crate::finding::{Finding, Level};
 use crate::resolve::{Cluster, ListedMember};
 use crate::roles::{PathRef, Role};
@@ -14,10 +14,6 @@ use model::{HostName, UnitName};
 impl Input<'_> {
     fn rosters(&self) -> Vec<Roster<'_>> {
         Roster::all(self.cluster, &self.hosts.iter().map(|it| (&it.host.name, it.facts)).collect())
-    }
-
-    fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
-        self.hosts.iter().find(|subject| subject.host.name == *name)
     }
 }
 
@@ -64,10 +60,7 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let is_installed =
         |subject: &Subject<'_>| subject.facts.receipt.as_ref().is_some_and(|receipt| !receipt.unconfirmed);
     // With `--limit`, the members may run on hosts that are not asked.
-    let is_left_out = |name: &&str| {
-        let asked = input.hosts.iter().map(|subject| &subject.host.name);
-        !asked.chain(input.missing.iter().map(|desired| &desired.host)).any(|host| host.as_str() == *name)
-    };
+    let is_left_out = |name: &&str| input.leaves_out(name);
     if unasked.iter().any(is_left_out) || !unasked.is_empty() && input.hosts.iter().any(is_installed) {
         let names = unasked.join(", ");
         let seen = format!(
@@ -104,12 +97,11 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
 fn elsewhere(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let role = ensemble.role;
     let has_data = |subject: &Subject<'_>| {
-        let is_ours = |unit: &UnitName| {
-            subject.facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(unit))
-        };
         let is_well = |unit: &UnitName| {
-            subject.facts.units.get(unit).is_some_and(UnitFacts::is_running)
-                && subject.plan.is_ok_and(|plan| !plan.unhealthy.contains(unit) || !is_ours(unit))
+            subject.facts.is_running(unit)
+                && subject
+                    .plan
+                    .is_ok_and(|plan| !plan.unhealthy.contains(unit) || !subject.facts.is_ours(unit))
         };
         role.units.iter().filter(|unit| unit.quorum).any(|unit| is_well(&unit.name))
     };

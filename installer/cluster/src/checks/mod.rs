@@ -28,7 +28,6 @@ mod update;
 
 pub use membership::other_members;
 pub use peers::Surroundings;
-pub use ports::service_ports;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -213,6 +212,20 @@ fn run_some(input: &Input<'_>, is_one: fn(&Requirement) -> bool, named: &[&str])
 }
 
 impl Input<'_> {
+    fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
+        self.hosts.iter().find(|subject| subject.host.name == *name)
+    }
+
+    /// The desired states of all hosts of the run.
+    fn desired(&self) -> impl Iterator<Item = &DesiredHost> {
+        self.hosts.iter().map(|subject| subject.desired).chain(self.missing.iter().copied())
+    }
+
+    /// Whether `--limit` leaves the host out of the run.
+    fn leaves_out(&self, host: &str) -> bool {
+        self.desired().all(|desired| desired.host.as_str() != host)
+    }
+
     /// The asked hosts with their answers.
     fn asked(&self) -> impl Iterator<Item = (&Subject<'_>, &[(Question, Answer)])> {
         self.hosts.iter().filter_map(|subject| Some((subject, subject.answers?)))

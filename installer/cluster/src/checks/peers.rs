@@ -43,7 +43,7 @@ impl<'a> Surroundings<'a> {
         let Some(own) = self.cluster.places.get(&subject.host.name).copied() else { return Vec::new() };
         let near = |place: usize| (place + hosts.len() - own) % hosts.len() <= PEERS;
         let mut ports: BTreeSet<(String, u16)> = BTreeSet::new();
-        for role in subject.host.roles.iter().filter_map(|name| self.cluster.roles.get(name.as_str())) {
+        for role in self.cluster.roles_of(subject.host) {
             for needed in needed(&self.cluster.roles, subject.host, role) {
                 let is_peer = needed.name == role.name;
                 let is_ensemble = needed.units.iter().any(|unit| unit.quorum);
@@ -249,8 +249,7 @@ fn unreached(
     let is_needed = |target: &HostName| {
         let target = cluster.host(target.as_str());
         let has = |role: &Role| target.is_some_and(|host| host.has(role.name.as_str()));
-        let mut roles = subject.host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-        roles.any(|role| relied_on(&cluster.roles, subject.host, role).any(has))
+        cluster.roles_of(subject.host).any(|role| relied_on(&cluster.roles, subject.host, role).any(has))
     };
     // Otherwise a single host could exclude those that call it.
     let asked = || targets.values().filter(|target| target.asked.contains(own)).count();

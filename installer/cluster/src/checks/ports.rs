@@ -3,18 +3,11 @@
 use super::{Input, Problem, Subject};
 use crate::desired::ManagedUnit;
 use crate::facts::{Listener, problems};
-use crate::resolve::{Cluster, ClusterHost};
 use crate::roles::Protocol;
 use model::PortRange;
 
 pub(super) fn ports(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().flat_map(|subject| of_host(input, subject)).collect()
-}
-
-/// The ports of a host's services.
-pub fn service_ports(cluster: &Cluster, host: &ClusterHost) -> Vec<PortRange> {
-    let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-    roles.flat_map(|role| &role.ports).filter_map(|port| host.ports(&port.port)).collect()
 }
 
 fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
@@ -23,7 +16,7 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
     let healthy = |unit: &ManagedUnit| {
         units.iter().any(|(other, problem)| other.name == unit.name && problem.is_none())
     };
-    for role in subject.host.roles.iter().filter_map(|name| input.cluster.roles.get(name.as_str())) {
+    for role in input.cluster.roles_of(subject.host) {
         // A role without units does not listen.
         let Some(unit) = subject.desired.units.iter().find(|unit| unit.role == role.name) else { continue };
         if healthy(unit) {
@@ -53,9 +46,8 @@ fn is_ours(subject: &Subject<'_>, unit: &ManagedUnit, listener: &Listener) -> bo
         return unit.is_some_and(|unit| unit.is_running() || unit.is_starting());
     };
     let Some(of) = process.unit.as_deref() else { return false };
-    let by_receipt = subject.facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(&unit.name));
     let is_container = !of.ends_with(".service") && !of.starts_with("session-") && !of.starts_with("init");
-    of == unit.name.as_str() || (is_container && by_receipt)
+    of == unit.name.as_str() || (is_container && subject.facts.is_ours(&unit.name))
 }
 
 fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &Listener) -> Problem {

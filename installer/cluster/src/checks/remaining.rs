@@ -37,8 +37,7 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
     };
     let has_majority = |role: &RoleName| {
         let has = |host: &&DesiredHost| host.units.iter().any(|unit| unit.role == *role);
-        let all = input.hosts.iter().map(|subject| subject.desired).chain(input.missing.iter().copied());
-        left.iter().copied().filter(has).count() * 2 > all.filter(has).count()
+        left.iter().copied().filter(has).count() * 2 > input.desired().filter(has).count()
     };
     let (mut names, mut roles) = (BTreeSet::new(), BTreeSet::new());
     for (subject, unit) in

@@ -2,9 +2,8 @@
 
 use super::named_files::{self, Missing};
 use super::{Input, Problem, Subject, membership};
-use crate::desired::ManagedUnit;
 use crate::ensemble::Quorums;
-use crate::facts::{Network, UnitFacts};
+use crate::facts::Network;
 use crate::plan::{Action, PackageChange};
 use crate::resolve::ClusterHost;
 use crate::roles::requires::{
@@ -32,7 +31,7 @@ fn required<'a>(
     input: &'a Input<'_>,
     subject: &'a Subject<'_>,
 ) -> impl Iterator<Item = (&'a Role, &'a Requirement)> {
-    let roles = subject.host.roles.iter().filter_map(|name| input.cluster.roles.get(name.as_str()));
+    let roles = input.cluster.roles_of(subject.host);
     let all = roles.flat_map(|role| role.requires.iter().map(move |requirement| (role, requirement)));
     all.filter(|(_, requirement)| {
         applies(requirement.containerizer.as_ref(), &subject.host.containerizers)
@@ -222,8 +221,7 @@ fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &Lasting
     let LastingFile { path, unit, means, only_with_peers, value } = file;
     let is_alone = input.cluster.with_role(role.name.as_str()).nth(1).is_none()
         || *only_with_peers && !membership::has_peers(input, role);
-    let is_running = subject.facts.units.get(unit).is_some_and(|unit| unit.is_running());
-    if is_alone || !is_running {
+    if is_alone || !subject.facts.is_running(unit) {
         return None;
     }
     let (wanted, there) = (subject.desired.files.get(path), subject.facts.files.get(path));
@@ -250,15 +248,13 @@ impl Subject<'_> {
 
     /// Whether it was a member of an ensemble, has lost the role, and is stopped by its plan or is stopped already.
     pub(super) fn leaves(&self, role: &str) -> bool {
-        let was = |unit: &ManagedUnit| {
-            self.facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(&unit.name))
-        };
-        self.plan.is_ok() && self.desired.left.iter().any(|unit| unit.role.as_str() == role && was(unit))
+        let mut left = self.desired.left.iter().filter(|unit| unit.role.as_str() == role);
+        self.plan.is_ok() && left.any(|unit| self.facts.is_ours(&unit.name))
     }
 
     /// Whether its plan stops a running member of an ensemble.
     pub(super) fn stops_member(&self, role: &str) -> bool {
-        let is_running = |unit: &UnitName| self.facts.units.get(unit).is_some_and(UnitFacts::is_running);
+        let is_running = |unit: &UnitName| self.facts.is_running(unit);
         let is_left = |unit: &UnitName| {
             self.desired.left.iter().any(|left| left.role.as_str() == role && left.name == *unit)
         };

@@ -67,12 +67,10 @@ fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&
 /// A new host has nothing to compare with. If it needs hosts that `--limit` leaves out, the cluster is older than this run.
 fn unasked(input: &Input<'_>) -> Vec<Problem> {
     let Some(begun) = input.cluster.drafts.begun.first() else { return Vec::new() };
-    let desired = || input.hosts.iter().map(|subject| subject.desired).chain(input.missing.iter().copied());
-    let asked: BTreeSet<&RoleName> = desired().flat_map(|host| &host.roles).collect();
+    let asked: BTreeSet<&RoleName> = input.desired().flat_map(|host| &host.roles).collect();
     let problem = |subject: &Subject<'_>| {
         let mut needs = subject.desired.units.iter().flat_map(|unit| &unit.needs);
-        let role = needs
-            .find(|role| !asked.contains(role) && input.cluster.with_role(role.as_str()).next().is_some())?;
+        let role = needs.find(|role| !asked.contains(role) && input.cluster.has(role.as_str()))?;
         Some(subject.problem(
             Level::Failed,
             format!("{begun} is missing or empty, and it needs the hosts with {role}, which `--limit` leaves out"),

@@ -10,7 +10,6 @@ use model::diagnostic::few;
 
 /// The question about the packages that the plan installs. The headers of the repository's packages are added later.
 pub(super) fn question(subject: &Subject<'_>) -> Option<Question> {
-    let changes = subject.plan.iter().flat_map(|plan| plan.package_changes());
     let package = |change: &PackageChange| {
         let header = match change {
             _ if change.is_removal() => return None,
@@ -19,7 +18,7 @@ pub(super) fn question(subject: &Subject<'_>) -> Option<Question> {
         };
         Some(NewPackage { name: change.name().clone(), header })
     };
-    let packages: Vec<NewPackage> = changes.filter_map(package).collect();
+    let packages: Vec<NewPackage> = subject.changes().filter_map(package).collect();
     (!packages.is_empty()).then_some(Question::Install(packages))
 }
 

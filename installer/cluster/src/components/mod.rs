@@ -111,7 +111,7 @@ pub const ALL: &[&dyn Component] = &[&marathon_lb::MarathonLb, &mesos_agent::Mes
 
 /// Those whose role the cluster has.
 pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {
-    ALL.iter().copied().filter(|component| cluster.with_role(component.role()).next().is_some())
+    ALL.iter().copied().filter(|component| cluster.has(component.role()))
 }
 
 /// The name of a service that is known to have the limits of its protocol. The ensemble of another role may allow more.

@@ -3,15 +3,7 @@
 use super::{Answer, Facts, UnitFacts};
 use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
 use crate::tls;
-
-/// The result of a health check.
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Health {
-    /// The service is healthy.
-    Healthy,
-    /// The service is not healthy; the text contains question and answer.
-    Unhealthy(String),
-}
+use model::UnitName;
 
 /// Every unit with its problem; `None` if it is active and all its checks pass.
 ///
@@ -57,11 +49,7 @@ fn problem(unit: &ManagedUnit, now: Option<&UnitFacts>, answers: &[Answer]) -> O
         Some(now) if now.load == "not-found" => Some("it is not installed".to_owned()),
         Some(now) if !now.is_running() => Some(format!("it is {} ({})", now.active, now.sub)),
         Some(_) => {
-            let ill =
-                unit.health.iter().zip(answers).find_map(|(check, answer)| match judge(check, answer) {
-                    Health::Healthy => None,
-                    Health::Unhealthy(why) => Some(why),
-                });
+            let ill = unit.health.iter().zip(answers).find_map(|(check, answer)| judge(check, answer));
             let has = unit.leader_has.as_ref();
             let lacks = has.filter(|_| says(answers, unit.leader.as_ref()) && !says(answers, has));
             ill.or_else(|| {
@@ -72,6 +60,11 @@ fn problem(unit: &ManagedUnit, now: Option<&UnitFacts>, answers: &[Answer]) -> O
 }
 
 impl Facts {
+    /// Whether the host has the unit, and it is running.
+    pub fn is_running(&self, unit: &UnitName) -> bool {
+        self.units.get(unit).is_some_and(UnitFacts::is_running)
+    }
+
     /// Reads the ends of the certificates in the host's files.
     pub fn derive_ends(&mut self, desired: &DesiredHost) {
         for (path, file) in desired.files.iter().filter(|(_, file)| file.note.is_some()) {
@@ -120,7 +113,7 @@ impl UnitFacts {
 }
 
 /// Judges the answer to a health check.
-fn judge(check: &HealthCheck, answer: &Answer) -> Health {
+fn judge(check: &HealthCheck, answer: &Answer) -> Option<String> {
     let HealthCheck { address, port, probe } = check;
     let seen = match (probe, answer) {
         (Probe::Tcp, Answer::Bytes(_)) => Ok(String::new()),
@@ -138,24 +131,24 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Health {
         Probe::Script { contains, .. } => return of_script(seen, contains),
     };
     match (seen, wanted) {
-        (Err(seen), _) => Health::Unhealthy(format!("{asked}: {seen}")),
+        (Err(seen), _) => Some(format!("{asked}: {seen}")),
         (Ok(text), Some(wanted)) if !plain(&text).contains(wanted) => {
             let seen: String = text.trim().chars().take(80).collect();
-            Health::Unhealthy(format!("{asked}: `{wanted}` is not in the answer `{seen}`"))
+            Some(format!("{asked}: `{wanted}` is not in the answer `{seen}`"))
         }
-        (Ok(_), _) => Health::Healthy,
+        (Ok(_), _) => None,
     }
 }
 
 /// A script says by itself what is wrong.
-fn of_script(output: Result<String, String>, wanted: &str) -> Health {
+fn of_script(output: Result<String, String>, wanted: &str) -> Option<String> {
     match output {
-        Ok(text) if text.contains(wanted) => Health::Healthy,
+        Ok(text) if text.contains(wanted) => None,
         Ok(text) => {
             let words = text.split_whitespace().flat_map(|word| " ".chars().chain(word.chars()));
-            Health::Unhealthy(words.skip(1).take(300).collect())
+            Some(words.skip(1).take(300).collect())
         }
-        Err(seen) => Health::Unhealthy(format!("its health script gives {seen}")),
+        Err(seen) => Some(format!("its health script gives {seen}")),
     }
 }
 
@@ -178,17 +171,17 @@ mod tests {
     #[test]
     fn http_needs_status_200_and_the_text() {
         let ok = bytes("HTTP/1.1 200 OK\r\nA: b\r\n\r\n{\"health\":\"true\"}");
-        assert_eq!(judge(&http(None), &ok), Health::Healthy);
-        assert_eq!(judge(&http(Some("\"true\"")), &ok), Health::Healthy);
-        let Health::Unhealthy(why) = judge(&http(Some("leader")), &ok) else { panic!("must not pass") };
+        assert_eq!(judge(&http(None), &ok), None);
+        assert_eq!(judge(&http(Some("\"true\"")), &ok), None);
+        let Some(why) = judge(&http(Some("leader")), &ok) else { panic!("must not pass") };
         insta::assert_snapshot!(why, @r#"http://10.0.0.1:80/health: `leader` is not in the answer `{"health":"true"}`"#);
-        let Health::Unhealthy(why) = judge(&http(None), &bytes("HTTP/1.1 503 No\r\n\r\n")) else { panic!() };
+        let Some(why) = judge(&http(None), &bytes("HTTP/1.1 503 No\r\n\r\n")) else { panic!() };
         insta::assert_snapshot!(why, @"http://10.0.0.1:80/health: HTTP status 503");
         let metric = http(Some("\"slave/registered\":1"));
         let escaped = bytes("HTTP/1.1 200 OK\r\n\r\n{\"slave\\/registered\":1.0}");
-        assert_eq!(judge(&metric, &escaped), Health::Healthy);
+        assert_eq!(judge(&metric, &escaped), None);
         // The text must be in the body, not in the head.
-        assert_ne!(judge(&http(Some("A: b")), &ok), Health::Healthy);
+        assert_ne!(judge(&http(Some("A: b")), &ok), None);
     }
 
     #[test]
@@ -198,25 +191,25 @@ mod tests {
             Probe::Http { path: "/".to_owned(), contains: None },
             Probe::Line { send: "ruok".to_owned(), contains: String::new() },
         ] {
-            assert_ne!(judge(&check(probe.clone()), &Answer::Nothing), Health::Healthy);
+            assert_ne!(judge(&check(probe.clone()), &Answer::Nothing), None);
             let refused = Answer::Failed { status: 1, said: "Connection refused".to_owned() };
-            assert_ne!(judge(&check(probe), &refused), Health::Healthy);
+            assert_ne!(judge(&check(probe), &refused), None);
         }
     }
 
     #[test]
     fn the_output_of_a_script_is_the_reason() {
         let probe = check(Probe::Script { script: "true".into(), contains: "works".to_owned() });
-        assert_eq!(judge(&probe, &bytes("it works\n")), Health::Healthy);
-        assert_eq!(judge(&probe, &bytes("it is\n dead\n")), Health::Unhealthy("it is dead".to_owned()));
-        assert_eq!(judge(&probe, &bytes(&"x".repeat(999))), Health::Unhealthy("x".repeat(300)));
-        assert_ne!(judge(&probe, &Answer::Nothing), Health::Healthy);
+        assert_eq!(judge(&probe, &bytes("it works\n")), None);
+        assert_eq!(judge(&probe, &bytes("it is\n dead\n")), Some("it is dead".to_owned()));
+        assert_eq!(judge(&probe, &bytes(&"x".repeat(999))), Some("x".repeat(300)));
+        assert_ne!(judge(&probe, &Answer::Nothing), None);
     }
 
     #[test]
     fn a_line_is_answered_with_text() {
         let probe = check(Probe::Line { send: "ruok".to_owned(), contains: "imok".to_owned() });
-        assert_eq!(judge(&probe, &bytes("imok")), Health::Healthy);
-        assert_ne!(judge(&probe, &bytes("no")), Health::Healthy);
+        assert_eq!(judge(&probe, &bytes("imok")), None);
+        assert_ne!(judge(&probe, &bytes("no")), None);
     }
 }

@@ -106,6 +106,11 @@ impl Facts {
         OsRelease { id: &self.os_id, id_like: &self.os_like, version_id: &self.os_version }
     }
 
+    /// Whether the unit is in the host's receipt.
+    pub fn is_ours(&self, unit: &UnitName) -> bool {
+        self.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(unit))
+    }
+
     /// Adds an installed package; `packages` has the latest of several versions.
     pub(super) fn add_package(&mut self, package: InstalledPackage) {
         let name = package.nevra.name.clone();

@@ -44,7 +44,7 @@ pub use update::with_update;
 pub(crate) use {step::stops, tasks::restarts};
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, SettingFacts, UnitFacts};
+use crate::facts::{Facts, SettingFacts};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
 use model::{Digest, HostPath, PackageName, UnitName};
@@ -168,9 +168,7 @@ pub fn receipt(
     receipt.roles = desired.roles.clone();
     receipt.files = desired.files.iter().map(|(path, file)| (path.clone(), file.digest())).collect();
     // Members that left an ensemble stay known, since the others may not have forgotten them yet.
-    let before = |unit: &&ManagedUnit| {
-        unit.quorum && facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(&unit.name))
-    };
+    let before = |unit: &&ManagedUnit| unit.quorum && facts.is_ours(&unit.name);
     let units = desired.units.iter().chain(desired.left.iter().filter(before));
     receipt.units = units.map(|unit| unit.name.clone()).collect();
     note_found(&mut receipt, facts);
@@ -223,7 +221,7 @@ fn note_found(receipt: &mut Receipt, facts: &Facts) {
     }
     let is_found = |unit: &&UnitName| match before.filter(|before| before.units.contains(unit)) {
         Some(before) => before.found_units.contains(*unit),
-        None => facts.units.get(*unit).is_some_and(UnitFacts::is_running),
+        None => facts.is_running(unit),
     };
     receipt.found_units = receipt.units.iter().filter(is_found).cloned().collect();
 }

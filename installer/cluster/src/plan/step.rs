@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
-use crate::facts::{Facts, UnitFacts};
+use crate::facts::Facts;
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -70,7 +70,7 @@ impl HostPlan {
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
             Action::Set(_) => false,
-            Action::Start(start) => !facts.units.get(&start.unit).is_some_and(UnitFacts::is_running),
+            Action::Start(start) => !facts.is_running(&start.unit),
             _ => true,
         };
         let waits = self.steps.iter().filter(is_certain).map(|step| match &step.action {

@@ -4,8 +4,8 @@ use camino::Utf8Path;
 
 use super::{Action, Payload, Reload, SetSystem, Step, UnsetSystem};
 use crate::desired::{DesiredHost, MODULES_FILE, SystemSetting};
-use crate::facts::{Effect, Facts, UnitFacts};
-use model::{HostPath, UnitName};
+use crate::facts::{Effect, Facts};
+use model::HostPath;
 
 /// The desired state without files that do not apply to this kind of host. The file for a unit that was stopped stays,
 /// because the unit needs it at its next start.
@@ -13,21 +13,17 @@ pub(super) fn applicable(desired: &DesiredHost, facts: &Facts) -> DesiredHost {
     let mut desired = desired.clone();
     desired.files.retain(|path, file| {
         let loads_modules = path.as_str() != MODULES_FILE || !facts.system.container;
-        let is_used = |unit| is_running(unit, facts) || facts.files.contains_key(path);
+        let is_used = |unit| facts.is_running(unit) || facts.files.contains_key(path);
         loads_modules && file.only_with.as_ref().is_none_or(is_used)
     });
     desired
-}
-
-fn is_running(unit: &UnitName, facts: &Facts) -> bool {
-    facts.units.get(unit).is_some_and(UnitFacts::is_running)
 }
 
 /// The units of the operating system that must be reloaded because of a changed file.
 pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     for (path, file) in &desired.files {
-        let Some(unit) = file.only_with.as_ref().filter(|unit| is_running(unit, facts)) else { continue };
+        let Some(unit) = file.only_with.as_ref().filter(|unit| facts.is_running(unit)) else { continue };
         let written = files.iter().any(|step| match &step.action {
             Action::WriteFile(file) => file.path == *path,
             Action::RemoveFile(file) => file.path == *path,

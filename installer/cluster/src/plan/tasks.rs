@@ -4,7 +4,7 @@ use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Start, Step, identity};
 use crate::components::{self, ServiceOnHost};
 use crate::desired::{DesiredHost, ManagedUnit, Tasks};
-use crate::facts::{Facts, UnitFacts};
+use crate::facts::Facts;
 use crate::inventory;
 use crate::resolve::Cluster;
 use model::diagnostic::few;
@@ -21,7 +21,7 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
     let stopped: Vec<&ManagedUnit> = desired.left.iter().filter(is_stopped).collect();
     for unit in desired.units.iter().chain(stopped) {
         let Some(tasks) = &unit.tasks else { continue };
-        if facts.units.get(&unit.name).is_some_and(UnitFacts::is_running) {
+        if facts.is_running(&unit.name) {
             of_unit(&ServiceOnHost { cluster, desired, unit }, tasks, facts, &mut steps);
         } else {
             of_stopped_unit(unit, tasks, facts, &mut steps);

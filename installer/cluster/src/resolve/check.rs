@@ -77,7 +77,7 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, mistakes: &mut 
             && !cluster.provided.contains(cluster.in_place_of(package))
     };
     let (mut lacking, mut roles) = (BTreeSet::new(), Vec::new());
-    for role in cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some()) {
+    for role in cluster.roles.iter().filter(|role| cluster.has(role.name.as_str())) {
         for package in role.packages.iter().filter(is_lacking) {
             lacking.insert(package.as_str());
             roles.push(role.name.as_str());
@@ -101,11 +101,8 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, mistakes: &mut 
 pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) -> Mistakes {
     let mut notes = Mistakes::new();
     // A misspelt role may be the one that others need, so nothing more is reported.
-    let all_known = inventory
-        .hosts
-        .iter()
-        .flat_map(|host| &host.roles)
-        .all(|name| cluster.roles.get(name.as_str()).is_some());
+    let is_known = |name: &Spanned<RoleName>| cluster.roles.get(name.as_str()).is_some();
+    let all_known = inventory.hosts.iter().flat_map(|host| &host.roles).all(is_known);
     let conflicts = Conflicts::new(cluster, inventory);
     let placed = cluster.hosts.iter().flat_map(|host| &host.roles).map(|role| &role.value).collect();
     // The last host without a mistake: others like it have none either.
@@ -131,7 +128,7 @@ pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut
         }
         mistakes.extend(lacking.roles.into_iter().map(|(needed, roles)| lacks(cluster, needed, &roles)));
         // The variables of an unknown role are unknown, too.
-        if asked.roles.iter().all(|role| cluster.roles.get(role.as_str()).is_some()) {
+        if asked.roles.iter().all(is_known) {
             attributes(cluster, host, asked, mistakes);
         }
         ports(cluster, host, mistakes);

@@ -88,7 +88,7 @@ fn in_texts(value: &Value, only_urls: bool) -> Vec<(IpAddr, &Place)> {
 /// Networks of containers that are reserved, overlap with each other, or have hosts of the inventory in them. The other networks
 /// of hosts are known only from their facts, which the check `ip-pool` compares.
 pub(super) fn networks(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) {
-    let is_placed = |role: &&Role| cluster.with_role(role.name.as_str()).next().is_some();
+    let is_placed = |role: &&Role| cluster.has(role.name.as_str());
     let requires = cluster.roles.iter().filter(is_placed).flat_map(|role| &role.requires);
     let written =
         |var: &VarName| inventory.vars.iter().find(|(name, _)| name.value == *var).map(|(_, value)| value);
@@ -159,8 +159,8 @@ fn resources<'a>(
     cluster: &'a Cluster,
     host: &'a ClusterHost,
 ) -> impl Iterator<Item = (&'a VarName, &'a Map<String, Json>)> {
-    let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-    let tables = roles.flat_map(|role| &role.vars).filter(|(_, var)| var.kind == VarKind::Resources);
+    let tables =
+        cluster.roles_of(host).flat_map(|role| &role.vars).filter(|(_, var)| var.kind == VarKind::Resources);
     tables.filter_map(|(var, _)| Some((var, host.vars.get(var)?.as_object()?)))
 }
 
@@ -233,10 +233,7 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mista
                         .help(format!("leave the ports of `{name}` out of `{other}`")),
                 );
             }
-            let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-            let taken = roles.flat_map(|role| role.ports.iter().map(move |port| (role, port)));
-            let taken = taken.filter_map(|(role, port)| Some((host.ports(&port.port)?, role, port)));
-            let taken: Vec<_> = taken.filter(|(ports, ..)| overlaps(ports)).collect();
+            let taken: Vec<_> = cluster.ports_of(host).filter(|(ports, ..)| overlaps(ports)).collect();
             if !taken.is_empty() {
                 let offer = host.place_of(cluster, var, name).filter(|_| entries.contains_key(*name));
                 // The default offer has no place, and the port that was moved into it has.
@@ -261,28 +258,18 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mista
 /// Folders that are emptied at boot or regularly, or that are not on a disk.
 const FLEETING: [&str; 6] = ["/tmp", "/var/tmp", "/run", "/var/run", "/dev", "/proc"];
 
-fn written<'a>(cluster: &'a Cluster, host: &'a ClusterHost, var: Option<&'a VarName>) -> Option<&'a Value> {
-    host.written(cluster, var?)
-}
-
 /// Refuses data folders that are not permanent, and data folders inside one another.
 pub(super) fn folders(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mistakes) {
-    let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
+    let roles = cluster.roles_of(host);
     let mut seen: Vec<(HostPath, Option<&VarName>, &Role)> = Vec::new();
     for (role, folder) in roles.flat_map(|role| role.data.iter().map(move |folder| (role, folder))) {
-        let (path, var) = match &folder.value {
-            PathRef::Path(path) => (Some(path.clone()), None),
-            PathRef::Var(var) => {
-                (host.vars.get(var).and_then(|path| path.as_str()?.parse::<HostPath>().ok()), Some(var))
-            }
-        };
-        let Some(path) = path else { continue };
+        let Some(path) = host.folder(folder) else { continue };
+        let var = if let PathRef::Var(var) = &folder.value { Some(var) } else { None };
+        let written = var.and_then(|var| host.written(cluster, var));
         let is_in = |path: &HostPath, of: &str| {
             path.as_str().strip_prefix(of).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        if let Some(value) =
-            written(cluster, host, var).filter(|_| FLEETING.iter().any(|of| is_in(&path, of)))
-        {
+        if let Some(value) = written.filter(|_| FLEETING.iter().any(|of| is_in(&path, of))) {
             let message =
                 format!("`{}` would keep its data in {path}, which is emptied by and by", role.name);
             mistakes.push(
@@ -293,8 +280,7 @@ pub(super) fn folders(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mist
         // Logs may be directly in the folder for logs.
         let mut below = SYSTEM.iter().filter_map(|of| of.strip_prefix(path.as_str().trim_end_matches('/')));
         let has_system = below.any(|rest| rest.is_empty() || rest.starts_with('/'));
-        if let Some(value) = written(cluster, host, var).filter(|_| has_system && path.as_str() != "/var/log")
-        {
+        if let Some(value) = written.filter(|_| has_system && path.as_str() != "/var/log") {
             let message =
                 format!("`{}` would keep its data in {path}, which belongs to the system", role.name);
             mistakes.push(
@@ -307,7 +293,7 @@ pub(super) fn folders(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mist
             .filter(|(_, _, other)| other.name != role.name)
             .find(|(other, _, _)| is_in(&path, other.as_str()) || is_in(other, path.as_str()));
         if let Some((inside, of, other)) = other
-            && let Some(value) = written(cluster, host, var).or_else(|| written(cluster, host, *of))
+            && let Some(value) = written.or_else(|| host.written(cluster, (*of)?))
         {
             let message = match inside == &path {
                 true => format!("`{}` and `{}` would both keep their data in {path}", other.name, role.name),

@@ -43,7 +43,7 @@ impl<'a> Conflicts<'a> {
 
     /// Adds those of a host.
     pub(super) fn check(&self, host: &'a ClusterHost, mistakes: &mut Mistakes) {
-        let roles = host.roles.iter().filter_map(|name| self.cluster.roles.get(name.as_str()));
+        let roles = self.cluster.roles_of(host);
         for (role, conflict) in roles.flat_map(|role| role.conflicts.iter().map(move |one| (role, one))) {
             let mut settings = conflict.at.iter().map(|setting| &setting.value);
             let Some(place) = settings.clone().find_map(|setting| self.place(host, setting)) else {
@@ -88,12 +88,10 @@ impl<'a> Conflicts<'a> {
     }
 
     fn context<'b>(&'b self, host: &'b ClusterHost, role: &'b Role, conflict: &'b Conflict) -> Context<'b> {
-        let roles = host.roles.iter().filter(|_| conflict.has_ports);
-        let roles = roles.filter_map(|name| self.cluster.roles.get(name.as_str()));
-        let ports = roles.flat_map(|role| role.ports.iter().map(move |port| (role, port)));
-        let ports = ports.filter(|(_, port)| port.protocol == Protocol::Tcp).filter_map(|(role, port)| {
-            Some((host.ports(&port.port)?.only()?.to_string(), role.name.as_str()))
-        });
+        let ports = self.cluster.ports_of(host).take_while(|_| conflict.has_ports);
+        let ports = ports.filter(|(.., port)| port.protocol == Protocol::Tcp);
+        let ports =
+            ports.filter_map(|(ports, role, _)| Some((ports.only()?.to_string(), role.name.as_str())));
         let offered = conflict.has_offered.then(|| collisions::offered(self.cluster, host));
         Context {
             containerizers: &host.containerizers,

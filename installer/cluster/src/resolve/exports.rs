@@ -33,8 +33,7 @@ pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, mistakes: &mut Mistake
         &Shared::new("ensembles", &cluster.ensembles),
     ];
     for role in roles.in_order() {
-        let placed =
-            cluster.with_role(role.name.as_str()).next().is_some() || cluster.is_external(role.name.as_str());
+        let placed = cluster.has(role.name.as_str()) || cluster.is_external(role.name.as_str());
         for (name, export) in &role.exports {
             let mut render = |context: &Context<'_>| match placed {
                 true => export.template.render_beside(context, &beside).unwrap_or_else(|mistake| {

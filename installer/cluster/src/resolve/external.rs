@@ -92,7 +92,7 @@ fn loopback(external: &External) -> Option<Mistake> {
 fn missing_certificate(role: &Role, external: &External, cluster: &Cluster) -> Option<Mistake> {
     let needs_one = |client: &&Role| {
         client.needs.iter().any(|need| need.role.value == role.name && need.client_certificate)
-            && cluster.with_role(client.name.as_str()).next().is_some()
+            && cluster.has(client.name.as_str())
     };
     let client =
         cluster.roles.iter().find(needs_one).filter(|_| external.tls && external.client.is_none())?;

@@ -40,9 +40,9 @@ use crate::drafts::Drafts;
 use crate::inventory::{Candidate, Inventory, Rollout, Selector, SelectorError, Ssh, Vars};
 use crate::receipt::Origin;
 use crate::release::Packages;
-use crate::roles::{Catalogue, PathRef};
+use crate::roles::{Catalogue, PathRef, Role, RolePort};
 use model::diagnostic::{Kind, Mistakes, Place, Spanned, Value};
-use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, RoleName, VarName};
+use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, PortRange, RoleName, VarName};
 
 /// The resolved cluster.
 #[derive(Debug, Clone)]
@@ -147,20 +147,16 @@ impl Cluster {
 
     /// Those of a host's roles that no other of its roles includes. They describe the host in the fewest words.
     pub fn top_roles(&self, host: &ClusterHost) -> Vec<RoleName> {
-        let roles = host.roles.iter().filter_map(|name| self.roles.get(name.as_str()));
         let included: BTreeSet<&RoleName> =
-            roles.flat_map(|role| &role.includes).map(|include| &include.role.value).collect();
+            self.roles_of(host).flat_map(|role| &role.includes).map(|include| &include.role.value).collect();
         host.roles.iter().map(|role| &role.value).filter(|role| !included.contains(role)).cloned().collect()
     }
 
     /// The data folders of a host's services, without duplicates. Variables that are set to a system folder are
     /// ignored.
     pub fn data_folders(&self, host: &ClusterHost) -> Vec<HostPath> {
-        let roles = host.roles.iter().filter_map(|name| self.roles.get(name.as_str()));
-        let folders = roles.flat_map(|role| &role.data).filter_map(|folder| match &folder.value {
-            PathRef::Path(path) => Some(path.clone()),
-            PathRef::Var(name) => host.vars.get(name)?.as_str()?.parse().ok(),
-        });
+        let folders =
+            self.roles_of(host).flat_map(|role| &role.data).filter_map(|folder| host.folder(folder));
         let mut folders: Vec<HostPath> =
             folders.filter(|path| path.as_str().split('/').count() > 2).collect();
         folders.retain(|path| !SYSTEM.contains(&path.as_str()));
@@ -246,6 +242,14 @@ impl ClusterHost {
         })
     }
 
+    /// A data folder of a role on this host.
+    fn folder(&self, folder: &PathRef) -> Option<HostPath> {
+        match folder {
+            PathRef::Path(path) => Some(path.clone()),
+            PathRef::Var(name) => self.vars.get(name)?.as_str()?.parse().ok(),
+        }
+    }
+
     /// Whether it has the role.
     pub fn has(&self, role: &str) -> bool {
         self.roles.iter().any(|has| has.as_str() == role)
@@ -299,6 +303,25 @@ impl Cluster {
     /// The hosts with the role, in the order of the inventory.
     pub fn with_role(&self, role: &str) -> impl Iterator<Item = &ClusterHost> {
         self.hosts.iter().filter(move |host| host.has(role))
+    }
+
+    /// Whether a host has the role.
+    pub fn has(&self, role: &str) -> bool {
+        self.with_role(role).next().is_some()
+    }
+
+    /// The roles of a host, each after those that it needs.
+    pub fn roles_of<'a>(&'a self, host: &'a ClusterHost) -> impl Iterator<Item = &'a Role> {
+        host.roles.iter().filter_map(|name| self.roles.get(name.as_str()))
+    }
+
+    /// The ports of a host's services, each with its role and its declaration.
+    pub fn ports_of<'a>(
+        &'a self,
+        host: &'a ClusterHost,
+    ) -> impl Iterator<Item = (PortRange, &'a Role, &'a RolePort)> {
+        let declared = self.roles_of(host).flat_map(|role| role.ports.iter().map(move |port| (role, port)));
+        declared.filter_map(|(role, port)| Some((host.ports(&port.port)?, role, port)))
     }
 
     /// The hosts that match a selector; included roles count.

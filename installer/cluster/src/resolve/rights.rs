@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Cluster, ClusterHost};
-use crate::roles::Role;
+use crate::roles::{Role, RoleRights};
 use model::KeyPattern;
 
 /// Users with the same rights in a service. A user is the common name of a certificate.
@@ -66,24 +66,13 @@ impl Cluster {
         groups.into_iter().map(rights).collect()
     }
 
-    fn rights_of<'a>(
-        &'a self,
-        host: &'a ClusterHost,
-    ) -> impl Iterator<Item = (&'a Role, &'a crate::roles::RoleRights)> {
-        let roles = host.roles.iter().filter_map(|name| self.roles.get(name.as_str()));
-        roles.flat_map(|role| role.rights.iter().map(move |rights| (role, rights)))
-    }
-
-    /// The services in which the host's programs store data below its host name.
-    fn stores_of<'a>(&'a self, host: &'a ClusterHost) -> impl Iterator<Item = &'a str> {
-        let named =
-            |rights: &&crate::roles::RoleRights| rights.write.iter().any(|key| key.as_str().contains(HOST));
-        self.rights_of(host).map(|(_, rights)| rights).filter(named).map(|rights| rights.role.as_str())
+    fn rights_of<'a>(&'a self, host: &'a ClusterHost) -> impl Iterator<Item = (&'a Role, &'a RoleRights)> {
+        self.roles_of(host).flat_map(|role| role.rights.iter().map(move |rights| (role, rights)))
     }
 
     /// Whether the host's programs store data below its host name, which must then be its own name in the inventory.
     pub(crate) fn needs_unique_name(&self, host: &ClusterHost) -> bool {
-        self.stores_of(host).next().is_some()
+        self.rights_of(host).flat_map(|(_, rights)| &rights.write).any(|key| key.as_str().contains(HOST))
     }
 }
 

@@ -11,7 +11,7 @@ use model::diagnostic::{Mistake, Mistakes, list, suggestion};
 
 /// The mistakes in the settings that the inventory defines for the programs of a host, and the notes on them.
 pub(super) fn check(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mistakes, notes: &mut Mistakes) {
-    let roles = || host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
+    let roles = || cluster.roles_of(host);
     for (role, (var, variable)) in roles().flat_map(|role| role.vars.iter().map(move |var| (role, var))) {
         let settings: Vec<(&str, Cow<'_, Json>)> = match host.vars.get(var) {
             Some(Json::Object(table)) => {

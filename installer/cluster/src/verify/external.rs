@@ -25,8 +25,7 @@ fn all(cluster: &Cluster) -> impl Iterator<Item = (&Role, &Ensemble)> {
 /// Whether a host is among the first that use a service.
 fn asks(cluster: &Cluster, role: &Role, host: &ClusterHost) -> bool {
     let uses = |host: &&ClusterHost| {
-        let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-        roles.flat_map(|other| &other.needs).any(|need| {
+        cluster.roles_of(host).flat_map(|other| &other.needs).any(|need| {
             need.role.value == role.name
                 && need.on == Where::Cluster
                 && applies(need.containerizer.as_ref(), &host.containerizers)

@@ -191,7 +191,7 @@ impl Run<'_> {
             if is_healthy(host) {
                 return;
             }
-            let ports = checks::service_ports(cluster, host.resolved);
+            let ports = cluster.ports_of(host.resolved).map(|(ports, ..)| ports).collect();
             let Ok(connected) = &mut host.connection else { return };
             match connected.host.facts(&FactsQuery { ports, ..FactsQuery::default() }) {
                 Ok(facts) => connected.facts.environment.listeners = facts.environment.listeners,

@@ -167,8 +167,7 @@ impl<'a> Origin<'a> {
 
 impl<'a> Work<'_, 'a> {
     fn run(&mut self) -> DesiredHost {
-        let roles: Vec<&'a Role> =
-            self.host.roles.iter().filter_map(|name| self.cluster.roles.get(name.as_str())).collect();
+        let roles: Vec<&'a Role> = self.cluster.roles_of(self.host).collect();
         let wanted = &self.host.containerizers;
         let mut packages: BTreeMap<&PackageName, Vec<RoleName>> = BTreeMap::new();
         let mut required = BTreeSet::new();
