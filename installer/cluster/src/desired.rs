@@ -84,6 +84,13 @@ pub struct FlagFolder {
     pub given_by: String,
 }
 
+impl FlagFolder {
+    /// Whether the file is directly in it.
+    pub(crate) fn contains(&self, file: &str) -> bool {
+        file.rsplit_once('/').is_some_and(|(folder, _)| folder == self.path.as_str())
+    }
+}
+
 impl DesiredHost {
     /// Has the host take packages from `mirrors`.
     pub fn set_mirrors(&mut self, mirrors: Mirrors) {

@@ -173,9 +173,7 @@ impl Receipt {
         self.blocks = union(self.blocks, &other.blocks);
         self.system = union(self.system, &other.system);
         self.keys.extend(other.keys.iter().cloned());
-        self.units.extend(
-            other.units.iter().filter(|unit| !self.units.contains(unit)).cloned().collect::<Vec<_>>(),
-        );
+        self.units = union(self.units, &other.units);
         self
     }
 

@@ -13,12 +13,9 @@ fn strays<'a>(subject: &'a Subject<'_>) -> impl Iterator<Item = Problem> + 'a {
         at(&subject.desired.files, path).is_some()
             || receipt.is_some_and(|receipt| at(&receipt.files, path).is_some())
     };
-    let is_in = |path: &str, folder: &FlagFolder| {
-        path.rsplit_once('/').is_some_and(|(of, _)| of == folder.path.as_str())
-    };
     let files = &subject.facts.environment.flag_files;
     subject.desired.flag_folders.iter().flat_map(move |folder| {
-        files.iter().filter(move |path| is_in(path, folder) && !is_known(path)).map(move |path| {
+        files.iter().filter(move |path| folder.contains(path) && !is_known(path)).map(move |path| {
             let FlagFolder { program, given_by, .. } = folder;
             let name = path.rsplit('/').next().unwrap_or_default();
             let is_flag = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-?".contains(c));

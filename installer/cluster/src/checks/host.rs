@@ -9,7 +9,7 @@ use crate::desired::SystemSetting;
 use crate::facts::{CACHE_DIR, Facts, ModuleState, STATE_DIR};
 use crate::plan::{Action, PackageChange, PlanError};
 use model::diagnostic::{commas, few};
-use model::{Digest, KeyKind};
+use model::{Digest, HostPath, KeyKind};
 
 /// The space in bytes that must remain free after an installation, for rpm's database and the services' first files.
 const RESERVE: u64 = 64 << 20;
@@ -66,12 +66,10 @@ pub(super) fn paths(input: &Input<'_>) -> Vec<Problem> {
 fn unwritable(subject: &Subject<'_>) -> Option<Problem> {
     let plan = subject.plan.ok().filter(|plan| plan.changes() > 0)?;
     let changed = plan.steps.iter().filter_map(|step| match &step.action {
-        Action::WriteFile(file) => Some(file.path.as_str()),
         Action::WriteBlock(block) => Some(block.path.as_str()),
-        Action::RemoveFile(file) => Some(file.path.as_str()),
         Action::Packages(_) => Some("/usr"),
         Action::Upload(_) => Some(CACHE_DIR),
-        _ => None,
+        _ => step.file().map(HostPath::as_str),
     });
     let Facts { environment, free, .. } = subject.facts;
     // A file that is a mount point cannot be replaced by renaming another.

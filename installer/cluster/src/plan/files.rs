@@ -21,14 +21,10 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
     let left_behind = facts.receipt.iter().flat_map(|receipt| &receipt.files);
     for (path, written) in left_behind.filter(|(path, _)| !desired.files.contains_key(*path)) {
         if let Some(now) = facts.files.get(path) {
-            let (path, backup) = (path.clone(), now.digest != Some(*written));
-            let action = Action::RemoveFile(RemoveFile {
-                path,
-                backup,
-                held_by: Payload::default(),
-                restarts: Payload::default(),
-            });
-            steps.push(Step::new(action, "no role of this host requires it any more"));
+            steps.push(Step::new(
+                removal(path, now.digest != Some(*written)),
+                "no role of this host requires it any more",
+            ));
         }
     }
     for (path, block) in &desired.blocks {
@@ -56,6 +52,12 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
         steps.push(Step::new(Action::RemoveBlock(block), "no role of this host requires it any more"));
     }
     Ok(steps)
+}
+
+/// The action that removes a file.
+pub(super) fn removal(path: &HostPath, backup: bool) -> Action {
+    let (held_by, restarts) = Default::default();
+    Action::RemoveFile(RemoveFile { path: path.clone(), backup, held_by, restarts })
 }
 
 fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<Step>, PlanError> {

@@ -39,7 +39,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     let (Some(first), Some(mut last), false) = (first, last, kept.is_empty() || within.is_zero()) else {
         return plan;
     };
-    let HostPlan { host, mut steps, unhealthy } = plan;
+    let HostPlan { host, steps, unhealthy } = plan;
     let names = few(&kept);
     // Only units that nothing waits for: the others keep their place in the order across hosts.
     let units = desired.units.iter().filter(|unit| {
@@ -48,8 +48,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     });
     let units: Vec<UnitName> = units.map(|unit| unit.name.clone()).collect();
     let is_theirs = |step: &Step| step.action.starts_unit().is_some_and(|unit| units.contains(unit));
-    let (theirs, others): (Vec<Step>, Vec<Step>) = steps.drain(..).partition(is_theirs);
-    steps = others;
+    let (theirs, mut steps): (Vec<Step>, Vec<Step>) = steps.into_iter().partition(is_theirs);
     if !theirs.is_empty() {
         // Behind all steps that are not of units: members that leave an ensemble are waited for before them.
         let is_first = |step: &Step| step.action.starts_unit().is_none();

@@ -1,8 +1,10 @@
 //! Plans the identity changes of services that refuse to start with another identity than their stored one.
 
-use super::{Action, FileChange, Payload, RemoveFile, Step};
+use super::files::removal;
+use super::{Action, FileChange, Step};
 use crate::desired::{DesiredHost, Identity};
 use crate::facts::Facts;
+use model::HostPath;
 
 /// The steps that delete the stored identity of services whose configured identity changes with `files`.
 ///
@@ -16,22 +18,12 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec
         if facts.units.get(&unit.name).is_none_or(|now| now.load == "not-found") {
             continue;
         }
-        let changed = changes(files, identity);
+        let changed = changes(files, identity).join(", ");
         if !changed.is_empty() {
-            let path = identity.kept_in.clone();
-            let action = Action::RemoveFile(RemoveFile {
-                path,
-                backup: false,
-                held_by: Payload::default(),
-                restarts: Payload::default(),
-            });
-            steps.push(Step::new(
-                action,
-                format!(
-                    "the service would refuse to start with another {}, so it gets a new identity",
-                    changed.join(", ")
-                ),
-            ));
+            let reason = format!(
+                "the service would refuse to start with another {changed}, so it gets a new identity"
+            );
+            steps.push(Step::new(removal(&identity.kept_in, false), reason));
         }
     }
     steps
@@ -54,9 +46,7 @@ pub(super) fn changed<'s, 'f>(
 ) -> Vec<&'s str> {
     let paths = steps.iter().filter_map(|step| match &step.action {
         Action::WriteFile(file) if file.change == FileChange::Attributes => None,
-        Action::WriteFile(file) => Some(file.path.as_str()),
-        Action::RemoveFile(file) => Some(file.path.as_str()),
-        _ => None,
+        _ => step.file().map(HostPath::as_str),
     });
     paths.filter(|path| is_listed(path, files.clone())).collect()
 }

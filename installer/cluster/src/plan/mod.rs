@@ -81,16 +81,20 @@ pub fn plan(
     Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }
 
+/// The files that the steps write or remove, each with the unit whose restart it waits for.
+fn holders(steps: &mut [Step]) -> impl Iterator<Item = (&HostPath, &mut Payload<UnitName>)> {
+    steps.iter_mut().filter_map(|step| match &mut step.action {
+        Action::WriteFile(file) => Some((&file.path, &mut file.held_by)),
+        Action::RemoveFile(file) => Some((&file.path, &mut file.held_by)),
+        _ => None,
+    })
+}
+
 /// Has files wait for the restart of the unit that reads them, where that is required: lists of members, and what a service needs
 /// to know its tasks, which are moved before.
 fn hold(written: &mut [Step], desired: &DesiredHost, restarts: &[Step]) {
     let is_restarted = |unit: &&ManagedUnit| restarts.iter().any(|step| tasks::restarts(step, &unit.name));
-    for step in written {
-        let (path, held_by) = match &mut step.action {
-            Action::WriteFile(file) => (&file.path, &mut file.held_by),
-            Action::RemoveFile(file) => (&file.path, &mut file.held_by),
-            _ => continue,
-        };
+    for (path, held_by) in holders(written) {
         let waits = desired.files.get(path).is_some_and(|file| file.waits_for_restart);
         let holds = |unit: &&ManagedUnit| {
             let is_identity = |identity: &Identity| {
@@ -135,16 +139,8 @@ fn hold_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredHo
 
 /// Has the options of programs wait as long as the programs: the old version may not know those of the new one.
 fn hold_flags(written: &mut [Step], desired: &DesiredHost, first: &ManagedUnit) {
-    let is_flag = |path: &HostPath| {
-        let mut folders = desired.flag_folders.iter().map(|folder| folder.path.as_str());
-        path.as_str().rsplit_once('/').is_some_and(|(of, _)| folders.any(|folder| folder == of))
-    };
-    for step in written {
-        let (path, held_by) = match &mut step.action {
-            Action::WriteFile(file) => (&file.path, &mut file.held_by),
-            Action::RemoveFile(file) => (&file.path, &mut file.held_by),
-            _ => continue,
-        };
+    let is_flag = |path: &HostPath| desired.flag_folders.iter().any(|folder| folder.contains(path.as_str()));
+    for (path, held_by) in holders(written) {
         // Those of the agent's identity wait for the agent itself.
         if is_flag(path) && held_by.get().is_err() {
             *held_by = Payload::new(first.name.clone());

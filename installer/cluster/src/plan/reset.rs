@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use super::files::removal;
 use super::units::is_unit_file;
 use super::{
     Action, Forget, HostPlan, PackageChange, Packages, Payload, PurgeData, ReloadSystemd, RemoveBlock,
@@ -106,14 +107,13 @@ fn files(receipt: &Receipt, facts: &Facts) -> Vec<Step> {
         now.is_none_or(|now| receipt.files.get(path) != Some(&now))
     };
     let remove = |path: &HostPath| {
-        let (path, backup) = (path.clone(), is_edited(path));
+        let backup = is_edited(path);
         let reason = if backup {
             "an earlier run wrote it, and it was changed since"
         } else {
             "an earlier run wrote it"
         };
-        let file = RemoveFile { path, backup, held_by: Payload::default(), restarts: Payload::default() };
-        Step::new(Action::RemoveFile(file), reason)
+        Step::new(removal(path, backup), reason)
     };
     let restore = |path: &HostPath| {
         let file = RestoreFile { path: path.clone(), backup: is_edited(path) };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use model::diagnostic::beginning;
-use model::{HostName, UnitName};
+use model::{HostName, HostPath, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -120,6 +120,15 @@ impl Step {
     /// An action with the reason for it.
     pub fn new(action: Action, reason: impl Into<String>) -> Self {
         Self { action, reason: beginning(reason) }
+    }
+
+    /// The file that it writes or removes.
+    pub(crate) fn file(&self) -> Option<&HostPath> {
+        match &self.action {
+            Action::WriteFile(file) => Some(&file.path),
+            Action::RemoveFile(file) => Some(&file.path),
+            _ => None,
+        }
     }
 }
 

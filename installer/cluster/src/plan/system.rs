@@ -24,11 +24,7 @@ pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> V
     let mut steps: Vec<Step> = Vec::new();
     for (path, file) in &desired.files {
         let Some(unit) = file.only_with.as_ref().filter(|unit| facts.is_running(unit)) else { continue };
-        let written = files.iter().any(|step| match &step.action {
-            Action::WriteFile(file) => file.path == *path,
-            Action::RemoveFile(file) => file.path == *path,
-            _ => false,
-        });
+        let written = files.iter().any(|step| step.file() == Some(path));
         let reason = match (written, facts.pending.contains(unit)) {
             (true, _) => format!("{path} changes"),
             (false, true) => "an interrupted run did not complete it".to_owned(),

@@ -103,21 +103,14 @@ fn of_unit(
         }
     }
     if !now.is_some_and(UnitFacts::is_enabled) {
-        let reason = match now {
-            Some(now) if now.load != "not-found" => format!("it is {}", known(&now.enabled)),
-            _ => "it is new".to_owned(),
-        };
-        step(Action::Enable(Enable { unit: name() }), reason);
+        step(Action::Enable(Enable { unit: name() }), state(now, |now| &now.enabled));
     }
     let first = first_start(unit, facts);
     // systemd is starting some units again by itself: these only need to be started if they may have read old files.
     let up = now.filter(|now| (now.is_running() || now.is_starting()) && first.is_none());
     let started = match up {
         None => {
-            let mut reason = match now {
-                Some(now) if now.load != "not-found" => format!("it is {}", known(&now.active)),
-                _ => "it is new".to_owned(),
-            };
+            let mut reason = state(now, |now| &now.active);
             if let Some(first) = first.filter(|first| !first.joins.is_empty()) {
                 reason = format!("{reason}, and joins {}", commas(&first.joins));
             }
@@ -214,11 +207,7 @@ fn other_image(unit: &ManagedUnit, facts: &Facts) -> Option<String> {
 
 /// The step that reloads systemd's unit files before units are changed, if needed.
 fn reload(desired: &DesiredHost, facts: &Facts, packages: &[Step], files: &[Step]) -> Option<Step> {
-    let unit_file = files.iter().find_map(|step| match &step.action {
-        Action::WriteFile(file) => Some(&file.path).filter(|path| is_unit_file(path)),
-        Action::RemoveFile(file) => Some(&file.path).filter(|path| is_unit_file(path)),
-        _ => None,
-    });
+    let unit_file = files.iter().filter_map(Step::file).find(|path| is_unit_file(path));
     let waiting = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(|now| now.needs_reload);
     let reason = if let Some(path) = unit_file {
         format!("{path} changes")
@@ -256,6 +245,11 @@ fn defines(path: &HostPath, unit: &UnitName) -> bool {
             .any(|part| part == unit.as_str() || part.strip_suffix(".d") == Some(unit.as_str()))
 }
 
-fn known(word: &str) -> &str {
-    if word.is_empty() { "not known to systemd" } else { word }
+/// One of systemd's words about a unit, as a reason.
+fn state(now: Option<&UnitFacts>, word: fn(&UnitFacts) -> &str) -> String {
+    match now.filter(|now| now.load != "not-found").map(word) {
+        None => "it is new".to_owned(),
+        Some("") => "it is not known to systemd".to_owned(),
+        Some(word) => format!("it is {word}"),
+    }
 }
