@@ -8,7 +8,6 @@ use crate::data::Data;
 use crate::inventory::{Host, Inventory};
 use crate::roles::{
     Catalogue, Each, Need, PortRef, Protocol, Role, VarKind, Where, applies, unknown_containerizer,
-    unknown_role,
 };
 use model::diagnostic::{Mistake, Mistakes, Place, Spanned, list, suggestion};
 use model::{ContainerizerName, HostName, PackageName, PortRange, RoleName, VarName};
@@ -18,7 +17,7 @@ pub(super) fn names(inventory: &Inventory, roles: &Catalogue) -> Mistakes {
     let mut mistakes = Mistakes::new();
     for name in inventory.hosts.iter().flat_map(|host| &host.roles) {
         if roles.get(name.as_str()).is_none() {
-            mistakes.push(unknown_role(name, roles.names()));
+            mistakes.push(Mistake::unknown(&name.place, "role", name.as_str(), roles.names()));
         }
     }
     if inventory.containerizers.is_empty() && !inventory.incomplete {
@@ -61,8 +60,7 @@ pub fn check_release(inventory: &Inventory, data: &Data) -> Mistakes {
     if releases.is_empty() || release.is_empty() || releases.contains(&release.as_str()) {
         return Mistakes::new();
     }
-    let message = format!("unknown release `{}`", release.value);
-    Mistake::new(&release.place, message).help(suggestion(release, "releases", releases)).into()
+    Mistake::unknown(&release.place, "release", release, releases).into()
 }
 
 /// Checks that the release has the packages of the hosts' roles.

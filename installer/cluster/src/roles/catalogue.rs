@@ -134,9 +134,7 @@ impl Catalogue {
 
     /// The roles that `role` includes or needs.
     pub fn before<'a>(&'a self, role: &'a Role) -> impl Iterator<Item = &'a Role> {
-        let names = role.includes.iter().map(|include| &include.role);
-        let names: BTreeSet<&RoleName> =
-            names.chain(role.needs.iter().map(|need| &need.role)).map(|name| &name.value).collect();
+        let names: BTreeSet<&RoleName> = role.included_or_needed().map(|name| &name.value).collect();
         names.into_iter().filter_map(|name| self.get(name.as_str()))
     }
 
@@ -182,6 +180,7 @@ impl Catalogue {
             self.check_containerizers(role, &mut mistakes);
             mistakes.extend(references::check(&self.roles, role));
             self.check_variables(role, &mut mistakes);
+            self.check_uses(role, &mut mistakes);
         }
         if mistakes.is_empty() {
             self.check_cycles(&mut mistakes);
@@ -190,12 +189,9 @@ impl Catalogue {
     }
 
     fn check_names(&self, role: &Role, mistakes: &mut Mistakes) {
-        let mentioned = role.includes.iter().map(|include| &include.role);
-        let mentioned = mentioned.chain(role.needs.iter().map(|need| &need.role));
-        let mentioned = mentioned.chain(role.units.iter().flat_map(|unit| &unit.reads_roles));
-        for name in mentioned {
+        for name in role.included_or_needed().chain(role.units.iter().flat_map(|unit| &unit.reads_roles)) {
             if self.get(name.as_str()).is_none() {
-                mistakes.push(references::unknown_role(name, self.names()));
+                mistakes.push(Mistake::unknown(&name.place, "role", name.as_str(), self.names()));
             }
         }
     }
@@ -240,8 +236,7 @@ impl Catalogue {
         for Spanned { value, place } in role.conflicts.iter().flat_map(|conflict| &conflict.at) {
             if self.variable(value.var.as_str()).is_none() {
                 let names = self.variables().map(|(name, _)| name.as_str());
-                let help = suggestion(value.var.as_str(), "variables", names);
-                mistakes.push(Mistake::new(place, format!("unknown variable `{}`", value.var)).help(help));
+                mistakes.push(Mistake::unknown(place, "variable", value.var.as_str(), names));
             }
         }
         for (name, variable) in &role.vars {
@@ -258,18 +253,25 @@ impl Catalogue {
                 );
             }
         }
+    }
+
+    /// Checks that the role sees each variable that it names, and that the variable has a fitting type.
+    fn check_uses(&self, role: &Role, mistakes: &mut Mistakes) {
+        let misused = |name: &VarName, place: &Place, kinds: &[VarKind]| {
+            references::misused(name, place, kinds, self.visible(role).flat_map(|role| &role.vars))
+        };
         let asked = role.units.iter().flat_map(|unit| unit.health.iter().filter_map(RoleHealth::port));
         let asked = asked.map(|port| (port, [VarKind::Port].as_slice()));
         let opened =
             role.ports.iter().map(|port| (&port.port, [VarKind::Port, VarKind::PortRange].as_slice()));
         for (port, kinds) in asked.chain(opened) {
             if let PortRef::Var(name) = &port.value {
-                self.check_use(role, name, &port.place, kinds, mistakes);
+                mistakes.extend(misused(name, &port.place, kinds));
             }
         }
         for folder in &role.data {
             match &folder.value {
-                PathRef::Var(name) => self.check_use(role, name, &folder.place, &[VarKind::Path], mistakes),
+                PathRef::Var(name) => mistakes.extend(misused(name, &folder.place, &[VarKind::Path])),
                 // Purging one of these folders would delete the data of several services.
                 PathRef::Path(path) if path.as_str().split('/').count() < 4 => mistakes.push(
                     Mistake::new(&folder.place, format!("`{path}` is not a service's own folder"))
@@ -279,19 +281,19 @@ impl Catalogue {
             }
         }
         for identity in role.units.iter().filter_map(|unit| unit.identity.as_ref()) {
-            self.check_use(role, &identity.below, &identity.below.place, &[VarKind::Path], mistakes);
+            mistakes.extend(misused(&identity.below, &identity.below.place, &[VarKind::Path]));
         }
         for when in role.conditions() {
-            self.check_use(role, when, &when.place, &[VarKind::Bool], mistakes);
+            mistakes.extend(misused(when, &when.place, &[VarKind::Bool]));
         }
         for sysctl in &role.sysctls {
             if let SysctlValue::Var(name) = &sysctl.value.value {
-                self.check_use(role, name, &sysctl.value.place, &[VarKind::Integer], mistakes);
+                mistakes.extend(misused(name, &sysctl.value.place, &[VarKind::Integer]));
             }
         }
         for path in role.files.iter().map(|file| &file.path) {
             if let Some(name) = path.below() {
-                self.check_use(role, name, &path.place, &[VarKind::Path], mistakes);
+                mistakes.extend(misused(name, &path.place, &[VarKind::Path]));
             }
         }
         let of_files = role.files.iter().filter_map(|file| file.each.as_ref());
@@ -299,47 +301,16 @@ impl Catalogue {
         let of_flags = role.flag_folders.iter().map(|folder| (&folder.each.value, &folder.each.place));
         for (each, place) in of_files.chain(of_flags) {
             if let Each::Var(name) = each {
-                self.check_use(role, name, place, &VarKind::MAPS, mistakes);
+                mistakes.extend(misused(name, place, &VarKind::MAPS));
             }
         }
         for port in role.ensemble.iter().map(|ensemble| &ensemble.port).chain(&role.serves_uploads) {
             if let PortRef::Var(name) = &port.value {
-                self.check_use(role, name, &port.place, &[VarKind::Port], mistakes);
+                mistakes.extend(misused(name, &port.place, &[VarKind::Port]));
             }
         }
         if let Some(name) = role.ensemble.as_ref().and_then(|ensemble| ensemble.number.as_ref()) {
-            self.check_use(role, name, &name.place, &[VarKind::Integer], mistakes);
-        }
-    }
-
-    fn check_use(
-        &self,
-        role: &Role,
-        name: &VarName,
-        place: &Place,
-        kinds: &[VarKind],
-        mistakes: &mut Mistakes,
-    ) {
-        let visible: Vec<(&VarName, &Variable)> = self.visible(role).flat_map(|role| &role.vars).collect();
-        match visible.iter().find(|(known, _)| *known == name) {
-            None => {
-                let fitting = visible.iter().filter(|(_, variable)| kinds.contains(&variable.kind));
-                let names = fitting.map(|(name, _)| name.as_str());
-                mistakes.push(Mistake::new(place, format!("unknown variable `{name}`")).help(suggestion(
-                    name.as_str(),
-                    "variables that fit here",
-                    names,
-                )));
-            }
-            Some((_, variable)) if !kinds.contains(&variable.kind) => {
-                let word = kinds.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(" or ");
-                mistakes.push(
-                    Mistake::new(place, format!("`{name}` is not of the type {word}"))
-                        .also(&variable.place, "it is declared here")
-                        .help(format!("use a variable of the type {word}")),
-                );
-            }
-            Some(_) => {}
+            mistakes.extend(misused(name, &name.place, &[VarKind::Integer]));
         }
     }
 
@@ -362,8 +333,7 @@ impl Catalogue {
             return;
         }
         path.push(&role.name);
-        let next = role.includes.iter().map(|include| &include.role);
-        for name in next.chain(role.needs.iter().map(|need| &need.role)) {
+        for name in role.included_or_needed() {
             if let Some(start) = path.iter().position(|on_path| **on_path == name.value) {
                 let message = match &path[start..] {
                     [one] => format!("the role `{one}` needs itself"),
@@ -386,9 +356,5 @@ impl Catalogue {
 /// The mistake of an unknown containerizer.
 pub(crate) fn unknown_containerizer(name: &Spanned<ContainerizerName>, roles: &Catalogue) -> Mistake {
     let known = roles.containerizers().map(|known| known.name.as_str());
-    Mistake::new(&name.place, format!("unknown containerizer `{}`", name.value)).help(suggestion(
-        name.as_str(),
-        "containerizers",
-        known,
-    ))
+    Mistake::unknown(&name.place, "containerizer", name.as_str(), known)
 }

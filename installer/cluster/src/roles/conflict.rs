@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::port::variable;
 use crate::template::Template;
 use model::VarName;
 use model::diagnostic::{Mistake, Spanned};
@@ -72,7 +73,6 @@ impl TryFrom<String> for Setting {
 
     fn try_from(text: String) -> Result<Self, String> {
         let (var, key) = text.split_once('.').map_or((text.as_str(), None), |(var, key)| (var, Some(key)));
-        let var = var.parse().map_err(|error: model::NameError| error.to_string())?;
-        Ok(Self { var, key: key.map(str::to_owned) })
+        Ok(Self { var: variable(var)?, key: key.map(str::to_owned) })
     }
 }

@@ -167,6 +167,11 @@ pub fn applies(
 }
 
 impl Definition {
+    /// The roles that it includes, and those that it needs.
+    pub(super) fn included_or_needed(&self) -> impl Iterator<Item = &Spanned<RoleName>> {
+        self.includes.iter().map(|include| &include.role).chain(self.needs.iter().map(|need| &need.role))
+    }
+
     /// Checks for contradictions.
     pub(super) fn check(&self, document: &mut Document) {
         self.files.iter().for_each(|file| file.check(document));

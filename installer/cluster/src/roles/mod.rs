@@ -36,7 +36,6 @@ pub use flags::RoleFlagFolder;
 pub use kind::VarKind;
 pub use layout::{HostKind, RoleContainerizer, RoleLayout};
 pub use port::{Audience, PathRef, PortRef, Protocol, RolePort, TimeRef};
-pub(crate) use references::unknown_role;
 pub use rights::RoleRights;
 pub use system::{RoleLabel, RoleModule, RoleProtocol, RoleSysctl, SysctlValue};
 pub use unit::{RoleHealth, RoleIdentity, RoleImage, RoleSetting, RoleTasks, RoleUnit};
@@ -125,9 +124,7 @@ impl Role {
                 .into_iter()
                 .filter_map(|section| Conflict::new(section).map_err(|mistake| document.push(mistake)).ok());
             let conflicts = conflicts.collect();
-            let near = definition.includes.iter().map(|include| &include.role);
-            let near = near.chain(definition.needs.iter().map(|need| &need.role));
-            let near = near.map(|name| name.value.clone()).collect();
+            let near = definition.included_or_needed().map(|name| name.value.clone()).collect();
             Self { vars, exports, conflicts, near, place: source.place(0..0), name, definition }
         });
         (role, document.into_mistakes())

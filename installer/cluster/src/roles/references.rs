@@ -123,24 +123,19 @@ impl Check<'_> {
         }
     }
 
-    fn variables(&self) -> impl Iterator<Item = (&VarName, &Variable)> {
-        self.roles.values().flat_map(|role| &role.vars)
-    }
-
     fn fact(&mut self, name: &Spanned<FactName>) {
         let known = || {
             self.roles.values().flat_map(|role| &role.facts).map(|fact| fact.name.as_str()).chain(OF_HOSTS)
         };
         if known().all(|known| known != name.as_str()) {
-            let help = suggestion(name.as_str(), "facts", known());
-            self.mistakes
-                .push(Mistake::new(&name.place, format!("unknown fact `{}`", name.value)).help(help));
+            self.mistakes.push(Mistake::unknown(&name.place, "fact", name.as_str(), known()));
         }
     }
 
     fn role(&mut self, name: &Spanned<RoleName>) {
         if self.roles.get(&name.value).is_none() {
-            self.mistakes.push(unknown_role(name, self.roles.keys().map(RoleName::as_str)));
+            let known = self.roles.keys().map(RoleName::as_str);
+            self.mistakes.push(Mistake::unknown(&name.place, "role", name.as_str(), known));
         }
     }
 
@@ -157,35 +152,29 @@ impl Check<'_> {
 
     /// Checks the name of a variable of any role, since a role may refer to other roles on the same host.
     fn var(&mut self, name: &VarName, place: &Place, kinds: &[VarKind]) {
-        let fits = |kind: &VarKind| kinds.contains(kind);
-        let mistake = match self.variables().find(|(known, _)| *known == name).map(|(_, variable)| variable) {
-            Some(variable) if fits(&variable.kind) => return,
-            Some(variable) => {
-                let word = kinds.iter().map(|kind| kind.word());
-                let word = word.collect::<Vec<_>>().join(" or ");
-                Mistake::new(place, format!("`{name}` is not of the type {word}"))
-                    .also(&variable.place, "it is declared here")
-                    .help(format!("use a variable of the type {word}"))
-            }
-            None => {
-                let names = self.variables().filter(|(_, variable)| fits(&variable.kind));
-                let help = suggestion(
-                    name.as_str(),
-                    "variables that fit here",
-                    names.map(|(name, _)| name.as_str()),
-                );
-                Mistake::new(place, format!("unknown variable `{name}`")).help(help)
-            }
-        };
-        self.mistakes.push(mistake);
+        let all = self.roles.values().flat_map(|role| &role.vars);
+        self.mistakes.extend(misused(name, place, kinds, all));
     }
 }
 
-/// The mistake of an unknown role.
-pub(crate) fn unknown_role<'a>(name: &Spanned<RoleName>, roles: impl Iterator<Item = &'a str>) -> Mistake {
-    Mistake::new(&name.place, format!("unknown role `{}`", name.value)).help(suggestion(
-        name.as_str(),
-        "roles",
-        roles,
-    ))
+/// The mistake of naming a variable that is not among the `known` ones, or has none of these types.
+pub(super) fn misused<'a>(
+    name: &VarName,
+    place: &Place,
+    kinds: &[VarKind],
+    known: impl Iterator<Item = (&'a VarName, &'a Variable)>,
+) -> Option<Mistake> {
+    let known: Vec<_> = known.collect();
+    let Some((_, variable)) = known.iter().find(|(known, _)| *known == name) else {
+        let fitting = known.iter().filter(|(_, variable)| kinds.contains(&variable.kind));
+        let help =
+            suggestion(name.as_str(), "variables that fit here", fitting.map(|(name, _)| name.as_str()));
+        return Some(Mistake::new(place, format!("unknown variable `{name}`")).help(help));
+    };
+    (!kinds.contains(&variable.kind)).then(|| {
+        let word = kinds.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(" or ");
+        Mistake::new(place, format!("`{name}` is not of the type {word}"))
+            .also(&variable.place, "it is declared here")
+            .help(format!("use a variable of the type {word}"))
+    })
 }

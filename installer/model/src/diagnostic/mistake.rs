@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::Place;
+use super::words::suggestion;
 
 /// A mistake in a file: its place, the cause, and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,6 +33,20 @@ impl Mistake {
     /// The mistake `message` at `place`.
     pub fn new(place: &Place, message: impl Into<String>) -> Self {
         Self { place: place.clone(), message: message.into(), label: None, help: None, related: Vec::new() }
+    }
+
+    /// The mistake of a name that is not among the `known` ones of its `kind`, with a suggestion.
+    pub fn unknown<'a>(
+        place: &Place,
+        kind: &str,
+        name: &str,
+        known: impl IntoIterator<Item = &'a str>,
+    ) -> Self {
+        Self::new(place, format!("unknown {kind} `{name}`")).help(suggestion(
+            name,
+            &format!("{kind}s"),
+            known,
+        ))
     }
 
     /// Adds the remedy.
@@ -158,13 +173,7 @@ impl From<Mistake> for Mistakes {
 
 impl fmt::Display for Mistakes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, mistake) in self.0.iter().enumerate() {
-            if index > 0 {
-                f.write_str("\n")?;
-            }
-            write!(f, "{mistake}")?;
-        }
-        Ok(())
+        f.write_str(&self.iter().map(Mistake::to_string).collect::<Vec<_>>().join("\n"))
     }
 }
 
