@@ -53,7 +53,7 @@ fn config(host: &ClusterHost) -> Option<Question> {
 }
 
 fn get(host: &ClusterHost, role: &str, port: &str, path: &str) -> Option<Question> {
-    let port = u16::try_from(host.vars.get(port)?.as_u64()?).ok().filter(|_| host.has(role))?;
+    let port = host.port(port).filter(|_| host.has(role))?;
     Some(Question::Http(HttpRequest::get(host.interface(), port, path)))
 }
 
@@ -69,12 +69,8 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
     let Some(apps) = apps else {
         return skipped("no Marathon that was asked says which there are".to_owned());
     };
-    let groups: Vec<&str> = host
-        .vars
-        .get("marathon_lb_groups")
-        .and_then(Value::as_array)
-        .map(|groups| groups.iter().filter_map(Value::as_str).collect())
-        .unwrap_or_default();
+    let groups = host.vars.get("marathon_lb_groups").and_then(Value::as_array);
+    let groups: Vec<&str> = groups.into_iter().flatten().filter_map(Value::as_str).collect();
     let wanted: Vec<&Value> =
         apps["apps"].as_array().into_iter().flatten().filter(|app| is_served(app, &groups)).collect();
     if wanted.is_empty() {

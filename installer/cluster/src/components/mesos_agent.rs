@@ -22,7 +22,6 @@ use super::{Component, OnHost, Procedure, ServiceOnHost, Stop};
 use crate::apps::api::{AppState, Call};
 use crate::desired::{HealthCheck, Probe};
 use crate::facts::{Answer, HttpRequest, Question, json};
-use crate::resolve::ClusterHost;
 use model::diagnostic::{beginning, few, write_duration};
 use model::{HostName, UnitName};
 
@@ -57,7 +56,7 @@ impl Component for MesosAgent {
         };
         let agent = HealthCheck { probe, ..health.clone() };
         let masters = cluster.with_role("mesos-master");
-        let masters = masters.filter_map(|host| Some((host.address, port(host, "mesos_master_port")?)));
+        let masters = masters.filter_map(|host| Some((host.address, host.port("mesos_master_port")?)));
         let masters: Vec<(IpAddr, u16)> = masters.collect();
         // A master that has lost the role leads until it stops, after the agent on the same host.
         let own_master = masters.first().map(|(_, port)| (agent.address, *port));
@@ -67,7 +66,7 @@ impl Component for MesosAgent {
             Question::of_health(&HealthCheck { address, port, probe: agent.probe.clone() })
         });
         let marathons = cluster.with_role("marathon").filter_map(|marathon| {
-            let port = self::port(marathon, "marathon_port")?;
+            let port = marathon.port("marathon_port")?;
             Some((marathon.name.clone(), HttpRequest::get(marathon.interface(), port, "/")))
         });
         Some(Arc::new(Move {
@@ -80,10 +79,6 @@ impl Component for MesosAgent {
             agent: Question::of_health(&agent),
         }))
     }
-}
-
-fn port(host: &ClusterHost, var: &str) -> Option<u16> {
-    u16::try_from(host.vars.get(var)?.as_u64()?).ok()
 }
 
 /// Moves the tasks of one agent.

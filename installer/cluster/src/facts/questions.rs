@@ -196,10 +196,7 @@ impl Question {
 
     /// The script's records for all questions, numbered from 0.
     pub(super) fn records(questions: &[Self]) -> String {
-        questions.iter().enumerate().fold(String::new(), |mut text, (id, question)| {
-            let _ = write!(text, "{}", question.record(id));
-            text
-        })
+        questions.iter().enumerate().map(|(id, question)| question.record(id)).collect()
     }
 
     /// The time limit of all questions together.

@@ -343,6 +343,11 @@ impl ClusterHost {
         self.written(cluster, var).map(|value| (var, &value.place))
     }
 
+    /// The port in a variable.
+    pub fn port(&self, var: &str) -> Option<u16> {
+        u16::try_from(self.vars.get(var)?.as_u64()?).ok()
+    }
+
     /// The port or range of a role's service on this host.
     pub fn ports(&self, port: &PortRef) -> Option<PortRange> {
         match port {

@@ -105,7 +105,7 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
         return why.map(|why| Finding::new(name, None, Level::Skipped, why)).collect();
     }
     if let Some(wanted) = rule.on_one_host() {
-        let states: Vec<State<'_>> = hosts.iter().map(|asked| state(rule, wanted, asked)).collect();
+        let states: Vec<State> = hosts.iter().map(|asked| state(rule, wanted, asked)).collect();
         let seen = commas(states.iter().map(|state| &state.seen));
         let holds = states.iter().filter(|state| state.is_it).count() == 1
             && states.iter().all(|state| state.answered);
@@ -148,15 +148,13 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
 }
 
 /// The state of a host for a rule that exactly one host must match.
-struct State<'a> {
-    host: &'a ClusterHost,
+struct State {
     is_it: bool,
     answered: bool,
     seen: String,
 }
 
-fn state<'a>(rule: &VerifyRule, wanted: &OnOneHost, asked: &Asked<'a>) -> State<'a> {
-    let host = asked.host;
+fn state(rule: &VerifyRule, wanted: &OnOneHost, asked: &Asked<'_>) -> State {
     let said = own_value(rule, asked).map(|value| text(&value));
     let (is_it, answered, seen) = match said {
         Err(why) => (false, false, why),
@@ -169,7 +167,7 @@ fn state<'a>(rule: &VerifyRule, wanted: &OnOneHost, asked: &Asked<'a>) -> State<
             }
         },
     };
-    State { host, is_it, answered, seen: format!("{}: {seen}", host.name) }
+    State { is_it, answered, seen: format!("{}: {seen}", asked.host.name) }
 }
 
 fn is_confirmed(rule: &VerifyRule, wanted: &OnOneHost, asked: &Asked<'_>) -> bool {
@@ -188,10 +186,7 @@ fn is_confirmed(rule: &VerifyRule, wanted: &OnOneHost, asked: &Asked<'_>) -> boo
 fn chosen<'a, 'p>(proof: &'p Proof<'a>, check: &str) -> Option<&'p Asked<'a>> {
     let (role, rule) = choosing(&proof.cluster.roles, check)?;
     let wanted = rule.on_one_host()?;
-    let mut found = proof.with_role(role.name.as_str()).filter(|asked| {
-        let state = state(rule, wanted, asked);
-        state.is_it && state.host.name == asked.host.name
-    });
+    let mut found = proof.with_role(role.name.as_str()).filter(|asked| state(rule, wanted, asked).is_it);
     found.next().filter(|_| found.next().is_none())
 }
 
@@ -272,16 +267,11 @@ fn holds(
         });
     }
     if let Some(words) = &expected.holds {
-        return has_all(value, words.iter().map(String::as_str))
-            .map(|()| seen.clone())
-            .map_err(|lacks| format!("{seen}, without {lacks}"));
+        return has_all(value, words.iter().map(String::as_str), &seen);
     }
     match expected.holds_own {
         Some(HostProperty::Containerizers) => {
-            let words: Vec<String> = host.containerizers.iter().map(ToString::to_string).collect();
-            return has_all(value, words.iter().map(String::as_str))
-                .map(|()| seen.clone())
-                .map_err(|lacks| format!("{seen}, without {lacks}"));
+            return has_all(value, host.containerizers.iter().map(AsRef::as_ref), &seen);
         }
         Some(HostProperty::Attributes) => {
             for (key, wanted) in &host.attributes {
@@ -320,13 +310,13 @@ fn verdict(holds: bool, seen: &str, wrong: impl FnOnce() -> String) -> Result<St
 }
 
 /// The entries that a list or text lacks.
-fn has_all<'a>(value: &Json, words: impl Iterator<Item = &'a str>) -> Result<(), String> {
+fn has_all<'a>(value: &Json, words: impl Iterator<Item = &'a str>, seen: &str) -> Result<String, String> {
     let has: Vec<String> = match value {
         Json::Array(items) => items.iter().map(text).collect(),
         other => vec![text(other)],
     };
     let lacks: Vec<&str> = words.filter(|word| !has.iter().any(|has| has == word)).collect();
-    if lacks.is_empty() { Ok(()) } else { Err(lacks.join(" and ")) }
+    verdict(lacks.is_empty(), seen, || format!("{seen}, without {}", lacks.join(" and ")))
 }
 
 fn lines_for_each(

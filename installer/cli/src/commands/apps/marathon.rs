@@ -47,8 +47,7 @@ impl<'f, 'h> Marathon<'f, 'h> {
         let mut silent = Vec::new();
         for member in run.hosts.iter_mut().filter(|host| host.resolved.has("marathon")) {
             let on = member.resolved;
-            let port = on.vars.get("marathon_port").and_then(Value::as_u64);
-            let port = port.and_then(|port| u16::try_from(port).ok()).unwrap_or(8080);
+            let port = on.port("marathon_port").unwrap_or(8080);
             match &mut member.connection {
                 Err(error) => silent.push(format!("{}: {}", on.name, with_causes(error))),
                 Ok(known) => {
