@@ -178,11 +178,10 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
         if cancel.is_cancelled() && !task.plan.is_guarded(batch[0]) {
             return interrupted(batch[0], changes);
         }
-        match do_batch(host, batch, task, events) {
-            Ok(done) => changes += done,
-            Err((done, step, error)) => {
-                return NodeResult { changes: changes + done, failed: Some((step, error)) };
-            }
+        let done = do_batch(host, batch, task, events);
+        changes += done.changes;
+        if done.failed.is_some() {
+            return NodeResult { changes, ..done };
         }
     }
     NodeResult { changes, failed: None }
@@ -201,13 +200,8 @@ fn prepare(host: &mut dyn Host, task: &HostTask<'_>) -> Result<(), HostError> {
     Ok(())
 }
 
-/// Executes the steps of a batch; the number of changes, or the failed step.
-fn do_batch(
-    host: &mut dyn Host,
-    batch: &[usize],
-    task: &HostTask<'_>,
-    events: &Events,
-) -> Result<usize, (usize, String, HostError)> {
+/// Executes the steps of a batch, until one fails.
+fn do_batch(host: &mut dyn Host, batch: &[usize], task: &HostTask<'_>, events: &Events) -> NodeResult {
     let name = &task.plan.host;
     let actions: Vec<&Action> = batch.iter().map(|index| &task.plan.steps[*index].action).collect();
     for index in batch {
@@ -239,19 +233,13 @@ fn do_batch(
             error,
         });
     };
-    let changed = |done: usize| actions[..done].iter().filter(|action| action.changes_host()).count();
-    match result {
-        Ok(()) => {
-            (0..batch.len()).for_each(|position| finished(position, None));
-            Ok(changed(batch.len()))
-        }
-        Err(StepFailed { done, error }) => {
-            let done = done.min(batch.len() - 1);
-            (0..done).for_each(|position| finished(position, None));
-            finished(done, Some(error.to_string()));
-            Err((changed(done), actions[done].to_string(), error))
-        }
-    }
+    let done = result.as_ref().map_or_else(|failed| failed.done.min(batch.len() - 1), |()| batch.len());
+    (0..done).for_each(|position| finished(position, None));
+    let failed = result.err().map(|StepFailed { error, .. }| {
+        finished(done, Some(error.to_string()));
+        (actions[done].to_string(), error)
+    });
+    NodeResult { changes: actions[..done].iter().filter(|action| action.changes_host()).count(), failed }
 }
 
 /// Groups a node's steps: neighbours of the same batch kind share a round trip, all others run alone.

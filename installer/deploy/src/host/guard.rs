@@ -32,9 +32,7 @@ impl Armed {
     pub(super) fn new(within: Duration) -> Self {
         Self { begun: Instant::now(), within }
     }
-}
 
-impl Armed {
     /// Confirms the changes by a new connection. If there is none, waits until the host has undone them.
     pub(super) fn confirm(self, reconnect: &Reconnect<'_>) -> Result<(), HostError> {
         let Self { begun, within } = self;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::error::Tail;
 use super::{Cancel, Host, HostError, Progress};
 use cluster::desired::ManagedUnit;
-use cluster::facts::{Answer, Facts, FactsQuery, Question, UnitFacts, problems};
+use cluster::facts::{Answer, Facts, FactsQuery, Question, problems};
 use model::PortRange;
 
 /// The first and the longest pause between two checks.
@@ -87,7 +87,7 @@ fn displaced_by(host: &mut dyn Host, unit: &ManagedUnit) -> Option<String> {
     let query = FactsQuery { ports, units: vec![unit.name.clone()], ..FactsQuery::default() };
     let facts = host.facts(&query).ok()?;
     let listeners = &facts.environment.listeners;
-    let is_running = facts.units.get(&unit.name).is_some_and(UnitFacts::is_running);
+    let is_running = facts.is_running(&unit.name);
     let others = listeners.iter().filter_map(|listener| Some((listener.port, listener.process.as_ref()?)));
     // The unit may use the port through a container. Tasks can be in the control group of the unit that started them.
     let is_foreign =

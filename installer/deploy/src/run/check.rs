@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use model::HostName;
 
-use super::{CannotPlan, ConnectedHost, HostRun, Operator, Run, RunError};
+use super::{CannotPlan, HostRun, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use crate::mission::{Checked, Mission};
 use cluster::checks::{self, Input, Subject, Surroundings};
@@ -13,6 +13,7 @@ use cluster::facts::{FactsQuery, NewPackage, Question, problems};
 use cluster::finding::{Finding, Level};
 use cluster::plan::{HostPlan, PlanError};
 use cluster::repository::{PackageSet, VerifiedPackages};
+use model::diagnostic::commas;
 
 /// The hosts that are asked about their surroundings, which takes another round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,42 +97,37 @@ impl Run<'_> {
     /// Reports commands of earlier runs that continued after the connection was lost.
     fn report_orphans(&mut self, operator: &impl Operator) {
         let remedy = "Nothing: this run's plan contains the remaining steps.";
-        self.warn(operator, "earlier-run", remedy, |connected| connected.orphan.take());
+        self.warn(operator, "earlier-run", remedy, |host| host.connection.as_mut().ok()?.orphan.take());
     }
 
     /// Reports the data that stays although the operator asked to delete it.
-    fn report_kept_data(&self, mission: &dyn Mission, operator: &impl Operator) {
-        let finding = |host: &HostRun<'_>| {
-            let kept = mission.kept_data(host.desired(), host.facts()?);
-            let kept =
-                kept.iter().map(ToString::to_string).reduce(|all, folder| format!("{all}, {folder}"))?;
+    fn report_kept_data(&mut self, mission: &dyn Mission, operator: &impl Operator) {
+        let remedy = "If it is this cluster's, delete it on the host after the run.";
+        self.warn(operator, "kept-data", remedy, |host| {
+            let kept = commas(mission.kept_data(host.desired(), host.facts()?));
             let seen =
                 format!("data stays in {kept}: it was there before the tool noted the folder as its own");
-            let finding = Finding::new("kept-data", Some(host.name()), Level::Warned, seen);
-            Some(finding.with_remedy("If it is this cluster's, delete it on the host after the run."))
-        };
-        let findings: Vec<Finding> = self.hosts.iter().filter_map(finding).collect();
-        findings.iter().for_each(|finding| self.options.events.send(Event::Check(finding.clone())));
-        operator.warned(&findings);
+            (!kept.is_empty()).then_some(seen)
+        });
     }
 
     /// Reports the hosts whose packages took the operator's connection although they have mirrors.
     pub(super) fn report_missed_mirrors(&mut self, operator: &impl Operator) {
         let remedy = "Run `apply` for the mirrors, and see that the host reaches them. A damaged package is sent to a mirror again \
                       after you delete it from /var/cache/calico-mesos-install there.";
-        self.warn(operator, "mirrors", remedy, |connected| connected.host.missed_mirrors());
+        self.warn(operator, "mirrors", remedy, |host| host.connection.as_mut().ok()?.host.missed_mirrors());
     }
 
-    /// Warns of what is `seen` on connected hosts.
+    /// Warns of what is `seen` on hosts.
     fn warn(
         &mut self,
         operator: &impl Operator,
         name: &str,
         remedy: &str,
-        seen: fn(&mut ConnectedHost<'_>) -> Option<String>,
+        seen: impl Fn(&mut HostRun<'_>) -> Option<String>,
     ) {
         let finding = |host: &mut HostRun<'_>| {
-            let seen = seen(host.connection.as_mut().ok()?)?;
+            let seen = seen(host)?;
             Some(Finding::new(name, Some(host.name()), Level::Warned, seen).with_remedy(remedy))
         };
         let findings: Vec<Finding> = self.hosts.iter_mut().filter_map(finding).collect();

@@ -56,9 +56,7 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
         Some(holder) => host.lock(holder, &query)?,
         None => (host.facts(&query)?, None),
     };
-    facts.derive_data(desired);
-    facts.derive_ends(desired);
-    send_facts(desired, &facts, &options.events);
+    receive(&mut facts, desired, &options.events);
     Ok(ConnectedHost { host, facts, orphan })
 }
 
@@ -66,9 +64,7 @@ impl ConnectedHost<'_> {
     /// Asks the host for the facts about `desired` and keeps them.
     pub(super) fn gather(&mut self, desired: &DesiredHost, events: &Events) -> Result<(), HostError> {
         self.facts = self.host.facts(&FactsQuery::about(desired))?;
-        self.facts.derive_data(desired);
-        self.facts.derive_ends(desired);
-        send_facts(desired, &self.facts, events);
+        receive(&mut self.facts, desired, events);
         Ok(())
     }
 }
@@ -81,8 +77,10 @@ impl HostRun<'_> {
     }
 }
 
-/// Sends the event that a host's facts arrived.
-fn send_facts(desired: &DesiredHost, facts: &Facts, events: &Events) {
+/// Completes the facts of a host with what follows from its desired state, and sends the event that they arrived.
+fn receive(facts: &mut Facts, desired: &DesiredHost, events: &Events) {
+    facts.derive_data(desired);
+    facts.derive_ends(desired);
     events.send(Event::Facts { host: desired.host.clone(), os: facts.os_name.clone() });
 }
 
@@ -101,20 +99,11 @@ impl Run<'_> {
         let cluster = self.options.cluster;
         let units = self.hosts.iter().flat_map(|host| &host.inventory.units);
         let units: Units = units.map(|unit| (unit.name.clone(), unit.clone())).collect();
-        let histories = self.on_all(|host| match &mut host.connection {
-            Err(_) => None,
-            Ok(connected) => match connected.host.history() {
-                Ok(records) => {
-                    let read =
-                        records.iter().filter_map(|record| record.read(&host.inventory, &units, cluster));
-                    let begun = connected.facts.receipt.as_ref().and_then(RunRecord::unfinished);
-                    Some((host.name().clone(), read.chain(begun).collect()))
-                }
-                Err(error) => {
-                    host.connection = Err(error);
-                    None
-                }
-            },
+        let histories = self.on_all(|host| {
+            let records = host.connected(|connected| connected.host.history())?;
+            let read = records.iter().filter_map(|record| record.read(&host.inventory, &units, cluster));
+            let begun = host.facts()?.receipt.as_ref().and_then(RunRecord::unfinished);
+            Some((host.name().clone(), read.chain(begun).collect()))
         });
         Ok(histories?.into_iter().flatten().collect())
     }
@@ -134,11 +123,8 @@ impl Run<'_> {
         let asked = self.on_all(|host| {
             let Some(desired) = rendered.get(host.name()) else { return };
             let before = std::mem::replace(&mut host.inventory, Arc::clone(desired));
-            let Ok(connected) = &mut host.connection else { return };
-            if FactsQuery::about(&before) != FactsQuery::about(desired)
-                && let Err(error) = connected.gather(desired, &events)
-            {
-                host.connection = Err(error);
+            if host.connection.is_ok() && FactsQuery::about(&before) != FactsQuery::about(desired) {
+                host.connected(|connected| connected.gather(desired, &events));
             }
         });
         asked.map(drop)
@@ -156,11 +142,7 @@ impl Run<'_> {
         events.send(Event::Phase { phase: Phase::Facts, hosts: others });
         let asked = self.on_all(|host| {
             let Some(desired) = host.changed_target(mission) else { return };
-            let Ok(connected) = &mut host.connection else { return };
-            match connected.gather(&desired, &events) {
-                Ok(()) => {}
-                Err(error) => host.connection = Err(error),
-            }
+            host.connected(|connected| connected.gather(&desired, &events));
         });
         asked.map(drop)
     }

@@ -185,7 +185,8 @@ impl HostRun<'_> {
     pub(super) fn add_to(&self, peers: &mut Peers, mission: &dyn Mission) {
         let Some(facts) = self.facts() else { return };
         let desired = mission.desired(&self.inventory);
-        let unhealthy = desired.as_ref().map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
+        let member = desired.as_ref().filter(|desired| desired.units.iter().any(|unit| unit.quorum));
+        let unhealthy = member.map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
         peers.add(self.resolved.address, desired.as_ref().unwrap_or(&self.inventory), &unhealthy);
     }
 
@@ -215,28 +216,20 @@ impl HostRun<'_> {
                     if !adopt {
                         plan::check_ownership(&target.desired, facts, &cluster.name)?;
                     }
-                    let plan = match mission.checked() {
-                        Checked::All => {
-                            plan::with_update(mission.plan(target, facts)?, facts, &cluster.origin)
-                        }
-                        Checked::Lasting | Checked::No => mission.plan(target, facts)?,
-                    };
-                    let plan = match mission.ends_tasks() {
-                        true => plan,
-                        false => plan::with_drain(plan, cluster, &target.desired, facts),
-                    };
-                    let within = cluster.rollout.confirm_within.into();
-                    Ok(plan::with_peers(
-                        plan::with_guard(plan, within, &target.desired),
-                        &target.desired,
-                        peers,
-                    ))
+                    let mut plan = mission.plan(target, facts)?;
+                    if mission.checked() == Checked::All {
+                        plan = plan::with_update(plan, facts, &cluster.origin);
+                    }
+                    if !mission.ends_tasks() {
+                        plan = plan::with_drain(plan, cluster, &target.desired, facts);
+                    }
+                    plan = plan::with_guard(plan, cluster.rollout.confirm_within.into(), &target.desired);
+                    Ok(plan::with_peers(plan, &target.desired, peers))
                 })
             }
         };
         if let Err(error) = &plan {
-            let text = with_causes(error);
-            self.report(Outcome::Failed, 0, Some(text));
+            self.report(Outcome::Failed, 0, Some(with_causes(error)));
         }
         self.plan = Some(match plan {
             // The host is left unchanged, so other hosts can still depend on it.
@@ -293,6 +286,14 @@ impl HostRun<'_> {
         Ok(())
     }
 
+    /// Works with the connection, if there is one. After an error the host has none.
+    pub(super) fn connected<T>(
+        &mut self,
+        work: impl FnOnce(&mut ConnectedHost<'_>) -> Result<T, HostError>,
+    ) -> Option<T> {
+        work(self.connection.as_mut().ok()?).map_err(|error| self.connection = Err(error)).ok()
+    }
+
     /// Excludes the host from the run because of an error.
     pub(super) fn give_up(&mut self, error: HostError) {
         self.report(outcome_of(&error), 0, Some(with_help(&error)));
@@ -336,13 +337,8 @@ impl HostRun<'_> {
 pub fn outcome_of(error: &HostError) -> Outcome {
     match error {
         HostError::Interrupted | HostError::Locked { .. } => Outcome::Skipped,
-        error => {
-            if error.is_unreachable() {
-                Outcome::Unreachable
-            } else {
-                Outcome::Failed
-            }
-        }
+        error if error.is_unreachable() => Outcome::Unreachable,
+        _ => Outcome::Failed,
     }
 }
 

@@ -69,18 +69,9 @@ impl Run<'_> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
         self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))?;
         // Members that seem to have no majority would be restarted all at once.
-        let waited = self.await_all(mission, |host, plan| {
-            let is_electing = |unit: &&ManagedUnit| {
-                unit.quorum
-                    && plan.unhealthy.contains(&unit.name)
-                    && plan.restarts().any(|name| *name == unit.name)
-            };
-            let electing = host.desired().units.iter().filter(is_electing);
-            electing
-                .map(|unit| (brief_wait(unit, ELECTION), "an election may be in progress".to_owned()))
-                .collect()
-        });
-        waited.map(drop)
+        let is_restarted =
+            |_: &HostRun<'_>, plan: &HostPlan, unit: &UnitName| plan.restarts().any(|name| name == unit);
+        self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_restarted).map(drop)
     }
 
     /// Waits for those of the services in `which` that are not healthy yet because services of their role, or of one that they
@@ -108,16 +99,24 @@ impl Run<'_> {
 
     /// Waits for members of quorums that may recover by themselves, even if the plan restarts them. Returns whether there were any.
     pub(super) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
+        let is_up =
+            |host: &HostRun<'_>, _: &HostPlan, unit: &UnitName| host.stopped().all(|name| name != unit);
+        self.await_unhealthy(mission, RECOVERY, "a change of members needs it", is_up)
+    }
+
+    /// Waits at most `limit` for the unhealthy members of quorums in `which`. Returns whether there were any.
+    fn await_unhealthy(
+        &mut self,
+        mission: &dyn Mission,
+        limit: Duration,
+        reason: &str,
+        which: fn(&HostRun<'_>, &HostPlan, &UnitName) -> bool,
+    ) -> Result<bool, RunError> {
         self.await_all(mission, |host, plan| {
-            let is_recovering = |unit: &&ManagedUnit| {
-                unit.quorum
-                    && plan.unhealthy.contains(&unit.name)
-                    && host.stopped().all(|name| *name != unit.name)
-            };
-            let recovering = host.desired().units.iter().filter(is_recovering);
-            recovering
-                .map(|unit| (brief_wait(unit, RECOVERY), "a change of members needs it".to_owned()))
-                .collect()
+            let members = host.desired().units.iter().filter(|unit| unit.quorum);
+            let awaited =
+                members.filter(|unit| plan.unhealthy.contains(&unit.name) && which(host, plan, &unit.name));
+            awaited.map(|unit| (brief_wait(unit, limit), reason.to_owned())).collect()
         })
     }
 
@@ -136,9 +135,7 @@ impl Run<'_> {
                 // The facts show whether the service is healthy then.
                 connected.await_healthy(&desired.host, wait, reason, &events).unwrap_or_default();
             }
-            if let Err(error) = connected.gather(&desired, &events) {
-                host.connection = Err(error);
-            }
+            host.connected(|connected| connected.gather(&desired, &events));
             true
         })?;
         let has_waited = waited.contains(&true);
