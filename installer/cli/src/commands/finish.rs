@@ -6,7 +6,8 @@ use super::Exit;
 use super::hosts::Prepared;
 use crate::line::Summary;
 use crate::report::{Format, Reporter, print, show_hosts, show_summary};
-use deploy::event::{Event, HostReport, Totals};
+use deploy::event::{Event, HostReport, Outcome, Totals};
+use deploy::run::{HostRun, Run, outcome_of};
 
 /// Shows the results of a run and returns its exit status.
 pub(super) fn finish(
@@ -23,8 +24,7 @@ pub(super) fn finish(
     let changes = reports.iter().map(|report| report.changes).sum();
     let summary = Summary::new(command, totals, changes, begun);
     reporter.record(&summary);
-    let format = reporter.format();
-    reporter.finish();
+    let format = reporter.finish();
     if format != Format::Json {
         print!("{}", show_hosts(reports, &|host| prepared.address_of(host)));
     }
@@ -41,4 +41,13 @@ pub(super) fn exit(prepared: &Prepared, all_well: bool) -> Exit {
     } else {
         Exit::HostFailed
     }
+}
+
+/// The totals of a run that changes nothing. `has_failed` judges the hosts that answered.
+pub(super) fn totals(run: &Run<'_>, has_failed: impl Fn(&HostRun<'_>) -> bool) -> Totals {
+    Totals::count(run.hosts.iter().map(|host| match &host.connection {
+        Err(error) => outcome_of(error),
+        Ok(_) if has_failed(host) => Outcome::Failed,
+        Ok(_) => Outcome::Unchanged,
+    }))
 }

@@ -9,9 +9,8 @@ use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, journals};
 use crate::line::{Answer, Summary};
 use crate::report::{Format, eprintln, json_line, print, println, show_earlier_runs, show_summary};
-use deploy::event::{Outcome, Totals};
 use deploy::mission::{NoTarget, Rollback, earlier_runs};
-use deploy::run::{HostRun, Run, outcome_of};
+use deploy::run::{HostRun, Run};
 use model::diagnostic::{commas, with_causes};
 use model::{HostName, RunName};
 
@@ -75,17 +74,13 @@ fn list(common: &Common, prepared: &Prepared) -> Result<Exit, Failure> {
     let mut run = prepared.look(&reporter)?;
     let is_ours = |run: &RunName, host: &HostName| journals::has_changed(run, host, &prepared.cluster.name);
     let runs = earlier_runs(&run.histories()?, is_ours);
-    let totals = Totals::count(run.hosts.iter().map(|host| match &host.connection {
-        Ok(_) => Outcome::Unchanged,
-        Err(error) => outcome_of(error),
-    }));
+    let totals = finish::totals(&run, |_| false);
     let silent = |host: &HostRun<'_>| {
         Some(format!("{}: {}", host.name(), with_causes(host.connection.as_ref().err()?)))
     };
     let silent: Vec<String> = run.hosts.iter().filter_map(silent).collect();
     drop(run);
-    let format = reporter.format();
-    reporter.finish();
+    let format = reporter.finish();
     match format {
         Format::Json => runs.iter().for_each(|run| json_line(Answer::EarlierRun(run))),
         Format::Terminal | Format::Lines => {

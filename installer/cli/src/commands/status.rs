@@ -32,15 +32,13 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         run.hosts.iter().map(|host| (host.name().clone(), of_host(host))).collect();
     let findings = run.standing();
     drop(run);
-    let format = reporter.format();
-    reporter.finish();
-    match format {
-        Format::Json => hosts.iter().for_each(|(name, status)| json_line(&Event::Host(report(name, status)))),
-        _ => print!("{}", show_services(&hosts, &|host| prepared.address_of(host))),
-    }
-    match format {
-        Format::Json => findings.into_iter().for_each(|finding| json_line(&Event::Check(finding))),
-        _ => print!("{}", show_findings(&findings, &|host| prepared.address_of(host))),
+    let format = reporter.finish();
+    if format == Format::Json {
+        hosts.iter().for_each(|(name, status)| json_line(&Event::Host(report(name, status))));
+        findings.into_iter().for_each(|finding| json_line(&Event::Check(finding)));
+    } else {
+        let address_of = |host: &str| prepared.address_of(host);
+        print!("{}{}", show_services(&hosts, &address_of), show_findings(&findings, &address_of));
     }
     let totals = Totals::count(hosts.iter().map(|(_, status)| outcome(status)));
     let drift = |status: &Result<HostStatus, String>| status.as_ref().ok()?.drift.as_ref().ok().copied();

@@ -13,8 +13,8 @@ use crate::report::{
 };
 use cluster::finding::Level;
 use cluster::resolve::Cluster;
-use deploy::event::{Event, HostReport, Outcome, Totals};
-use deploy::run::{Ask, HostRun, Run, outcome_of};
+use deploy::event::{Event, HostReport};
+use deploy::run::{Ask, HostRun, Run};
 use model::HostName;
 use model::diagnostic::quantity;
 
@@ -97,10 +97,9 @@ fn ask_hosts(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let is_gone = |host: &&HostRun<'_>| host.steps().is_none() && !excluded.contains(host.name());
     let gone: Vec<HostReport> =
         run.hosts.iter().filter(is_gone).filter_map(|host| host.report.clone()).collect();
-    let totals = Totals::count(run.hosts.iter().map(|host| outcome(host, &excluded)));
+    let totals = finish::totals(&run, |host| host.steps().is_none() || excluded.contains(host.name()));
     drop(run);
-    let format = reporter.format();
-    reporter.finish();
+    let format = reporter.finish();
     match format {
         Format::Json => gone.into_iter().for_each(|report| json_line(&Event::Host(report))),
         Format::Terminal | Format::Lines => {
@@ -117,15 +116,6 @@ fn ask_hosts(common: &Common, args: &Args) -> Result<Exit, Failure> {
         _ if refused => Exit::Refused,
         exit => exit,
     })
-}
-
-/// The outcome for a host; `failed` are the hosts that `apply` would exclude.
-fn outcome(host: &HostRun<'_>, failed: &BTreeSet<&HostName>) -> Outcome {
-    match &host.connection {
-        Err(error) => outcome_of(error),
-        Ok(_) if host.steps().is_none() || failed.contains(host.name()) => Outcome::Failed,
-        Ok(_) => Outcome::Unchanged,
-    }
 }
 
 fn summary(started: Instant, mistakes: usize) -> Summary {

@@ -9,8 +9,8 @@ use super::{Common, Exit, Failure, finish};
 use crate::line::Summary;
 use crate::report::{Format, count_checks, junit, print, show_checks, show_summary_as};
 use cluster::finding::Finding;
-use deploy::event::{Event, Outcome, Totals};
-use deploy::run::{Run, outcome_of};
+use deploy::event::Event;
+use deploy::run::Run;
 use model::HostName;
 
 /// Arguments of `verify`.
@@ -60,20 +60,12 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         let text = junit("verify", &checks, begun.elapsed()).map_err(Failure::usage)?;
         local::save(file, text.as_bytes()).map_err(Failure::usage)?;
     }
-    let summary = Summary::new("verify", totals(&run, &checks), 0, begun);
+    let wrong: BTreeSet<&HostName> =
+        checks.iter().filter(|check| check.fails()).filter_map(|check| check.host.as_ref()).collect();
+    let summary = Summary::new("verify", finish::totals(&run, |host| wrong.contains(host.name())), 0, begun);
     drop(run);
     reporter.record(&summary);
     reporter.finish();
     show_summary_as(format, &summary, &count_checks(&checks));
     Ok(finish::exit(&prepared, !checks.iter().any(Finding::fails)))
-}
-
-fn totals(run: &Run<'_>, checks: &[Finding]) -> Totals {
-    let wrong: BTreeSet<&HostName> =
-        checks.iter().filter(|check| check.fails()).filter_map(|check| check.host.as_ref()).collect();
-    Totals::count(run.hosts.iter().map(|host| match &host.connection {
-        Err(error) => outcome_of(error),
-        Ok(_) if wrong.contains(host.name()) => Outcome::Failed,
-        Ok(_) => Outcome::Unchanged,
-    }))
 }

@@ -55,11 +55,11 @@ pub fn show_findings(findings: &[Finding], address_of: AddressOf<'_>) -> String 
     }
     for (finding, hosts) in shared {
         let mark = match finding.level {
-            Level::Passed => "✓".green().to_string(),
-            Level::Skipped => "- skipped".yellow().to_string(),
-            Level::Warned => "!".yellow().to_string(),
-            Level::Excluded => "✗ left out".red().to_string(),
-            Level::Failed => "✗".red().to_string(),
+            Level::Passed => "✓".green(),
+            Level::Skipped => "- skipped".yellow(),
+            Level::Warned => "!".yellow(),
+            Level::Excluded => "✗ left out".red(),
+            Level::Failed => "✗".red(),
         };
         let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };
         let _ = writeln!(text, "{mark} {}{hosts}: {}", finding.name.bold(), indented(&finding.seen, 4));

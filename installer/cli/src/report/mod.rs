@@ -67,9 +67,20 @@ impl Format {
 
 /// Shows events, in a separate thread.
 pub struct Reporter {
-    events: Option<Events>,
-    thread: Option<JoinHandle<()>>,
+    events: Events,
     format: Format,
+    /// Dropped after `events`: the thread ends with the last sender.
+    _thread: Joined,
+}
+
+/// A thread that is waited for on drop.
+struct Joined(Option<JoinHandle<()>>);
+
+impl Drop for Joined {
+    fn drop(&mut self) {
+        // A panic in that thread was already printed, and must not cause another one here.
+        let _ = self.0.take().map(JoinHandle::join);
+    }
 }
 
 /// The output of events in one format.
@@ -120,7 +131,7 @@ impl Reporter {
                 }
             }
         });
-        Self { events: Some(events), thread: Some(thread), format }
+        Self { events, format, _thread: Joined(Some(thread)) }
     }
 
     /// The output format.
@@ -130,46 +141,27 @@ impl Reporter {
 
     /// A sender of events for workers.
     pub fn events(&self) -> Events {
-        match &self.events {
-            Some(events) => events.clone(),
-            // Only `finish` takes the sender, and it consumes the reporter.
-            None => Events::channel().0,
-        }
+        self.events.clone()
     }
 
     /// Shows an event.
     pub fn send(&self, event: Event) {
-        self.events.iter().for_each(|events| events.send(event.clone()));
+        self.events.send(event);
     }
 
     /// Writes a line to the logs only, for content that the command shows itself, such as a finding or the summary.
     pub fn record<'a>(&self, line: impl Into<Line<'a>>) {
-        let line = line.into();
-        self.events.iter().for_each(|events| events.record(&line));
+        self.events.record(&line.into());
     }
 
     /// Waits until all events are shown, and clears progress bars before other code prints.
     pub fn flush(&self) {
-        self.events.iter().for_each(Events::flush);
+        self.events.flush();
     }
 
-    /// Waits until all events are shown, and ends the thread.
-    pub fn finish(mut self) {
-        self.close();
-    }
-
-    fn close(&mut self) {
-        self.events = None;
-        if let Some(thread) = self.thread.take() {
-            // A panic in that thread was already printed, and must not cause another one here.
-            let _ = thread.join();
-        }
-    }
-}
-
-impl Drop for Reporter {
-    fn drop(&mut self) {
-        self.close();
+    /// Waits until all events are shown, and ends the thread. Returns the format for the remaining output.
+    pub fn finish(self) -> Format {
+        self.format
     }
 }
 

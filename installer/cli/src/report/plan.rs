@@ -18,10 +18,10 @@ pub fn show_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
         for step in &plan.steps {
             let action = step.action.kind();
             let sign = match action.sign() {
-                Sign::Add => "+".green().to_string(),
-                Sign::Remove => "-".red().to_string(),
-                Sign::Restart => "↻".yellow().to_string(),
-                Sign::Neutral => "·".dimmed().to_string(),
+                Sign::Add => "+".green(),
+                Sign::Remove => "-".red(),
+                Sign::Restart => "↻".yellow(),
+                Sign::Neutral => "·".dimmed(),
             };
             let said = format!("{} {}", step.action, format!("({})", step.reason).dimmed());
             let _ = writeln!(text, "  {sign} {}", indented(&said, 6));
@@ -47,9 +47,9 @@ fn coloured(diff: &str) -> String {
     let mut text = String::new();
     for line in diff.lines() {
         let line = match line.as_bytes().first() {
-            Some(b'+') => line.green().to_string(),
-            Some(b'-') => line.red().to_string(),
-            Some(b'@') => line.cyan().to_string(),
+            Some(b'+') => line.green(),
+            Some(b'-') => line.red(),
+            Some(b'@') => line.cyan(),
             _ => line.to_owned(),
         };
         let _ = writeln!(text, "      {line}");

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::screen::Paint as _;
-use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
+use indicatif::{MultiProgress, ProgressBar};
 
+use super::bars::style;
 use super::lines::{phase_line, settling_line};
 use super::{Show, on_terminal, screen};
 use crate::alike::SINGLE;
@@ -84,7 +85,7 @@ impl Show for Progress {
                 bar.set_position(*sent);
             }
             Event::StepFinished { host, step, duration, error, .. } => {
-                let mark = if error.is_none() { "✓".green().to_string() } else { "✗".red().to_string() };
+                let mark = if error.is_none() { "✓".green() } else { "✗".red() };
                 // The steps of many hosts would push the plan off the screen. Their failures follow at the end, in groups.
                 if self.count <= SINGLE {
                     self.line(&format!("{mark} {host}: {step} {}", elapsed(*duration).dimmed()));
@@ -108,11 +109,4 @@ impl Drop for Progress {
     fn drop(&mut self) {
         self.clear();
     }
-}
-
-/// Parses a style template of this file; an invalid one falls back to the default style.
-fn style(template: &str) -> ProgressStyle {
-    ProgressStyle::with_template(template)
-        .unwrap_or_else(|_| ProgressStyle::default_bar())
-        .progress_chars("━╸ ")
 }

@@ -24,11 +24,11 @@ pub fn show_hosts(reports: &[HostReport], address_of: AddressOf<'_>) -> String {
     let mut table = table(["host", "outcome", "changes"]);
     let row = |report: &HostReport| {
         let outcome = match report.outcome {
-            Outcome::Changed => "changed".yellow().to_string(),
-            Outcome::Unchanged => "unchanged".green().to_string(),
-            Outcome::Failed => "failed".red().to_string(),
-            Outcome::Unreachable => "unreachable".red().to_string(),
-            Outcome::Skipped => "skipped".magenta().to_string(),
+            Outcome::Changed => "changed".yellow(),
+            Outcome::Unchanged => "unchanged".green(),
+            Outcome::Failed => "failed".red(),
+            Outcome::Unreachable => "unreachable".red(),
+            Outcome::Skipped => "skipped".magenta(),
         };
         vec![outcome, report.changes.to_string()]
     };
@@ -117,14 +117,14 @@ pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_o
 /// The rows about a host, without its name.
 fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
     let Ok(HostStatus { services, drift: changes }) = status else {
-        return vec![vec!["-".to_owned(), "-".to_owned(), "unreachable".red().to_string()]];
+        return vec![vec!["-".to_owned(), "-".to_owned(), "unreachable".red()]];
     };
     let row = |service: &Service| {
         vec![
             service.name.as_str().trim_end_matches(".service").to_owned(),
             service.version.clone().unwrap_or_else(|| "-".to_owned()),
             service.state.clone(),
-            if service.healthy { "healthy".green().to_string() } else { "unhealthy".red().to_string() },
+            if service.healthy { "healthy".green() } else { "unhealthy".red() },
             drift(changes),
         ]
     };
@@ -146,8 +146,8 @@ pub fn show_runs(runs: &[Run]) -> String {
     let mut table = table(["run", "command", "cluster", "hosts", "changes", "took", "outcome"]);
     for run in runs {
         let outcome = match run.verdict() {
-            "done" => "done".green().to_string(),
-            verdict => verdict.red().to_string(),
+            "done" => "done".green(),
+            verdict => verdict.red(),
         };
         let changes =
             run.summary.as_ref().map_or_else(|| "-".to_owned(), |summary| summary.changes.to_string());
@@ -171,8 +171,8 @@ pub fn show_apps(apps: &[AppState]) -> String {
     let mut table = table(["app", "tasks", "running", "state"]);
     for app in apps {
         let state = match app.is_done() {
-            true => "running".green().to_string(),
-            false => "waiting".yellow().to_string(),
+            true => "running".green(),
+            false => "waiting".yellow(),
         };
         table.add_row([app.id.clone(), app.instances.to_string(), app.running.to_string(), state]);
     }
@@ -188,10 +188,10 @@ pub fn show_checks(checks: &[Finding], address_of: AddressOf<'_>) -> String {
         checks.iter().filter(single).partition(|check| check.ok);
     for (check, hosts) in [held, broken].into_iter().flat_map(|checks| grouped(checks, address_of)) {
         let mark = match check.level {
-            Level::Passed => "✓".green().to_string(),
-            Level::Warned => "!".yellow().to_string(),
-            Level::Excluded | Level::Failed => "✗".red().to_string(),
-            Level::Skipped => "- skipped".yellow().to_string(),
+            Level::Passed => "✓".green(),
+            Level::Warned => "!".yellow(),
+            Level::Excluded | Level::Failed => "✗".red(),
+            Level::Skipped => "- skipped".yellow(),
         };
         let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };
         text.push_str(&format!("{mark} {}{hosts}: {}\n", check.name, indented(&check.seen, 4)));
@@ -228,7 +228,7 @@ fn skipped_together(checks: &[Finding]) -> String {
             None => counts.push((&check.name, &check.seen, 1)),
         }
     }
-    let mark = "- skipped".yellow().to_string();
+    let mark = "- skipped".yellow();
     counts.iter().map(|(name, seen, count)| format!("{mark} {name} ({count}): {seen}\n")).collect()
 }
 
@@ -255,9 +255,9 @@ fn matrix(checks: &[Finding]) -> String {
             None => "?",
         };
         match check.level {
-            Level::Passed => word.green().to_string(),
-            Level::Warned | Level::Excluded | Level::Failed => format!("{word} ✗").red().to_string(),
-            Level::Skipped => "-".yellow().to_string(),
+            Level::Passed => word.green(),
+            Level::Warned | Level::Excluded | Level::Failed => format!("{word} ✗").red(),
+            Level::Skipped => "-".yellow(),
         }
     };
     let mut table = table(std::iter::once("reaches").chain(names.iter().copied()));
@@ -269,9 +269,9 @@ fn matrix(checks: &[Finding]) -> String {
 
 fn drift(changes: &Result<usize, String>) -> String {
     match changes {
-        Err(_) => "unknown".yellow().to_string(),
-        Ok(0) => "none".green().to_string(),
-        Ok(changes) => quantity(*changes, "change").yellow().to_string(),
+        Err(_) => "unknown".yellow(),
+        Ok(0) => "none".green(),
+        Ok(changes) => quantity(*changes, "change").yellow(),
     }
 }
 

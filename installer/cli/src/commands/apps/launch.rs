@@ -73,16 +73,14 @@ pub(super) fn remove(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure
     }
     let catalogue = catalogue(common)?;
     with_marathon(common, &args.hosts, "apps remove", |prepared, marathon| {
-        let (ids, names): (Vec<String>, Vec<String>) =
+        let (mut ids, names): (Vec<String>, Vec<String>) =
             args.apps.iter().cloned().partition(|app| app.starts_with('/'));
-        let mut ids = ids;
         if !names.is_empty() {
             let version = running_version(marathon, common, prepared)?;
             let samples = rendered(&catalogue, &prepared.cluster, &names, &version)?;
             ids.extend(samples.iter().flat_map(|sample| &sample.apps).map(AppDefinition::id));
         }
-        let removed: Vec<Outcome> = ids.iter().map(|id| remove_one(marathon, id)).collect();
-        Ok(removed)
+        Ok(ids.iter().map(|id| remove_one(marathon, id)).collect())
     })
 }
 
@@ -116,8 +114,7 @@ fn with_marathon(
     };
     let summary = Summary::new(command, totals, changes, begun);
     reporter.record(&summary);
-    let format = reporter.format();
-    reporter.finish();
+    let format = reporter.finish();
     show_summary(format, &summary);
     Ok(finish::exit(&prepared, failures == 0))
 }
@@ -135,10 +132,7 @@ fn running_version(
 ) -> Result<Version, Failure> {
     match marathon.info.kind.clone() {
         Some(version) => Ok(version),
-        None => {
-            let data = common.data()?;
-            version_of_release(&data, &prepared.inventory.release)
-        }
+        None => version_of_release(&common.data()?, &prepared.inventory.release),
     }
 }
 

@@ -49,15 +49,12 @@ pub(in crate::commands) fn run(
     let answering = run.hosts.iter().filter(|host| host.connection.is_ok());
     let hosts: Vec<&HostName> = answering.map(|host| &host.resolved.name).collect();
     let setup = Setup { cluster, hosts, probe: catalogue.probe_command(), patience };
-    let (on, port) = {
-        let marathon = match Marathon::find(run) {
-            Ok(marathon) => marathon,
-            Err(failure) => {
-                show(vec![Finding::proof("task-runs", None, false, failure.message())]);
-                return Ok(());
-            }
-        };
-        (marathon.name().clone(), marathon.port())
+    let (on, port) = match Marathon::find(run) {
+        Ok(marathon) => (marathon.name().clone(), marathon.port()),
+        Err(failure) => {
+            show(vec![Finding::proof("task-runs", None, false, failure.message())]);
+            return Ok(());
+        }
     };
     let cancel = &prepared.interrupts.cancel;
     let hosts = run.hosts.iter_mut().map(|host| (host.name().clone(), host)).collect();
