@@ -25,7 +25,7 @@ impl Digest {
     pub fn of_reader(mut reader: impl io::Read) -> io::Result<Self> {
         let mut writer = DigestWriter::default();
         io::copy(&mut reader, &mut writer)?;
-        Ok(writer.finish())
+        Ok(Self(writer.0.finalize().into()))
     }
 
     /// The first twelve digits, for messages.
@@ -36,14 +36,7 @@ impl Digest {
 
 /// Computes the digest of all bytes written to it.
 #[derive(Default)]
-pub struct DigestWriter(Sha256);
-
-impl DigestWriter {
-    /// The digest of all written bytes.
-    pub fn finish(self) -> Digest {
-        Digest(self.0.finalize().into())
-    }
-}
+struct DigestWriter(Sha256);
 
 impl io::Write for DigestWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {

@@ -16,7 +16,7 @@ mod port;
 pub mod text;
 mod version;
 
-pub use digest::{Digest, DigestWriter, ParseDigestError};
+pub use digest::{Digest, ParseDigestError};
 pub use format::{Format, LaterFormat};
 pub use key_kind::KeyKind;
 pub use name::{

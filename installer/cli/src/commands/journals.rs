@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::Failure;
+use super::cache::absolute;
 use crate::journal::Run;
 use crate::report::{Log, eprintln};
 use model::diagnostic::suggestion;
@@ -136,7 +137,6 @@ fn names(folder: &Utf8Path) -> Vec<String> {
 /// `$XDG_STATE_HOME`, by default `~/.local/state`, as in the XDG base directory specification; `None` for a user
 /// without home.
 fn folder() -> Option<Utf8PathBuf> {
-    let absolute = |variable| super::cache::absolute(variable);
     let base = absolute("XDG_STATE_HOME").or_else(|| Some(absolute("HOME")?.join(".local/state")))?;
     Some(base.join("calico-mesos-install/runs"))
 }

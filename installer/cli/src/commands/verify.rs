@@ -12,6 +12,7 @@ use cluster::finding::Finding;
 use deploy::event::Event;
 use deploy::run::Run;
 use model::HostName;
+use model::diagnostic::parse_duration;
 
 /// Arguments of `verify`.
 #[derive(Debug, clap::Args)]
@@ -26,7 +27,7 @@ pub struct Args {
     #[arg(long)]
     tasks: bool,
     /// The time limit for these tasks to start, for example 90s or 10m.
-    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = super::apps::patience, requires = "tasks")]
+    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration, requires = "tasks")]
     timeout: Duration,
 }
 

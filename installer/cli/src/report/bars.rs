@@ -64,7 +64,7 @@ impl Drop for Bars {
     }
 }
 
-/// Parses a style template of this file; an invalid one falls back to the default style.
+/// Parses a style template; an invalid one falls back to the default style.
 pub(super) fn style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template)
         .unwrap_or_else(|_| ProgressStyle::default_spinner())

@@ -14,7 +14,7 @@ use cluster::finding::{Edge, Finding, Level};
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
 use model::HostName;
-use model::diagnostic::{commas, elapsed, quantity};
+use model::diagnostic::{commas, elapsed, quantity, shortened};
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
@@ -300,11 +300,7 @@ impl Grid {
     /// Adds a row. Its texts must be escaped already, because column widths depend on the visible characters. The end of a long
     /// text is left out: wrapping it takes quadratic time.
     fn add_row(&mut self, cells: impl IntoIterator<Item = String>) {
-        let short = |cell: String| match cell.char_indices().nth(LONGEST_CELL) {
-            Some((end, _)) => format!("{}…", &cell[..end]),
-            None => cell,
-        };
-        self.0.add_row(cells.into_iter().map(|cell| screen(&short(cell))));
+        self.0.add_row(cells.into_iter().map(|cell| screen(&shortened(cell, LONGEST_CELL))));
     }
 }
 

@@ -29,11 +29,6 @@ impl AppDefinition {
         format!("/{}", id.trim_matches('/'))
     }
 
-    /// The requested number of tasks.
-    pub fn instances(&self) -> u64 {
-        self.0["instances"].as_u64().unwrap_or(1)
-    }
-
     /// The definition as a version of Marathon needs it.
     ///
     /// # Errors
@@ -324,6 +319,6 @@ mod tests {
             assert!(error.contains(wrong), "{error}");
         }
         let good = AppDefinition::try_from(json!({"id": "a/b.c", "cmd": "x", "instances": 0})).unwrap();
-        assert_eq!((good.id().as_str(), good.instances()), ("/a/b.c", 0));
+        assert_eq!((good.id().as_str(), good.0["instances"].as_u64()), ("/a/b.c", Some(0)));
     }
 }

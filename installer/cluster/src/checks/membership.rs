@@ -97,11 +97,10 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
 fn elsewhere(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let role = ensemble.role;
     let has_data = |subject: &Subject<'_>| {
+        let Subject { facts, plan, .. } = subject;
         let is_well = |unit: &UnitName| {
-            subject.facts.is_running(unit)
-                && subject
-                    .plan
-                    .is_ok_and(|plan| !plan.unhealthy.contains(unit) || !subject.facts.is_ours(unit))
+            facts.is_running(unit)
+                && plan.is_ok_and(|plan| !plan.unhealthy.contains(unit) || !facts.is_ours(unit))
         };
         role.units.iter().filter(|unit| unit.quorum).any(|unit| is_well(&unit.name))
     };

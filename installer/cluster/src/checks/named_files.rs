@@ -1,33 +1,20 @@
 //! Checks that the files named in a JSON file exist on the host, in a package or as a managed file.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
 use super::{Subject, at};
 use crate::roles::requires::NamedFiles;
 
-/// A named path that was not found.
-pub(super) struct Missing {
-    /// The path.
-    pub(super) name: String,
-    /// Whether the file lists of all packages on the host are known.
-    pub(super) certain: bool,
-}
-
-/// The named paths that do not exist on the host.
-pub(super) fn missing(subject: &Subject<'_>, named: &NamedFiles) -> Vec<Missing> {
+/// The named paths that do not exist on the host, each with whether that is certain: the file lists of all its packages are known.
+pub(super) fn missing(subject: &Subject<'_>, named: &NamedFiles) -> Vec<(String, bool)> {
     let file = subject.desired.files.get(&named.file);
     let json = file.and_then(|file| serde_json::from_str::<Json>(&file.content).ok());
-    let mut names: Vec<String> = json
-        .iter()
-        .flat_map(|json| named.at.iter().flat_map(|pointer| find(json, pointer)))
-        .filter_map(|value| value.as_str().filter(|text| text.starts_with('/')).map(str::to_owned))
-        .collect();
-    names.sort();
-    names.dedup();
-    names
-        .into_iter()
-        .filter_map(|name| nowhere(subject, &name).map(|certain| Missing { name, certain }))
-        .collect()
+    let values = json.iter().flat_map(|json| named.at.iter().flat_map(|pointer| find(json, pointer)));
+    let paths: BTreeSet<&str> =
+        values.filter_map(Json::as_str).filter(|text| text.starts_with('/')).collect();
+    paths.into_iter().filter_map(|path| Some((path.to_owned(), nowhere(subject, path)?))).collect()
 }
 
 /// The values at a JSON pointer, in which `*` stands for every entry of a list.

@@ -16,23 +16,16 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
     let healthy = |unit: &ManagedUnit| {
         units.iter().any(|(other, problem)| other.name == unit.name && problem.is_none())
     };
-    for role in input.cluster.roles_of(subject.host) {
+    for (ports, role, port) in input.cluster.ports_of(subject.host) {
         // A role without units does not listen.
-        let Some(unit) = subject.desired.units.iter().find(|unit| unit.role == role.name) else { continue };
-        if healthy(unit) {
-            continue;
-        }
-        for port in &role.ports {
-            let Some(ports) = subject.host.ports(&port.port) else { continue };
-            let udp = port.protocol == Protocol::Udp;
-            let holders = subject.facts.environment.listeners.iter();
-            let foreign = |listener: &&Listener| {
-                listener.udp == udp && ports.has(listener.port) && !is_ours(subject, unit, listener)
-            };
-            if let Some(listener) = holders.clone().find(foreign) {
-                found.push(held(subject, unit, ports, listener));
-            }
-        }
+        let unit = subject.desired.units.iter().find(|unit| unit.role == role.name);
+        let Some(unit) = unit.filter(|unit| !healthy(unit)) else { continue };
+        let udp = port.protocol == Protocol::Udp;
+        let foreign = |listener: &&Listener| {
+            listener.udp == udp && ports.has(listener.port) && !is_ours(subject, unit, listener)
+        };
+        let listener = subject.facts.environment.listeners.iter().find(foreign);
+        found.extend(listener.map(|listener| held(subject, unit, ports, listener)));
     }
     found
 }

@@ -1,7 +1,6 @@
 //! Checks the requirements in role files (`[[requires]]`).
 
-use super::named_files::{self, Missing};
-use super::{Input, Problem, Subject, membership};
+use super::{Input, Problem, Subject, membership, named_files};
 use crate::ensemble::Quorums;
 use crate::facts::Network;
 use crate::plan::{Action, PackageChange};
@@ -60,18 +59,12 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
             }
             About::Network(network) => problems.extend(overlap(input, subject, network).map(problem)),
             About::NamedFiles(named) => {
-                for missing in named_files::missing(subject, named) {
-                    let Missing { name, certain } = missing;
-                    problems.push(match certain {
-                        true => problem(format!(
-                            "{} names {name}, which is in no package and no file of the host",
-                            named.file
-                        )),
+                let file = &named.file;
+                for (name, is_certain) in named_files::missing(subject, named) {
+                    problems.push(match is_certain {
+                        true => problem(format!("{file} names {name}, which is in no package and no file of the host")),
                         false => subject.warn(
-                            format!(
-                                "{} names {name}, and not all of the host's packages say which files they have",
-                                named.file
-                            ),
+                            format!("{file} names {name}, and not all of the host's packages say which files they have"),
                             "Build the packages again, so that build.json says it, or look on the host.",
                         ),
                     });
@@ -254,12 +247,11 @@ impl Subject<'_> {
 
     /// Whether its plan stops a running member of an ensemble.
     pub(super) fn stops_member(&self, role: &str) -> bool {
-        let is_running = |unit: &UnitName| self.facts.is_running(unit);
         let is_left = |unit: &UnitName| {
             self.desired.left.iter().any(|left| left.role.as_str() == role && left.name == *unit)
         };
         let mut steps = self.plan.iter().flat_map(|plan| &plan.steps);
-        steps.any(|step| matches!(&step.action, Action::Stop(stop) if is_left(&stop.unit) && is_running(&stop.unit)))
+        steps.any(|step| matches!(&step.action, Action::Stop(stop) if is_left(&stop.unit) && self.facts.is_running(&stop.unit)))
     }
 
     /// The version of a package after the run: the one to be installed, or the current one.

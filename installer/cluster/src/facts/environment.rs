@@ -5,20 +5,18 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
-use serde::{Deserialize, Serialize};
 
 use super::ParseFactsError;
 use super::records::Record;
 
 /// The environment of the services on a host.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Environment {
     /// The listening ports.
     pub listeners: Vec<Listener>,
     /// The files in flag folders.
     pub flag_files: Vec<String>,
     /// The managed files that root cannot replace, and folders with `/` at their end in which it cannot write.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub read_only: Vec<String>,
     /// The networks of the host's interfaces.
     pub networks: Vec<Network>,
@@ -27,7 +25,7 @@ pub struct Environment {
 }
 
 /// A port with a listening process.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listener {
     /// Whether it is UDP; else TCP.
     pub udp: bool,
@@ -40,7 +38,7 @@ pub struct Listener {
 }
 
 /// A process of a host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Process {
     /// Its id.
     pub id: u32,
@@ -51,7 +49,7 @@ pub struct Process {
 }
 
 /// The network of an interface.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Network {
     /// The interface.
     pub interface: String,
@@ -60,8 +58,7 @@ pub struct Network {
 }
 
 /// The availability of a kernel module.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ModuleState {
     /// It is loaded.
     Loaded,

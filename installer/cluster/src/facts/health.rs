@@ -112,7 +112,7 @@ impl UnitFacts {
     }
 }
 
-/// Judges the answer to a health check.
+/// The problem that the answer to a health check shows, with question and answer; `None` if the service is healthy.
 fn judge(check: &HealthCheck, answer: &Answer) -> Option<String> {
     let HealthCheck { address, port, probe } = check;
     let seen = match (probe, answer) {

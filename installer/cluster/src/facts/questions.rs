@@ -7,8 +7,6 @@ use std::net::IpAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use super::records::{Record, records};
 use super::{NewPackage, Nonce, ParseFactsError, Trial, records, trial};
 use crate::desired::{HealthCheck, Probe};
@@ -85,7 +83,7 @@ pub struct HttpRequest {
 }
 
 /// The answer to a question.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     /// No answer within the time limit.
     Nothing,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use serde::{Deserialize, Serialize};
 
 use super::{Answer, Environment, System};
 use crate::receipt::Receipt;
@@ -154,8 +153,7 @@ impl Facts {
 }
 
 /// The program that installs packages together with what they require.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PackageManager {
     /// dnf.
     Dnf,
@@ -174,7 +172,7 @@ impl PackageManager {
 }
 
 /// An installed package.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InstalledPackage {
     /// Its identity.
     pub nevra: Nevra,
@@ -183,7 +181,7 @@ pub struct InstalledPackage {
 }
 
 /// A file on a host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileFacts {
     /// Its digest; `None` if it is not a regular file.
     pub digest: Option<Digest>,
@@ -200,7 +198,7 @@ pub struct FileFacts {
 }
 
 /// A unit as systemd sees it; the words are systemd's own.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnitFacts {
     /// `loaded`, `not-found`, `masked`, …
     pub load: String,
@@ -231,8 +229,7 @@ impl UnitFacts {
 }
 
 /// The current value of a setting.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SettingFacts {
     /// The value, without surrounding white space.
     Value(String),

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::Ipv4Net;
-use serde::{Deserialize, Serialize};
 
 use super::ParseFactsError;
 use super::records::Record;
@@ -12,7 +11,7 @@ use crate::desired::{Caller, Opening, SystemSetting};
 use model::{HostPath, PortRange};
 
 /// The state of the operating system.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct System {
     /// Whether the host is a container, which shares its kernel with others.
     pub container: bool,
@@ -23,7 +22,6 @@ pub struct System {
     /// The SELinux types of the requested paths that exist, or that can get a type before they do.
     pub labels: BTreeMap<HostPath, String>,
     /// The primary names of the requested SELinux types, which may be aliases.
-    #[serde(default)]
     pub primary_types: BTreeMap<String, String>,
     /// The requested SELinux types that the policy lacks.
     pub unknown_types: BTreeSet<String>,
@@ -34,7 +32,7 @@ pub struct System {
 }
 
 /// A kernel parameter.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sysctl {
     /// Its value; several values are separated by blanks.
     pub value: String,
@@ -43,7 +41,7 @@ pub struct Sysctl {
 }
 
 /// SELinux's mode.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SeLinux {
     /// Whether it is enforcing now.
     pub enforcing: bool,
@@ -54,7 +52,7 @@ pub struct SeLinux {
 /// The ports, port ranges and protocols that firewalld accepts in the zone of the host's address, in its own
 /// notation. `@` separates the source, if there is one: a network or [`ACCESS_SET`]. The networks in that ipset are
 /// entries of their own and begin with `@`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Firewall {
     /// Now.
     pub now: BTreeSet<String>,

@@ -273,8 +273,8 @@ fn check_circles(hosts: &[Host], document: &mut Document) {
         let Some(circle) = next.and_then(|end| way.iter().position(|host| host.name == end.name)) else {
             continue;
         };
-        let names: Vec<&str> = way[circle..].iter().map(|host| host.name.as_str()).collect();
-        let message = format!("SSH would reach {} only through each other", few(&names));
+        let names = few(way[circle..].iter().map(|host| &host.name));
+        let message = format!("SSH would reach {names} only through each other");
         let help = "give one of them `jump = \"none\"` or another jump host in its `ssh`";
         document.push(Mistake::new(&way[circle].place, message).help(help));
     }

@@ -12,7 +12,7 @@ use super::groups::{GroupTable, Groups};
 use super::hosts::{self, Defaults, HostTable};
 use super::listen::Everywhere;
 use super::other_words::of_ansible;
-use super::path::LocalPath;
+use super::path::{LocalPath, resolve};
 use super::ssh::SshTable;
 use super::tls::TlsTable;
 use super::{Inventory, Packages, PathBase, Rollout, Ssh, Tls, Vars};
@@ -140,6 +140,8 @@ impl Parsed {
         let defaults = Defaults { ssh: &ssh, containerizers: &containerizers, listen: cluster.listen };
         let hosts = hosts::check(tables, &defaults, &mut groups, base, &mut document);
         containerizers_at.extend(groups.containerizers().cloned().chain(containerizers.iter().cloned()));
+        let mut path = |path| resolve(path, base, &mut document);
+        let mirror = packages.distribution.filter(|distribution| distribution.value == Distribution::Mirror);
         let inventory = Inventory {
             source: source.clone(),
             name: cluster.name.map(String::from).unwrap_or_default(),
@@ -148,20 +150,10 @@ impl Parsed {
             containerizers_place,
             containerizers_at,
             packages: Packages {
-                repo: packages.repo.map_or_else(
-                    || base.resolve("dist"),
-                    |repo| super::path::resolve(repo, base, &mut document).value,
-                ),
+                repo: packages.repo.map_or_else(|| base.resolve("dist"), |repo| path(repo).value),
                 provided: packages.provided,
-                keys: packages
-                    .keys
-                    .into_iter()
-                    .map(|key| super::path::resolve(key, base, &mut document))
-                    .collect(),
-                mirror: packages
-                    .distribution
-                    .filter(|distribution| distribution.value == Distribution::Mirror)
-                    .map(|distribution| distribution.place),
+                keys: packages.keys.into_iter().map(path).collect(),
+                mirror: mirror.map(|distribution| distribution.place),
             },
             rollout: file.rollout.unwrap_or_default(),
             access: file.access.check(base, &mut document),

@@ -133,14 +133,14 @@ impl SshTable {
         let (identity_file, known_hosts) = (path(self.identity_file), path(self.known_hosts));
         let become_password_file = path(self.become_password_file);
         let default = Ssh::default();
-        let mut timeout = |key: &str, given: Option<Spanned<TimeSpan>>, default| {
-            let Some(given) = given else { return default };
+        let mut timeout = |key: &str, given: Option<Spanned<TimeSpan>>| {
+            let given = given?;
             let duration = Duration::from(given.value);
             if duration.is_zero() {
                 let help = format!("write how long to wait, for example `{key} = \"10s\"`");
                 document.push(Mistake::new(&given.place, format!("`{key}` is nothing")).help(help));
             }
-            duration
+            Some(duration)
         };
         Ssh {
             address: None,
@@ -151,11 +151,11 @@ impl SshTable {
             known_hosts,
             become_method: self.become_method,
             become_password_file,
-            connect_timeout: self
-                .connect_timeout
-                .map(|given| timeout("connect_timeout", Some(given), Ssh::CONNECT_TIMEOUT)),
-            command_timeout: timeout("command_timeout", self.command_timeout, default.command_timeout),
-            silence_timeout: timeout("silence_timeout", self.silence_timeout, default.silence_timeout),
+            connect_timeout: timeout("connect_timeout", self.connect_timeout),
+            command_timeout: timeout("command_timeout", self.command_timeout)
+                .unwrap_or(default.command_timeout),
+            silence_timeout: timeout("silence_timeout", self.silence_timeout)
+                .unwrap_or(default.silence_timeout),
         }
     }
 }

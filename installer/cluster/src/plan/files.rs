@@ -21,10 +21,8 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
     let left_behind = facts.receipt.iter().flat_map(|receipt| &receipt.files);
     for (path, written) in left_behind.filter(|(path, _)| !desired.files.contains_key(*path)) {
         if let Some(now) = facts.files.get(path) {
-            steps.push(Step::new(
-                removal(path, now.digest != Some(*written)),
-                "no role of this host requires it any more",
-            ));
+            let action = removal(path, now.digest != Some(*written));
+            steps.push(Step::new(action, "no role of this host requires it any more"));
         }
     }
     for (path, block) in &desired.blocks {

@@ -64,11 +64,6 @@ pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, mistakes: &mut Mistake
     cluster.exports = of_cluster;
 }
 
-/// The value of an export; `None` if it was not rendered.
-pub(super) fn get<'a>(exports: &'a Exports, role: &str, name: &str) -> Option<&'a str> {
-    exports.get(role)?.get(name).map(String::as_str).filter(|text| !text.is_empty())
-}
-
 /// The names available below `exports`, for these roles and the exports selected by `which`.
 pub(crate) fn shape<'a>(roles: impl Iterator<Item = &'a Role>, which: impl Fn(&RoleExport) -> bool) -> Shape {
     let of_role = |role: &Role| {

@@ -164,13 +164,7 @@ fn expand(host: &Host, inventory: &Inventory, roles: &Catalogue) -> Vec<Spanned<
             }
         }
     }
-    let mut order = Order {
-        roles,
-        containerizers: &host.containerizers,
-        all: &all,
-        done: BTreeSet::new(),
-        ordered: Vec::new(),
-    };
+    let mut order = Order { roles, host, all: &all, done: BTreeSet::new(), ordered: Vec::new() };
     for role in &all {
         order.visit(role);
     }
@@ -179,7 +173,7 @@ fn expand(host: &Host, inventory: &Inventory, roles: &Catalogue) -> Vec<Spanned<
 
 struct Order<'a> {
     roles: &'a Catalogue,
-    containerizers: &'a BTreeSet<ContainerizerName>,
+    host: &'a Host,
     all: &'a [Spanned<RoleName>],
     done: BTreeSet<&'a RoleName>,
     ordered: Vec<Spanned<RoleName>>,
@@ -191,7 +185,7 @@ impl<'a> Order<'a> {
         if !self.done.insert(&name.value) {
             return;
         }
-        let wanted = self.containerizers;
+        let wanted = &self.host.containerizers;
         let includes = role.includes.iter().filter(|include| applies(include.containerizer.as_ref(), wanted));
         let needs = role.needs.iter().filter(|need| applies(need.containerizer.as_ref(), wanted));
         for before in includes.map(|include| &include.role).chain(needs.map(|need| &need.role)) {

@@ -199,7 +199,7 @@ impl ClusterHost {
 
     /// The host's export `name` of `role`; `None` if the cluster has no host with the role.
     pub fn export(&self, role: &str, name: &str) -> Option<&str> {
-        exports::get(&self.exports, role, name)
+        self.exports.get(role)?.get(name).map(String::as_str).filter(|text| !text.is_empty())
     }
 
     /// The values of a variable in the inventory that apply to this host: its own, those of its groups, and that of
@@ -288,11 +288,6 @@ impl Cluster {
     /// Whether the role is an external service.
     pub fn is_external(&self, role: &str) -> bool {
         self.ensemble(role).is_some_and(|ensemble| ensemble.external)
-    }
-
-    /// The cluster's export `name` of `role`; `None` if the cluster has no host with the role.
-    pub fn export(&self, role: &str, name: &str) -> Option<&str> {
-        exports::get(&self.exports, role, name)
     }
 
     /// Looks up a host by name.

@@ -309,7 +309,7 @@ fn verdict(holds: bool, seen: &str, wrong: impl FnOnce() -> String) -> Result<St
     if holds { Ok(seen.to_owned()) } else { Err(wrong()) }
 }
 
-/// The entries that a list or text lacks.
+/// The verdict on whether a list or text has all of these entries.
 fn has_all<'a>(value: &Json, words: impl Iterator<Item = &'a str>, seen: &str) -> Result<String, String> {
     let has: Vec<String> = match value {
         Json::Array(items) => items.iter().map(text).collect(),

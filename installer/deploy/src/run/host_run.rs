@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use model::diagnostic::with_causes;
+use model::diagnostic::{shortened, with_causes};
 use model::{HostName, RoleName, UnitName};
 
 use crate::event::{Event, Events, HostReport, Outcome};
@@ -185,6 +185,7 @@ impl HostRun<'_> {
     pub(super) fn add_to(&self, peers: &mut Peers, mission: &dyn Mission) {
         let Some(facts) = self.facts() else { return };
         let desired = mission.desired(&self.inventory);
+        // Only members of quorums are peers, and most hosts have none.
         let member = desired.as_ref().filter(|desired| desired.units.iter().any(|unit| unit.quorum));
         let unhealthy = member.map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
         peers.add(self.resolved.address, desired.as_ref().unwrap_or(&self.inventory), &unhealthy);
@@ -318,10 +319,7 @@ impl HostRun<'_> {
     pub(super) fn report(&mut self, outcome: Outcome, changes: usize, error: Option<String>) {
         let changes = self.earlier + changes;
         let outcome = if outcome == Outcome::Unchanged && changes > 0 { Outcome::Changed } else { outcome };
-        let error = error.map(|error| match error.char_indices().nth(ERROR_LIMIT) {
-            Some((end, _)) => format!("{}…", &error[..end]),
-            None => error,
-        });
+        let error = error.map(|error| shortened(error, ERROR_LIMIT));
         self.report = Some(HostReport {
             name: self.resolved.name.clone(),
             outcome,

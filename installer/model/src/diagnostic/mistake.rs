@@ -42,11 +42,8 @@ impl Mistake {
         name: &str,
         known: impl IntoIterator<Item = &'a str>,
     ) -> Self {
-        Self::new(place, format!("unknown {kind} `{name}`")).help(suggestion(
-            name,
-            &format!("{kind}s"),
-            known,
-        ))
+        let help = suggestion(name, &format!("{kind}s"), known);
+        Self::new(place, format!("unknown {kind} `{name}`")).help(help)
     }
 
     /// Adds the remedy.

@@ -101,8 +101,12 @@ fn joined<S: AsRef<str>>(words: impl IntoIterator<Item = S>, with: &str) -> Stri
 /// The beginning of a text that a host may have written: no host fills the terminal.
 pub fn beginning(text: impl Into<String>) -> String {
     const LONGEST: usize = 4000;
-    let mut text = text.into();
-    if let Some((end, _)) = text.char_indices().nth(LONGEST) {
+    shortened(text.into(), LONGEST)
+}
+
+/// The first `longest` characters of a text, with `…` for the rest.
+pub fn shortened(mut text: String, longest: usize) -> String {
+    if let Some((end, _)) = text.char_indices().nth(longest) {
         text.truncate(end);
         text.push('…');
     }

@@ -79,7 +79,7 @@ struct LaunchArgs {
     #[arg(long)]
     no_wait: bool,
     /// The time limit for the tasks to start, for example 90s or 10m.
-    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = patience)]
+    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: std::time::Duration,
 }
 
@@ -98,11 +98,6 @@ struct RemoveArgs {
     /// Samples, or ids of applications, which begin with `/`; at least one.
     #[arg(value_name = "APP")]
     apps: Vec<String>,
-}
-
-/// Parses the value of a duration option.
-pub(super) fn patience(text: &str) -> Result<std::time::Duration, String> {
-    parse_duration(text).map_err(|error| error.to_string())
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
