@@ -9,10 +9,9 @@ use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, journals};
 use crate::line::{Answer, Summary};
 use crate::report::{Format, eprintln, json_line, print, println, show_earlier_runs, show_summary};
-use deploy::event::{Outcome, Totals};
 use deploy::mission::{NoTarget, Rollback, earlier_runs};
-use deploy::run::{HostRun, Run, outcome_of};
-use model::diagnostic::with_causes;
+use deploy::run::{HostRun, Run};
+use model::diagnostic::{commas, with_causes};
 use model::{HostName, RunName};
 
 /// Arguments of `rollback`.
@@ -60,7 +59,7 @@ fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<R
             "run {} is ignored: only {} has a record of it, and this machine did not start it\n\
              If it was a regular run, choose the run to return to with `--to`.",
             later.name,
-            later.hosts.iter().map(HostName::as_str).collect::<Vec<_>>().join(", "),
+            commas(&later.hosts),
         );
     }
     for host in rollback.absent() {
@@ -75,17 +74,13 @@ fn list(common: &Common, prepared: &Prepared) -> Result<Exit, Failure> {
     let mut run = prepared.look(&reporter)?;
     let is_ours = |run: &RunName, host: &HostName| journals::has_changed(run, host, &prepared.cluster.name);
     let runs = earlier_runs(&run.histories()?, is_ours);
-    let totals = Totals::count(run.hosts.iter().map(|host| match &host.connection {
-        Ok(_) => Outcome::Unchanged,
-        Err(error) => outcome_of(error),
-    }));
+    let totals = finish::totals(&run, |_| false);
     let silent = |host: &HostRun<'_>| {
         Some(format!("{}: {}", host.name(), with_causes(host.connection.as_ref().err()?)))
     };
     let silent: Vec<String> = run.hosts.iter().filter_map(silent).collect();
     drop(run);
-    let format = reporter.format();
-    reporter.finish();
+    let format = reporter.finish();
     match format {
         Format::Json => runs.iter().for_each(|run| json_line(Answer::EarlierRun(run))),
         Format::Terminal | Format::Lines => {

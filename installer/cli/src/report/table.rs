@@ -14,7 +14,7 @@ use cluster::finding::{Edge, Finding, Level};
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
 use model::HostName;
-use model::diagnostic::elapsed;
+use model::diagnostic::{commas, elapsed, quantity, shortened};
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
@@ -24,11 +24,11 @@ pub fn show_hosts(reports: &[HostReport], address_of: AddressOf<'_>) -> String {
     let mut table = table(["host", "outcome", "changes"]);
     let row = |report: &HostReport| {
         let outcome = match report.outcome {
-            Outcome::Changed => "changed".yellow().to_string(),
-            Outcome::Unchanged => "unchanged".green().to_string(),
-            Outcome::Failed => "failed".red().to_string(),
-            Outcome::Unreachable => "unreachable".red().to_string(),
-            Outcome::Skipped => "skipped".magenta().to_string(),
+            Outcome::Changed => "changed".yellow(),
+            Outcome::Unchanged => "unchanged".green(),
+            Outcome::Failed => "failed".red(),
+            Outcome::Unreachable => "unreachable".red(),
+            Outcome::Skipped => "skipped".magenta(),
         };
         vec![outcome, report.changes.to_string()]
     };
@@ -78,8 +78,7 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
             EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
-        let hosts: Vec<&str> = run.hosts.iter().map(HostName::as_str).collect();
-        table.add_row([name, hosts.join(", "), run.packages.join(", ")]);
+        table.add_row([name, commas(&run.hosts), run.packages.join(", ")]);
     }
     let closed = |run: &EarlierRun| {
         Some(format!("no way back to {}: {}\n", run.name, run.error.as_ref()?.lines().next()?))
@@ -118,14 +117,14 @@ pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_o
 /// The rows about a host, without its name.
 fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
     let Ok(HostStatus { services, drift: changes }) = status else {
-        return vec![vec!["-".to_owned(), "-".to_owned(), "unreachable".red().to_string()]];
+        return vec![vec!["-".to_owned(), "-".to_owned(), "unreachable".red()]];
     };
     let row = |service: &Service| {
         vec![
             service.name.as_str().trim_end_matches(".service").to_owned(),
             service.version.clone().unwrap_or_else(|| "-".to_owned()),
             service.state.clone(),
-            if service.healthy { "healthy".green().to_string() } else { "unhealthy".red().to_string() },
+            if service.healthy { "healthy".green() } else { "unhealthy".red() },
             drift(changes),
         ]
     };
@@ -147,8 +146,8 @@ pub fn show_runs(runs: &[Run]) -> String {
     let mut table = table(["run", "command", "cluster", "hosts", "changes", "took", "outcome"]);
     for run in runs {
         let outcome = match run.verdict() {
-            "done" => "done".green().to_string(),
-            verdict => verdict.red().to_string(),
+            "done" => "done".green(),
+            verdict => verdict.red(),
         };
         let changes =
             run.summary.as_ref().map_or_else(|| "-".to_owned(), |summary| summary.changes.to_string());
@@ -172,8 +171,8 @@ pub fn show_apps(apps: &[AppState]) -> String {
     let mut table = table(["app", "tasks", "running", "state"]);
     for app in apps {
         let state = match app.is_done() {
-            true => "running".green().to_string(),
-            false => "waiting".yellow().to_string(),
+            true => "running".green(),
+            false => "waiting".yellow(),
         };
         table.add_row([app.id.clone(), app.instances.to_string(), app.running.to_string(), state]);
     }
@@ -189,10 +188,10 @@ pub fn show_checks(checks: &[Finding], address_of: AddressOf<'_>) -> String {
         checks.iter().filter(single).partition(|check| check.ok);
     for (check, hosts) in [held, broken].into_iter().flat_map(|checks| grouped(checks, address_of)) {
         let mark = match check.level {
-            Level::Passed => "✓".green().to_string(),
-            Level::Warned => "!".yellow().to_string(),
-            Level::Excluded | Level::Failed => "✗".red().to_string(),
-            Level::Skipped => "- skipped".yellow().to_string(),
+            Level::Passed => "✓".green(),
+            Level::Warned => "!".yellow(),
+            Level::Excluded | Level::Failed => "✗".red(),
+            Level::Skipped => "- skipped".yellow(),
         };
         let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };
         text.push_str(&format!("{mark} {}{hosts}: {}\n", check.name, indented(&check.seen, 4)));
@@ -229,7 +228,7 @@ fn skipped_together(checks: &[Finding]) -> String {
             None => counts.push((&check.name, &check.seen, 1)),
         }
     }
-    let mark = "- skipped".yellow().to_string();
+    let mark = "- skipped".yellow();
     counts.iter().map(|(name, seen, count)| format!("{mark} {name} ({count}): {seen}\n")).collect()
 }
 
@@ -256,9 +255,9 @@ fn matrix(checks: &[Finding]) -> String {
             None => "?",
         };
         match check.level {
-            Level::Passed => word.green().to_string(),
-            Level::Warned | Level::Excluded | Level::Failed => format!("{word} ✗").red().to_string(),
-            Level::Skipped => "-".yellow().to_string(),
+            Level::Passed => word.green(),
+            Level::Warned | Level::Excluded | Level::Failed => format!("{word} ✗").red(),
+            Level::Skipped => "-".yellow(),
         }
     };
     let mut table = table(std::iter::once("reaches").chain(names.iter().copied()));
@@ -270,10 +269,9 @@ fn matrix(checks: &[Finding]) -> String {
 
 fn drift(changes: &Result<usize, String>) -> String {
     match changes {
-        Err(_) => "unknown".yellow().to_string(),
-        Ok(0) => "none".green().to_string(),
-        Ok(1) => "1 change".yellow().to_string(),
-        Ok(changes) => format!("{changes} changes").yellow().to_string(),
+        Err(_) => "unknown".yellow(),
+        Ok(0) => "none".green(),
+        Ok(changes) => quantity(*changes, "change").yellow(),
     }
 }
 
@@ -302,11 +300,7 @@ impl Grid {
     /// Adds a row. Its texts must be escaped already, because column widths depend on the visible characters. The end of a long
     /// text is left out: wrapping it takes quadratic time.
     fn add_row(&mut self, cells: impl IntoIterator<Item = String>) {
-        let short = |cell: String| match cell.char_indices().nth(LONGEST_CELL) {
-            Some((end, _)) => format!("{}…", &cell[..end]),
-            None => cell,
-        };
-        self.0.add_row(cells.into_iter().map(|cell| screen(&short(cell))));
+        self.0.add_row(cells.into_iter().map(|cell| screen(&shortened(cell, LONGEST_CELL))));
     }
 }
 

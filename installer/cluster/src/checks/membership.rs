@@ -4,20 +4,16 @@ use std::collections::BTreeMap;
 
 use super::{Input, Problem, Subject};
 use crate::ensemble::{Refusal, Roster, in_receipt};
-use crate::facts::{Answer, Facts, Question, UnitFacts};
+use crate::facts::{Answer, Facts, Question};
 use crate::finding::{Finding, Level};
 use crate::resolve::{Cluster, ListedMember};
 use crate::roles::{PathRef, Role};
-use model::diagnostic::Spanned;
+use model::diagnostic::{Spanned, commas};
 use model::{HostName, UnitName};
 
 impl Input<'_> {
     fn rosters(&self) -> Vec<Roster<'_>> {
         Roster::all(self.cluster, &self.hosts.iter().map(|it| (&it.host.name, it.facts)).collect())
-    }
-
-    fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
-        self.hosts.iter().find(|subject| subject.host.name == *name)
     }
 }
 
@@ -64,10 +60,7 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let is_installed =
         |subject: &Subject<'_>| subject.facts.receipt.as_ref().is_some_and(|receipt| !receipt.unconfirmed);
     // With `--limit`, the members may run on hosts that are not asked.
-    let is_left_out = |name: &&str| {
-        let asked = input.hosts.iter().map(|subject| &subject.host.name);
-        !asked.chain(input.missing.iter().map(|desired| &desired.host)).any(|host| host.as_str() == *name)
-    };
+    let is_left_out = |name: &&str| input.leaves_out(name);
     if unasked.iter().any(is_left_out) || !unasked.is_empty() && input.hosts.iter().any(is_installed) {
         let names = unasked.join(", ");
         let seen = format!(
@@ -104,12 +97,10 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
 fn elsewhere(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let role = ensemble.role;
     let has_data = |subject: &Subject<'_>| {
-        let is_ours = |unit: &UnitName| {
-            subject.facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(unit))
-        };
+        let Subject { facts, plan, .. } = subject;
         let is_well = |unit: &UnitName| {
-            subject.facts.units.get(unit).is_some_and(UnitFacts::is_running)
-                && subject.plan.is_ok_and(|plan| !plan.unhealthy.contains(unit) || !is_ours(unit))
+            facts.is_running(unit)
+                && plan.is_ok_and(|plan| !plan.unhealthy.contains(unit) || !facts.is_ours(unit))
         };
         role.units.iter().filter(|unit| unit.quorum).any(|unit| is_well(&unit.name))
     };
@@ -117,7 +108,7 @@ fn elsewhere(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
         PathRef::Path(path) => path.to_string(),
         PathRef::Var(name) => format!("`{name}`"),
     };
-    let folders = role.data.iter().map(name).collect::<Vec<_>>().join(", ");
+    let folders = commas(role.data.iter().map(name));
     let seen = format!("{} runs with another data folder than {folders} of the inventory", role.name);
     let remedy = format!(
         "Write the folder that it uses as {folders}. To move the data, stop the service, move the folder, and run again."
@@ -173,7 +164,7 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
             !input.hosts.iter().any(|it| it.leaves(role.as_str()) && known.is_on(it.host))
         };
         let running = roster.must_stop().into_iter().filter(runs).filter(stays);
-        let running = running.map(|known| known.address.as_str()).collect::<Vec<_>>().join(", ");
+        let running = commas(running.map(|known| &known.address));
         let units = roster.role.units.iter().map(|unit| unit.name.as_str()).collect::<Vec<_>>().join(" ");
         let seen = format!("the inventory no longer has {role} on {running}, and it runs there");
         let remedy = format!(

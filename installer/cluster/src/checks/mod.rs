@@ -28,7 +28,6 @@ mod update;
 
 pub use membership::other_members;
 pub use peers::Surroundings;
-pub use ports::service_ports;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +40,7 @@ use crate::repository::PackageSet;
 use crate::resolve::{Cluster, ClusterHost};
 use crate::roles::Catalogue;
 use crate::roles::requires::{Requirement, Severity};
-use model::diagnostic::beginning;
+use model::diagnostic::{beginning, quantity};
 use model::{HostName, HostPath};
 
 /// The description of a check.
@@ -157,8 +156,7 @@ pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
         };
         problems.extend(requirements::of_check(input, &check.name));
         if problems.is_empty() && !input.hosts.is_empty() {
-            let hosts = if looked_at == 1 { "1 host" } else { &format!("{looked_at} hosts") };
-            let seen = format!("no problems on {hosts}");
+            let seen = format!("no problems on {}", quantity(looked_at, "host"));
             findings.push(Finding::new(&check.name, None, Level::Passed, seen));
         }
         findings.extend(first_of_each_host(problems).into_iter().map(|problem| {
@@ -214,6 +212,20 @@ fn run_some(input: &Input<'_>, is_one: fn(&Requirement) -> bool, named: &[&str])
 }
 
 impl Input<'_> {
+    fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
+        self.hosts.iter().find(|subject| subject.host.name == *name)
+    }
+
+    /// The desired states of all hosts of the run.
+    fn desired(&self) -> impl Iterator<Item = &DesiredHost> {
+        self.hosts.iter().map(|subject| subject.desired).chain(self.missing.iter().copied())
+    }
+
+    /// Whether `--limit` leaves the host out of the run.
+    fn leaves_out(&self, host: &str) -> bool {
+        self.desired().all(|desired| desired.host.as_str() != host)
+    }
+
     /// The asked hosts with their answers.
     fn asked(&self) -> impl Iterator<Item = (&Subject<'_>, &[(Question, Answer)])> {
         self.hosts.iter().filter_map(|subject| Some((subject, subject.answers?)))

@@ -3,18 +3,11 @@
 use super::{Input, Problem, Subject};
 use crate::desired::ManagedUnit;
 use crate::facts::{Listener, problems};
-use crate::resolve::{Cluster, ClusterHost};
 use crate::roles::Protocol;
 use model::PortRange;
 
 pub(super) fn ports(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().flat_map(|subject| of_host(input, subject)).collect()
-}
-
-/// The ports of a host's services.
-pub fn service_ports(cluster: &Cluster, host: &ClusterHost) -> Vec<PortRange> {
-    let roles = host.roles.iter().filter_map(|name| cluster.roles.get(name.as_str()));
-    roles.flat_map(|role| &role.ports).filter_map(|port| host.ports(&port.port)).collect()
 }
 
 fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
@@ -23,23 +16,16 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
     let healthy = |unit: &ManagedUnit| {
         units.iter().any(|(other, problem)| other.name == unit.name && problem.is_none())
     };
-    for role in subject.host.roles.iter().filter_map(|name| input.cluster.roles.get(name.as_str())) {
+    for (ports, role, port) in input.cluster.ports_of(subject.host) {
         // A role without units does not listen.
-        let Some(unit) = subject.desired.units.iter().find(|unit| unit.role == role.name) else { continue };
-        if healthy(unit) {
-            continue;
-        }
-        for port in &role.ports {
-            let Some(ports) = subject.host.ports(&port.port) else { continue };
-            let udp = port.protocol == Protocol::Udp;
-            let holders = subject.facts.environment.listeners.iter();
-            let foreign = |listener: &&Listener| {
-                listener.udp == udp && ports.has(listener.port) && !is_ours(subject, unit, listener)
-            };
-            if let Some(listener) = holders.clone().find(foreign) {
-                found.push(held(subject, unit, ports, listener));
-            }
-        }
+        let unit = subject.desired.units.iter().find(|unit| unit.role == role.name);
+        let Some(unit) = unit.filter(|unit| !healthy(unit)) else { continue };
+        let udp = port.protocol == Protocol::Udp;
+        let foreign = |listener: &&Listener| {
+            listener.udp == udp && ports.has(listener.port) && !is_ours(subject, unit, listener)
+        };
+        let listener = subject.facts.environment.listeners.iter().find(foreign);
+        found.extend(listener.map(|listener| held(subject, unit, ports, listener)));
     }
     found
 }
@@ -53,9 +39,8 @@ fn is_ours(subject: &Subject<'_>, unit: &ManagedUnit, listener: &Listener) -> bo
         return unit.is_some_and(|unit| unit.is_running() || unit.is_starting());
     };
     let Some(of) = process.unit.as_deref() else { return false };
-    let by_receipt = subject.facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(&unit.name));
     let is_container = !of.ends_with(".service") && !of.starts_with("session-") && !of.starts_with("init");
-    of == unit.name.as_str() || (is_container && by_receipt)
+    of == unit.name.as_str() || (is_container && subject.facts.is_ours(&unit.name))
 }
 
 fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &Listener) -> Problem {

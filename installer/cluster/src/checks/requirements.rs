@@ -1,10 +1,8 @@
 //! Checks the requirements in role files (`[[requires]]`).
 
-use super::named_files::{self, Missing};
-use super::{Input, Problem, Subject, membership};
-use crate::desired::ManagedUnit;
+use super::{Input, Problem, Subject, membership, named_files};
 use crate::ensemble::Quorums;
-use crate::facts::{Network, UnitFacts};
+use crate::facts::Network;
 use crate::plan::{Action, PackageChange};
 use crate::resolve::ClusterHost;
 use crate::roles::requires::{
@@ -32,7 +30,7 @@ fn required<'a>(
     input: &'a Input<'_>,
     subject: &'a Subject<'_>,
 ) -> impl Iterator<Item = (&'a Role, &'a Requirement)> {
-    let roles = subject.host.roles.iter().filter_map(|name| input.cluster.roles.get(name.as_str()));
+    let roles = input.cluster.roles_of(subject.host);
     let all = roles.flat_map(|role| role.requires.iter().map(move |requirement| (role, requirement)));
     all.filter(|(_, requirement)| {
         applies(requirement.containerizer.as_ref(), &subject.host.containerizers)
@@ -61,18 +59,12 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
             }
             About::Network(network) => problems.extend(overlap(input, subject, network).map(problem)),
             About::NamedFiles(named) => {
-                for missing in named_files::missing(subject, named) {
-                    let Missing { name, certain } = missing;
-                    problems.push(match certain {
-                        true => problem(format!(
-                            "{} names {name}, which is in no package and no file of the host",
-                            named.file
-                        )),
+                let file = &named.file;
+                for (name, is_certain) in named_files::missing(subject, named) {
+                    problems.push(match is_certain {
+                        true => problem(format!("{file} names {name}, which is in no package and no file of the host")),
                         false => subject.warn(
-                            format!(
-                                "{} names {name}, and not all of the host's packages say which files they have",
-                                named.file
-                            ),
+                            format!("{file} names {name}, and not all of the host's packages say which files they have"),
                             "Build the packages again, so that build.json says it, or look on the host.",
                         ),
                     });
@@ -222,8 +214,7 @@ fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &Lasting
     let LastingFile { path, unit, means, only_with_peers, value } = file;
     let is_alone = input.cluster.with_role(role.name.as_str()).nth(1).is_none()
         || *only_with_peers && !membership::has_peers(input, role);
-    let is_running = subject.facts.units.get(unit).is_some_and(|unit| unit.is_running());
-    if is_alone || !is_running {
+    if is_alone || !subject.facts.is_running(unit) {
         return None;
     }
     let (wanted, there) = (subject.desired.files.get(path), subject.facts.files.get(path));
@@ -250,20 +241,17 @@ impl Subject<'_> {
 
     /// Whether it was a member of an ensemble, has lost the role, and is stopped by its plan or is stopped already.
     pub(super) fn leaves(&self, role: &str) -> bool {
-        let was = |unit: &ManagedUnit| {
-            self.facts.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(&unit.name))
-        };
-        self.plan.is_ok() && self.desired.left.iter().any(|unit| unit.role.as_str() == role && was(unit))
+        let mut left = self.desired.left.iter().filter(|unit| unit.role.as_str() == role);
+        self.plan.is_ok() && left.any(|unit| self.facts.is_ours(&unit.name))
     }
 
     /// Whether its plan stops a running member of an ensemble.
     pub(super) fn stops_member(&self, role: &str) -> bool {
-        let is_running = |unit: &UnitName| self.facts.units.get(unit).is_some_and(UnitFacts::is_running);
         let is_left = |unit: &UnitName| {
             self.desired.left.iter().any(|left| left.role.as_str() == role && left.name == *unit)
         };
         let mut steps = self.plan.iter().flat_map(|plan| &plan.steps);
-        steps.any(|step| matches!(&step.action, Action::Stop(stop) if is_left(&stop.unit) && is_running(&stop.unit)))
+        steps.any(|step| matches!(&step.action, Action::Stop(stop) if is_left(&stop.unit) && self.facts.is_running(&stop.unit)))
     }
 
     /// The version of a package after the run: the one to be installed, or the current one.

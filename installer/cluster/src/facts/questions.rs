@@ -7,8 +7,6 @@ use std::net::IpAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use super::records::{Record, records};
 use super::{NewPackage, Nonce, ParseFactsError, Trial, records, trial};
 use crate::desired::{HealthCheck, Probe};
@@ -85,7 +83,7 @@ pub struct HttpRequest {
 }
 
 /// The answer to a question.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     /// No answer within the time limit.
     Nothing,
@@ -196,10 +194,7 @@ impl Question {
 
     /// The script's records for all questions, numbered from 0.
     pub(super) fn records(questions: &[Self]) -> String {
-        questions.iter().enumerate().fold(String::new(), |mut text, (id, question)| {
-            let _ = write!(text, "{}", question.record(id));
-            text
-        })
+        questions.iter().enumerate().map(|(id, question)| question.record(id)).collect()
     }
 
     /// The time limit of all questions together.

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use model::diagnostic::beginning;
-use model::{HostName, UnitName};
+use model::{HostName, HostPath, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
-use crate::facts::{Facts, UnitFacts};
+use crate::facts::Facts;
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -70,7 +70,7 @@ impl HostPlan {
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
             Action::Set(_) => false,
-            Action::Start(start) => !facts.units.get(&start.unit).is_some_and(UnitFacts::is_running),
+            Action::Start(start) => !facts.is_running(&start.unit),
             _ => true,
         };
         let waits = self.steps.iter().filter(is_certain).map(|step| match &step.action {
@@ -120,6 +120,15 @@ impl Step {
     /// An action with the reason for it.
     pub fn new(action: Action, reason: impl Into<String>) -> Self {
         Self { action, reason: beginning(reason) }
+    }
+
+    /// The file that it writes or removes.
+    pub(crate) fn file(&self) -> Option<&HostPath> {
+        match &self.action {
+            Action::WriteFile(file) => Some(&file.path),
+            Action::RemoveFile(file) => Some(&file.path),
+            _ => None,
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Start, Step, identity};
 use crate::components::{self, ServiceOnHost};
 use crate::desired::{DesiredHost, ManagedUnit, Tasks};
-use crate::facts::{Facts, UnitFacts};
+use crate::facts::Facts;
 use crate::inventory;
 use crate::resolve::Cluster;
 use model::diagnostic::few;
@@ -21,7 +21,7 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
     let stopped: Vec<&ManagedUnit> = desired.left.iter().filter(is_stopped).collect();
     for unit in desired.units.iter().chain(stopped) {
         let Some(tasks) = &unit.tasks else { continue };
-        if facts.units.get(&unit.name).is_some_and(UnitFacts::is_running) {
+        if facts.is_running(&unit.name) {
             of_unit(&ServiceOnHost { cluster, desired, unit }, tasks, facts, &mut steps);
         } else {
             of_stopped_unit(unit, tasks, facts, &mut steps);
@@ -139,8 +139,7 @@ fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> 
 
 /// The tasks that a fact lists.
 fn listed(facts: &Facts, fact: &FactName) -> String {
-    let Some(list) = facts.values.get(fact) else { return "the host does not say which".to_owned() };
-    let mut words = list.split_whitespace();
+    let mut words = facts.values.get(fact).map_or("", String::as_str).split_whitespace();
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {
         return "the host does not say which".to_owned();
     };

@@ -8,7 +8,6 @@ use crate::data::Data;
 use crate::inventory::{Host, Inventory};
 use crate::roles::{
     Catalogue, Each, Need, PortRef, Protocol, Role, VarKind, Where, applies, unknown_containerizer,
-    unknown_role,
 };
 use model::diagnostic::{Mistake, Mistakes, Place, Spanned, list, suggestion};
 use model::{ContainerizerName, HostName, PackageName, PortRange, RoleName, VarName};
@@ -18,7 +17,7 @@ pub(super) fn names(inventory: &Inventory, roles: &Catalogue) -> Mistakes {
     let mut mistakes = Mistakes::new();
     for name in inventory.hosts.iter().flat_map(|host| &host.roles) {
         if roles.get(name.as_str()).is_none() {
-            mistakes.push(unknown_role(name, roles.names()));
+            mistakes.push(Mistake::unknown(&name.place, "role", name.as_str(), roles.names()));
         }
     }
     if inventory.containerizers.is_empty() && !inventory.incomplete {
@@ -61,8 +60,7 @@ pub fn check_release(inventory: &Inventory, data: &Data) -> Mistakes {
     if releases.is_empty() || release.is_empty() || releases.contains(&release.as_str()) {
         return Mistakes::new();
     }
-    let message = format!("unknown release `{}`", release.value);
-    Mistake::new(&release.place, message).help(suggestion(release, "releases", releases)).into()
+    Mistake::unknown(&release.place, "release", release, releases).into()
 }
 
 /// Checks that the release has the packages of the hosts' roles.
@@ -77,7 +75,7 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, mistakes: &mut 
             && !cluster.provided.contains(cluster.in_place_of(package))
     };
     let (mut lacking, mut roles) = (BTreeSet::new(), Vec::new());
-    for role in cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some()) {
+    for role in cluster.roles.iter().filter(|role| cluster.has(role.name.as_str())) {
         for package in role.packages.iter().filter(is_lacking) {
             lacking.insert(package.as_str());
             roles.push(role.name.as_str());
@@ -101,11 +99,8 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, mistakes: &mut 
 pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) -> Mistakes {
     let mut notes = Mistakes::new();
     // A misspelt role may be the one that others need, so nothing more is reported.
-    let all_known = inventory
-        .hosts
-        .iter()
-        .flat_map(|host| &host.roles)
-        .all(|name| cluster.roles.get(name.as_str()).is_some());
+    let is_known = |name: &Spanned<RoleName>| cluster.roles.get(name.as_str()).is_some();
+    let all_known = inventory.hosts.iter().flat_map(|host| &host.roles).all(is_known);
     let conflicts = Conflicts::new(cluster, inventory);
     let placed = cluster.hosts.iter().flat_map(|host| &host.roles).map(|role| &role.value).collect();
     // The last host without a mistake: others like it have none either.
@@ -131,7 +126,7 @@ pub(super) fn placement(cluster: &Cluster, inventory: &Inventory, mistakes: &mut
         }
         mistakes.extend(lacking.roles.into_iter().map(|(needed, roles)| lacks(cluster, needed, &roles)));
         // The variables of an unknown role are unknown, too.
-        if asked.roles.iter().all(|role| cluster.roles.get(role.as_str()).is_some()) {
+        if asked.roles.iter().all(is_known) {
             attributes(cluster, host, asked, mistakes);
         }
         ports(cluster, host, mistakes);
@@ -346,6 +341,11 @@ impl ClusterHost {
     ) -> Option<(&'a VarName, &'a Place)> {
         let PortRef::Var(var) = port else { return None };
         self.written(cluster, var).map(|value| (var, &value.place))
+    }
+
+    /// The port in a variable.
+    pub fn port(&self, var: &str) -> Option<u16> {
+        u16::try_from(self.vars.get(var)?.as_u64()?).ok()
     }
 
     /// The port or range of a role's service on this host.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use model::diagnostic::with_causes;
+use model::diagnostic::{shortened, with_causes};
 use model::{HostName, RoleName, UnitName};
 
 use crate::event::{Event, Events, HostReport, Outcome};
@@ -185,7 +185,9 @@ impl HostRun<'_> {
     pub(super) fn add_to(&self, peers: &mut Peers, mission: &dyn Mission) {
         let Some(facts) = self.facts() else { return };
         let desired = mission.desired(&self.inventory);
-        let unhealthy = desired.as_ref().map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
+        // Only members of quorums are peers, and most hosts have none.
+        let member = desired.as_ref().filter(|desired| desired.units.iter().any(|unit| unit.quorum));
+        let unhealthy = member.map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
         peers.add(self.resolved.address, desired.as_ref().unwrap_or(&self.inventory), &unhealthy);
     }
 
@@ -215,28 +217,20 @@ impl HostRun<'_> {
                     if !adopt {
                         plan::check_ownership(&target.desired, facts, &cluster.name)?;
                     }
-                    let plan = match mission.checked() {
-                        Checked::All => {
-                            plan::with_update(mission.plan(target, facts)?, facts, &cluster.origin)
-                        }
-                        Checked::Lasting | Checked::No => mission.plan(target, facts)?,
-                    };
-                    let plan = match mission.ends_tasks() {
-                        true => plan,
-                        false => plan::with_drain(plan, cluster, &target.desired, facts),
-                    };
-                    let within = cluster.rollout.confirm_within.into();
-                    Ok(plan::with_peers(
-                        plan::with_guard(plan, within, &target.desired),
-                        &target.desired,
-                        peers,
-                    ))
+                    let mut plan = mission.plan(target, facts)?;
+                    if mission.checked() == Checked::All {
+                        plan = plan::with_update(plan, facts, &cluster.origin);
+                    }
+                    if !mission.ends_tasks() {
+                        plan = plan::with_drain(plan, cluster, &target.desired, facts);
+                    }
+                    plan = plan::with_guard(plan, cluster.rollout.confirm_within.into(), &target.desired);
+                    Ok(plan::with_peers(plan, &target.desired, peers))
                 })
             }
         };
         if let Err(error) = &plan {
-            let text = with_causes(error);
-            self.report(Outcome::Failed, 0, Some(text));
+            self.report(Outcome::Failed, 0, Some(with_causes(error)));
         }
         self.plan = Some(match plan {
             // The host is left unchanged, so other hosts can still depend on it.
@@ -293,6 +287,14 @@ impl HostRun<'_> {
         Ok(())
     }
 
+    /// Works with the connection, if there is one. After an error the host has none.
+    pub(super) fn connected<T>(
+        &mut self,
+        work: impl FnOnce(&mut ConnectedHost<'_>) -> Result<T, HostError>,
+    ) -> Option<T> {
+        work(self.connection.as_mut().ok()?).map_err(|error| self.connection = Err(error)).ok()
+    }
+
     /// Excludes the host from the run because of an error.
     pub(super) fn give_up(&mut self, error: HostError) {
         self.report(outcome_of(&error), 0, Some(with_help(&error)));
@@ -317,10 +319,7 @@ impl HostRun<'_> {
     pub(super) fn report(&mut self, outcome: Outcome, changes: usize, error: Option<String>) {
         let changes = self.earlier + changes;
         let outcome = if outcome == Outcome::Unchanged && changes > 0 { Outcome::Changed } else { outcome };
-        let error = error.map(|error| match error.char_indices().nth(ERROR_LIMIT) {
-            Some((end, _)) => format!("{}…", &error[..end]),
-            None => error,
-        });
+        let error = error.map(|error| shortened(error, ERROR_LIMIT));
         self.report = Some(HostReport {
             name: self.resolved.name.clone(),
             outcome,
@@ -336,13 +335,8 @@ impl HostRun<'_> {
 pub fn outcome_of(error: &HostError) -> Outcome {
     match error {
         HostError::Interrupted | HostError::Locked { .. } => Outcome::Skipped,
-        error => {
-            if error.is_unreachable() {
-                Outcome::Unreachable
-            } else {
-                Outcome::Failed
-            }
-        }
+        error if error.is_unreachable() => Outcome::Unreachable,
+        _ => Outcome::Failed,
     }
 }
 

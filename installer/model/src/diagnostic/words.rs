@@ -101,8 +101,12 @@ fn joined<S: AsRef<str>>(words: impl IntoIterator<Item = S>, with: &str) -> Stri
 /// The beginning of a text that a host may have written: no host fills the terminal.
 pub fn beginning(text: impl Into<String>) -> String {
     const LONGEST: usize = 4000;
-    let mut text = text.into();
-    if let Some((end, _)) = text.char_indices().nth(LONGEST) {
+    shortened(text.into(), LONGEST)
+}
+
+/// The first `longest` characters of a text, with `…` for the rest.
+pub fn shortened(mut text: String, longest: usize) -> String {
+    if let Some((end, _)) = text.char_indices().nth(longest) {
         text.truncate(end);
         text.push('…');
     }
@@ -110,12 +114,18 @@ pub fn beginning(text: impl Into<String>) -> String {
 }
 
 /// The first five words and the number of the others: a message about each of many hosts must not name all of them.
-pub fn few<S: AsRef<str>>(words: &[S]) -> String {
-    let mut text = words.iter().take(5).map(AsRef::as_ref).collect::<Vec<_>>().join(", ");
-    if words.len() > 5 {
-        text.push_str(&format!(" and {} others", words.len() - 5));
+pub fn few(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut items = items.into_iter();
+    let first = commas(items.by_ref().take(5));
+    match items.count() {
+        0 => first,
+        others => format!("{first} and {others} others"),
     }
-    text
+}
+
+/// All items, separated by commas.
+pub fn commas(items: impl IntoIterator<Item = impl ToString>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
 /// `1 host`, `2 hosts`.
