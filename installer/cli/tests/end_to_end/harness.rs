@@ -53,6 +53,16 @@ impl Lab {
         self
     }
 
+    /// Leaves Marathon and Mesos-DNS out, which cost time and are nothing to the test.
+    pub(crate) fn without_marathon(mut self) -> Self {
+        let hosts = self.inventory["hosts"].as_array_mut().unwrap();
+        for host in hosts.iter_mut().filter(|host| host["roles"][0].as_str() == Some("master")) {
+            host["roles"] = vec!["zookeeper", "etcd", "mesos-master"].into();
+        }
+        self.write();
+        self
+    }
+
     /// The folder of the test itself, beside the lab's.
     pub(crate) fn path(&self, name: &str) -> Utf8PathBuf {
         self.root.join(name)

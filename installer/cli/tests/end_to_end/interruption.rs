@@ -54,7 +54,9 @@ fn a_killed_run_is_finished_by_the_next() {
 
 #[test]
 fn ctrl_c_ends_the_running_steps_and_tells_what_is_left() {
-    let lab = Lab::up("interrupted", 1, 1);
+    let mut lab = Lab::up("interrupted", 1, 1);
+    lab.set_roles("master-1", &["zookeeper"]);
+    lab.set_roles("agent-1", &["etcd"]);
     let mut run = lab.begin();
     assert!(run.until(|event| began(event, "packages")));
     run.interrupt();
@@ -66,7 +68,7 @@ fn ctrl_c_ends_the_running_steps_and_tells_what_is_left() {
     assert!(run.error("master-1").contains("nterrupted"), "{run}");
     let began = |kind: &str| run.events.iter().filter(|event| event["type"] == kind).count();
     assert_eq!(began("step-started"), began("step-finished"), "what began was finished");
-    lab.on("agent-1", "! systemctl is-active mesos-slave");
+    lab.on("agent-1", "! systemctl is-active etcd");
 
     lab.apply().exit(0);
     lab.run("verify", &[]).exit(0);
@@ -74,7 +76,7 @@ fn ctrl_c_ends_the_running_steps_and_tells_what_is_left() {
 
 #[test]
 fn of_two_runs_at_once_one_is_refused_and_told_by_whom() {
-    let lab = Lab::up("locked", 1, 1);
+    let lab = Lab::up("locked", 1, 1).without_marathon();
     let mut first = lab.begin();
     let mut reached = 0;
     assert!(first.until(|event| {
@@ -103,7 +105,8 @@ END"#;
 
 #[test]
 fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it() {
-    let lab = Lab::up("cut-off", 1, 0);
+    let mut lab = Lab::up("cut-off", 1, 0);
+    lab.set_roles("master-1", &["zookeeper"]);
     lab.on("master-1", GATE);
     // Kills sshd with all its sessions. systemd then restarts it.
     let kill = "systemctl kill -s KILL 'session-*.scope' ssh.service; systemctl restart ssh.service";

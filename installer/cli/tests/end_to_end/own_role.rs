@@ -28,7 +28,8 @@ fn a_role_from_outside_works_like_a_built_in_one() {
     fs_err::create_dir_all(folder.join("templates/echoes")).unwrap();
     fs_err::write(folder.join("echoes.toml"), ROLE).unwrap();
     fs_err::write(folder.join("templates/echoes/echoes.service"), UNIT).unwrap();
-    lab.set_roles("agent-1", &["agent", "echoes"]);
+    lab.set_roles("master-1", &["zookeeper", "mesos-master"]);
+    lab.set_roles("agent-1", &["echoes"]);
     let with = |more: &[&'static str]| [&["--roles", folder.as_str()], more].concat();
     lab.run("plan", &[]).exit(2);
     let run = lab.run("apply", &with(&["--yes"])).exit(0);

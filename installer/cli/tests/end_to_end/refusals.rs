@@ -89,7 +89,7 @@ fn package(folder: &Utf8PathBuf, prefix: &str) -> Utf8PathBuf {
 
 #[test]
 fn what_is_wrong_with_one_host_concerns_that_host_alone() {
-    let lab = Lab::up("troubles", 1, 4);
+    let lab = Lab::up("troubles", 1, 4).without_marathon();
     // A full disk, a missing package manager, a port in use; agent-4 has no problem.
     lab.on(
         "agent-1",
@@ -129,7 +129,7 @@ fn what_is_wrong_with_one_host_concerns_that_host_alone() {
 
 #[test]
 fn hosts_that_depend_on_one_that_fails_are_skipped_and_told_why() {
-    let lab = Lab::up("dependents", 1, 2);
+    let lab = Lab::up("dependents", 1, 2).without_marathon();
     lab.on("master-1", "systemd-run -q --unit=squatter python3 -m http.server 5050");
     let run = lab.apply_impatiently("mesos-master", &["--skip-check", "ports"]).exit(1);
     assert_eq!(run.totals(), [0, 0, 1, 0, 2], "{run}");

@@ -7,7 +7,7 @@ const VARIABLE: &str = "CALICO_MESOS_INSTALL_BECOME_PASSWORD";
 
 #[test]
 fn users_become_root_through_sudo_and_passwords_stay_secret() {
-    let mut lab = Lab::up("sudo", 1, 1);
+    let mut lab = Lab::up("sudo", 1, 1).without_marathon();
     let file = lab.dir().join("operator.password");
     let secret = fs_err::read_to_string(&file).unwrap().trim().to_owned();
 

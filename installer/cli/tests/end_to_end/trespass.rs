@@ -9,6 +9,7 @@ const SECRETS: &str =
 #[test]
 fn a_services_user_gains_nothing_from_the_folders_that_are_its_own() {
     let mut lab = Lab::up("trespass", 1, 0);
+    lab.set_roles("master-1", &["zookeeper"]);
     lab.set("vars", "zookeeper_log_dir", "/var/lib/zookeeper/log");
     lab.apply().exit(0);
     lab.on("master-1", "mkdir -m 0700 /root/kept && echo mine >/root/kept/data");

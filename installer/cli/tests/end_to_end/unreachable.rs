@@ -4,7 +4,7 @@ use crate::harness::Lab;
 
 #[test]
 fn a_dead_host_keeps_none_of_the_others_from_being_finished() {
-    let mut lab = Lab::up("unreachable", 1, 2);
+    let mut lab = Lab::up("unreachable", 1, 2).without_marathon();
     lab.set("ssh", "connect_timeout", "10s");
     lab.lab(&["cut", "agent-2"]);
     let run = lab.apply().exit(1);
