@@ -34,6 +34,8 @@ def wire(figures):
     sizes = figures[LATENCY][Ours.name]["sizes"]
     # The command is the largest message. It follows the two requests for its channel and its shell.
     yield Target("round trips after authentication", "", 4, len(sizes) - sizes.index(max(sizes)) + 2)
+    # Seven of them are TCP, the key exchange and the login.
+    yield Target("round trips from connect to disconnect", "", 11, len(sizes))
     yield Target(CUT, "× the bytes", 1.05, figures[CUT][Ours.name]["up"] / figures[FIRST][Ours.name]["up"])
 
 

@@ -53,7 +53,7 @@ impl Lab {
         self
     }
 
-    /// Leaves Marathon and Mesos-DNS out, which cost time and are nothing to the test.
+    /// Leaves Marathon and Mesos-DNS out, for a test that does not need them.
     pub(crate) fn without_marathon(mut self) -> Self {
         let hosts = self.inventory["hosts"].as_array_mut().unwrap();
         for host in hosts.iter_mut().filter(|host| host["roles"][0].as_str() == Some("master")) {
@@ -66,6 +66,17 @@ impl Lab {
     /// The folder of the test itself, beside the lab's.
     pub(crate) fn path(&self, name: &str) -> Utf8PathBuf {
         self.root.join(name)
+    }
+
+    /// A folder for `--data` with a copy of a built-in role, whose unit has another time limit.
+    pub(crate) fn with_patience(&self, role: &str, old: &str, new: &str) -> Utf8PathBuf {
+        let (data, file) = (self.path("data"), format!("roles/{role}.toml"));
+        let built_in = fs_err::read_to_string(crate::page::root().join(&file)).unwrap();
+        let copy = built_in.replace(&format!("patience = {old:?}"), &format!("patience = {new:?}"));
+        assert_ne!(copy, built_in);
+        fs_err::create_dir_all(data.join("roles")).unwrap();
+        fs_err::write(data.join(file), copy).unwrap();
+        data
     }
 
     /// The lab's folder.

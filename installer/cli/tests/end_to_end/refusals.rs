@@ -146,14 +146,8 @@ fn hosts_that_depend_on_one_that_fails_are_skipped_and_told_why() {
 impl Lab {
     /// Runs `apply --yes` with an operator's version of the role, whose unit has a time limit of 20 s.
     fn apply_impatiently(&self, role: &str, arguments: &[&str]) -> Run {
-        let roles = self.path("data/roles");
-        fs_err::create_dir_all(&roles).unwrap();
-        let built_in = concat!(env!("CARGO_MANIFEST_DIR"), "/../../roles");
-        let patient = fs_err::read_to_string(format!("{built_in}/{role}.toml")).unwrap();
-        let impatient = patient.replace("patience = \"90s\"", "patience = \"20s\"");
-        assert_ne!(impatient, patient);
-        fs_err::write(roles.join(format!("{role}.toml")), impatient).unwrap();
-        self.run("apply", &[&["--yes", "--data", self.path("data").as_str()], arguments].concat())
+        let data = self.with_patience(role, "90s", "20s");
+        self.run("apply", &[&["--yes", "--data", data.as_str()], arguments].concat())
     }
 }
 

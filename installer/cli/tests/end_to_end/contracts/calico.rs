@@ -207,11 +207,7 @@ fn felix_ends_with_a_loose_rp_filter_and_is_restarted_silently(lab: &Lab) {
     let named = |event: &Value| event.to_string().contains("Felix");
     assert!(status.status != 0 && status.events.iter().any(named), "{status}");
     // `verify` gives a node that was just started all of its time limit.
-    let role = fs_err::read_to_string(crate::page::root().join("roles/calico-node.toml")).unwrap();
-    let data = lab.path("data");
-    fs_err::create_dir_all(data.join("roles")).unwrap();
-    let role = role.replace(r#"patience = "5m""#, r#"patience = "1s""#);
-    fs_err::write(data.join("roles/calico-node.toml"), role).unwrap();
+    let data = lab.with_patience("calico-node", "5m", "1s");
     let verified = lab.run("verify", &["--data", data.as_str()]).exit(1);
     verified.assert_check("services-healthy", "agent-1", &["Felix"]);
     lab.run("validate", &["--hosts"]).assert_check("rp-filter", "agent-1", &[]);
