@@ -14,9 +14,6 @@ use super::tools::{self, Work};
 use super::wait::{self, Seen};
 use super::{Error, control_group, network, process};
 
-/// The time limit for a clean shutdown; afterwards hosts are killed.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(10);
-
 /// Locks the lab against other runs until the lock is dropped; the lab's folder must exist.
 ///
 /// # Errors
@@ -72,7 +69,7 @@ pub fn down(dir: &Utf8Path) -> Result<Down, Error> {
     let record = Record::load(&layout.record())?;
     let id = record.as_ref().map_or_else(|| LabId::of(layout.dir()), |record| record.id.clone());
 
-    process::stop(|| process::of_lab(&id), machine::has_booted, SHUTDOWN_LIMIT)?;
+    process::kill(|| process::of_lab(&id))?;
     // This also waits until the resources of killed processes are released.
     control_group::remove(&id)?;
     network::tear_down(&id)?;

@@ -59,7 +59,7 @@ pub(super) fn prepare(
     key: &str,
 ) -> Result<String, Error> {
     // A killed run may have left a different link.
-    process::stop(|| process::of_machine(machine), |_| Ok(false), Duration::ZERO)?;
+    process::kill(|| process::of_machine(machine))?;
     let folder = layout.host(&host.name);
     // Like the image, accessible to the host's own users only.
     files::private_folder(&folder)?;
@@ -211,18 +211,6 @@ fn wait_until_up(
 /// `nsenter` cannot be run.
 pub(super) fn systemd(record: &Record, host: &Host) -> Result<Option<Systemd>, Error> {
     process::leader(&record.id.machine(host.name.as_str()))?.map(ask).transpose()
-}
-
-/// Whether the host has booted, and so reacts to a shutdown request.
-///
-/// # Errors
-///
-/// `nsenter` cannot be run.
-pub(super) fn has_booted(machine: &str) -> Result<bool, Error> {
-    match process::leader(machine)? {
-        Some(leader) => Ok(ask(leader)?.is_settled()),
-        None => Ok(false),
-    }
 }
 
 fn ask(leader: i32) -> Result<Systemd, Error> {

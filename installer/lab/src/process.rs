@@ -63,36 +63,16 @@ pub(super) fn leader(machine: &str) -> Result<Option<i32>, Error> {
     }))
 }
 
-/// Asks all booted machines to shut down, and kills the remaining processes after `limit`.
+/// Kills the processes of machines. Their files are of no further use, so they need no clean shutdown.
 ///
 /// # Errors
 ///
 /// A process cannot be signalled, or does not end after being killed.
-pub(super) fn stop(
-    find: impl Fn() -> Result<Vec<Process>, Error>,
-    listens: impl Fn(&str) -> Result<bool, Error>,
-    limit: Duration,
-) -> Result<(), Error> {
-    let interval = Duration::from_millis(50);
-    let mut asked = Vec::new();
-    for process in find()?.into_iter().filter(|process| process.is_nspawn) {
-        if listens(&process.machine)? {
-            signal(&process, Signal::TERM)?;
-            asked.push(process);
-        }
-    }
-    let gone = || {
-        let left: Vec<Process> = find()?.into_iter().filter(|process| asked.contains(process)).collect();
-        Ok(if left.is_empty() { Seen::Done(()) } else { Seen::NotYet(list(&left)) })
-    };
-    match wait::until("hosts to shut down", "", interval, limit, gone) {
-        Ok(()) | Err(Error::TimedOut { .. }) => {}
-        Err(error) => return Err(error),
-    }
+pub(super) fn kill(find: impl Fn() -> Result<Vec<Process>, Error>) -> Result<(), Error> {
     wait::until(
         "processes that were killed to be gone",
         "look at them with ps, then run the command again",
-        interval,
+        Duration::from_millis(50),
         Duration::from_secs(20),
         || {
             let left = find()?;

@@ -39,7 +39,10 @@ fn a_killed_run_is_finished_by_the_next() {
     let run = lab.apply().exit(0);
     assert_eq!(run.totals()[2..], [0, 0, 0], "{run}");
     lab.run("verify", &[]).exit(0);
-    assert_eq!(lab.on("agent-1", "find / -xdev -name '.calico-mesos-install.*' -o -xdev -name '*.part'"), "");
+    assert_eq!(
+        lab.on("agent-1", "find / /var/lib -xdev -name '.calico-mesos-install.*' -o -xdev -name '*.part'"),
+        ""
+    );
 
     // The file is written, but its unit is not restarted yet.
     lab.set("vars", "mesos_agent_flags", toml::toml! { gc_delay = "2days" });

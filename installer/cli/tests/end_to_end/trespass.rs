@@ -51,5 +51,5 @@ fn a_services_user_gains_nothing_from_the_folders_that_are_its_own() {
     assert_eq!(lab.on("master-1", SECRETS), before);
     lab.apply().exit(0);
     lab.run("verify", &[]).exit(0);
-    assert_eq!(lab.on("master-1", "find / -xdev -name '.calico-mesos-install*'"), "");
+    assert_eq!(lab.on("master-1", "find / /var/lib -xdev -name '.calico-mesos-install*'"), "");
 }

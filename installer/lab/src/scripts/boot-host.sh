@@ -14,6 +14,14 @@ done
 shift
 
 mount_root
+# On an overlay Docker has only the driver vfs, which copies a whole image twice for each container.
+# A host that has written to /var/lib on its overlay keeps it there.
+if [ ! -d var-lib ] && [ ! -d upper/var/lib ]; then
+    rm -rf var-lib.new
+    cp -a root/var/lib var-lib.new
+    mv var-lib.new var-lib
+fi
+[ ! -d var-lib ] || mount --bind var-lib root/var/lib
 # systemd-nspawn leaves folders here.
 mkdir -p /run/systemd/nspawn
 mount -t tmpfs -o mode=755 tmpfs /run/systemd/nspawn

@@ -22,6 +22,8 @@ systemctl mask --quiet \
     dev-hugepages.mount proc-sys-fs-binfmt_misc.automount
 # Every reload of systemd runs the generators, which are for disks, consoles and scripts of SysV.
 rm /lib/systemd/system-generators/*
+# Enterprise Linux runs no programs for a greeting at each login.
+sed -i /pam_motd/d /etc/pam.d/sshd
 systemctl set-default --quiet multi-user.target
 mkdir -p /etc/systemd/journald.conf.d
 printf '[Journal]\nStorage=persistent\nSystemMaxUse=64M\nRateLimitIntervalSec=0\n' > /etc/systemd/journald.conf.d/lab.conf
@@ -53,7 +55,7 @@ systemctl enable --quiet lab-control-groups.service
 mkdir -p /etc/docker /usr/local/libexec
 printf '%s\n' '{"default-runtime": "lab", "runtimes": {"lab": {"path": "/usr/local/libexec/lab-runc"}}}' > /etc/docker/daemon.json
 cat > /usr/local/libexec/lab-runc <<'EOF'
-#!/usr/bin/python3
+#!/usr/bin/python3 -IS
 """runc, with the capabilities of containers limited to those of this host."""
 import json
 import os
@@ -202,4 +204,7 @@ rm -rf "$work" /root/.rpmdb
 rm -f /var/lib/dbus/machine-id
 rm -rf /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/lib/apt/lists/* /var/cache/debconf/*-old
 find /var/log -type f -delete
+# Each host copies /var/lib, and most of its files are these.
+mv /var/lib/dpkg /usr/lib/dpkg-database
+ln -s ../../usr/lib/dpkg-database /var/lib/dpkg
 touch /etc/.updated /var/.updated
