@@ -100,7 +100,7 @@ for path in $all_block; do
 done
 
 # What other programs print becomes records here. An unreadable database of rpm must not look like an empty one.
-records=$records$({
+[ "$extent$all_file$all_package" = only ] || records=$records$({
     if [ "$extent" = all ]; then
         df -Pk / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state" $all_block
         ip -o addr show
@@ -121,8 +121,9 @@ records=$records$({
 
 # Only regular files of a usual size have a digest: a link is replaced, and a user of the host may have put something there that
 # takes for ever to read.
-regular=$([ -z "$all_file" ] || exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
-digests=$([ -z "$regular" ] || exec timeout 60 sha256sum -- $regular 2>/dev/null)
+regular='' digests=''
+[ -z "$all_file" ] || regular=$(exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
+[ -z "$regular" ] || digests=$(exec timeout 60 sha256sum -- $regular 2>/dev/null)
 [ $? -ne 124 ] || { echo 'reading the managed files took longer than a minute: look at the disk' >&2; exit 1; }
 small=''
 for line in $digests; do
@@ -146,7 +147,7 @@ units=''
 if [ -n "$all_unit" ] && command -v systemctl >/dev/null; then
     first /proc/uptime
     record uptime "${first%%.*}"
-    units=$(systemctl show -p Id,MainPID,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload \
+    units=$(exec systemctl show -p Id,MainPID,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload \
         -p InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic -- $all_unit 2>/dev/null)
     records=$records$units$newline$newline
 fi

@@ -103,6 +103,16 @@ impl FactsQuery {
         }
     }
 
+    /// The query that shows whether a plan for `desired` is empty: without the facts of roles that no step depends on.
+    pub fn confirming(desired: &DesiredHost) -> Self {
+        let images = desired.units.iter().filter_map(|unit| Some(&unit.image.as_ref()?.digest));
+        let members = desired.units.iter().filter_map(|unit| Some(&unit.first_start.as_ref()?.fact));
+        let needed: Vec<_> = images.chain(members).collect();
+        let mut query = Self::about(desired);
+        query.facts.retain(|fact| needed.contains(&&fact.name) || !desired.facts.contains(fact));
+        query
+    }
+
     /// The units that are looked up.
     pub(super) fn units(&self) -> impl Iterator<Item = &str> {
         let of_system = if self.with_receipt { SYSTEM_UNITS } else { &[] };

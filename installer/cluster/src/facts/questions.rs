@@ -59,7 +59,7 @@ pub enum Question {
     },
     /// A shell script; the answer is its output.
     Script(String),
-    /// The addresses that the host's resolver knows for a name, one a line.
+    /// The addresses that the host's resolver knows for a name, separated by blanks.
     Resolve(String),
     /// Whether these packages can be installed; the answer is the package manager's output. Nothing is installed.
     Install(Vec<NewPackage>),
@@ -313,7 +313,7 @@ impl Answer {
     pub fn addresses(&self) -> BTreeSet<IpAddr> {
         const MOST: usize = 100;
         let text = self.text().unwrap_or_default();
-        text.lines().take(MOST).filter_map(|line| line.trim().parse().ok()).collect()
+        text.split_whitespace().take(MOST).filter_map(|word| word.parse().ok()).collect()
     }
 
     /// The answer to [`Question::Connect`], from the messages of bash. They may contain the `address`.

@@ -7,7 +7,7 @@
 #                                                          key.pem in the folder TLS
 #   line | datagram ID SECONDS ADDRESS PORT BYTES          a service's answer to bytes, over TCP or UDP
 #   script | setting | value ID SECONDS SCRIPT             the output of a script, or its first line
-#   resolve ID SECONDS NAME                                the addresses of a name, one a line
+#   resolve ID SECONDS NAME                                the addresses of a name, separated by blanks
 #   install ID SECONDS PACKAGES HEADERS                    what the package manager says to packages (trial.sh)
 # Requests, bytes and scripts are escaped for printf's `%b`. Unused fields are `-`. Requires records.sh and listens.sh.
 
@@ -70,7 +70,11 @@ ask() {
         set -- "$1"
         if [ "$1" = value ]; then eval "$text"; else eval "$text" > >(exec head -c 16777216); fi
         ;;
-    resolve) getent ahosts "$2" | sed 's/[[:space:]].*//' | sort -u ;;
+    resolve)
+        while read -r address type _; do
+            [ "$type" != STREAM ] || printf '%s ' "$address"
+        done < <(exec getent ahosts "$2")
+        ;;
     install) would_install "$2" "$3" ;;
     esac
 }
@@ -94,6 +98,11 @@ answer() {
     setting)
         said=$(heed_limit; ask setting "$@" </dev/null 2>/dev/null)
         record setting "$id" "$?" "$said"
+        ;;
+    connect | resolve)
+        # These answers are short texts, which need no programs to bound and encode them.
+        said=$(heed_limit; ask "$kind" "$@" </dev/null 2>/dev/null)
+        record answer "$id" "$?" "${said//$newline/ }"
         ;;
     *)
         said=$({ heed_limit; ask "$kind" "$@"; } </dev/null 2>/dev/null | head -c 16777216 | base64 -w0; exit "${PIPESTATUS[0]}")

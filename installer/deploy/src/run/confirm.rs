@@ -7,13 +7,14 @@ use std::time::Duration;
 use model::diagnostic::with_causes;
 use model::{Digest, RoleName};
 
+use super::gather::Query;
 use super::host_run::{outcome_of, with_help};
 use super::{ConnectedHost, HostRun, Run, RunError};
 use crate::event::{Event, Events, Outcome, Phase};
 use crate::execute::Executed;
 use crate::host::HostError;
 use crate::mission::{Mission, Target};
-use cluster::facts::Question;
+use cluster::facts::{FactsQuery, Question};
 use cluster::history::{StoredRecord, digest_of_members};
 use cluster::plan::{self, HostPlan};
 use cluster::receipt::Receipt;
@@ -32,6 +33,7 @@ struct Confirm<'x> {
     members: Digest,
     run: &'x str,
     events: Events,
+    query: Query,
     /// The roles whose services were started or restarted.
     started: BTreeSet<RoleName>,
 }
@@ -51,7 +53,9 @@ impl Run<'_> {
         }
         let (cluster, run) = (self.options.cluster, self.options.name);
         let (members, events) = (digest_of_members(cluster), self.options.events.clone());
-        let confirm = Confirm { mission, cluster, members, run, events, started };
+        // The checks of a further round read these facts.
+        let query = if self.round.waiting().is_empty() { FactsQuery::confirming } else { FactsQuery::about };
+        let confirm = Confirm { mission, cluster, members, run, events, query, started };
         self.on_all(|host| confirm.host(host)).map(drop)
     }
 }
@@ -96,7 +100,7 @@ impl Confirm<'_> {
         let mut looks = 0;
         loop {
             if is_affected {
-                connected.gather(&target.desired, &self.events)?;
+                connected.gather(self.query, &target.desired, &self.events)?;
             }
             let facts = plan::after_execution(&target.desired, &connected.facts);
             let plan = match self.mission.plan(target, &facts) {

@@ -17,6 +17,9 @@ use cluster::facts::{Facts, FactsQuery};
 use cluster::history::{RunRecord, Units};
 use cluster::resolve::ClusterHost;
 
+/// Selects the facts to ask a host for.
+pub(super) type Query = fn(&DesiredHost) -> FactsQuery;
+
 /// Connects to the hosts in `hosts` and gathers their facts.
 pub(super) fn gather<'a>(
     options: &RunOptions<'a>,
@@ -62,8 +65,13 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
 
 impl ConnectedHost<'_> {
     /// Asks the host for the facts about `desired` and keeps them.
-    pub(super) fn gather(&mut self, desired: &DesiredHost, events: &Events) -> Result<(), HostError> {
-        self.facts = self.host.facts(&FactsQuery::about(desired))?;
+    pub(super) fn gather(
+        &mut self,
+        query: Query,
+        desired: &DesiredHost,
+        events: &Events,
+    ) -> Result<(), HostError> {
+        self.facts = self.host.facts(&query(desired))?;
         receive(&mut self.facts, desired, events);
         Ok(())
     }
@@ -124,7 +132,7 @@ impl Run<'_> {
             let Some(desired) = rendered.get(host.name()) else { return };
             let before = std::mem::replace(&mut host.inventory, Arc::clone(desired));
             if host.connection.is_ok() && FactsQuery::about(&before) != FactsQuery::about(desired) {
-                host.connected(|connected| connected.gather(desired, &events));
+                host.connected(|connected| connected.gather(FactsQuery::about, desired, &events));
             }
         });
         asked.map(drop)
@@ -142,7 +150,7 @@ impl Run<'_> {
         events.send(Event::Phase { phase: Phase::Facts, hosts: others });
         let asked = self.on_all(|host| {
             let Some(desired) = host.changed_target(mission) else { return };
-            host.connected(|connected| connected.gather(&desired, &events));
+            host.connected(|connected| connected.gather(FactsQuery::about, &desired, &events));
         });
         asked.map(drop)
     }

@@ -11,7 +11,7 @@ use super::{HostRun, Run, RunError};
 use crate::event::Event;
 use crate::mission::Mission;
 use cluster::desired::ManagedUnit;
-use cluster::facts::problems;
+use cluster::facts::{FactsQuery, problems};
 use cluster::finding::Finding;
 use cluster::plan::{AwaitHealthy, HostPlan, Payload};
 use cluster::verify::{self, Asked, Proof};
@@ -135,7 +135,7 @@ impl Run<'_> {
                 // The facts show whether the service is healthy then.
                 connected.await_healthy(&desired.host, wait, reason, &events).unwrap_or_default();
             }
-            host.connected(|connected| connected.gather(&desired, &events));
+            host.connected(|connected| connected.gather(FactsQuery::about, &desired, &events));
             true
         })?;
         let has_waited = waited.contains(&true);
