@@ -63,7 +63,11 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     assert_eq!(lab.apply().exit(0).totals(), [0, 4, 0, 0, 0]);
     calico_outlives_the_member_that_it_uses(&lab);
 
-    // Members that leave lose their rights, too.
+    // Members that leave lose their rights, too. etcd lets the first go only after the second, which is down.
+    let listed: serde_json::Value = serde_json::from_str(&lab.asked_by_member("/v2/members")).unwrap();
+    let leaving = listed["members"].as_array().unwrap().iter().filter(|member| member["name"] != "master-1");
+    let second = leaving.max_by_key(|member| member["id"].as_str()).unwrap();
+    lab.on(second["name"].as_str().unwrap(), "systemctl stop etcd");
     lab.set_hosts(with(&["master-1", "agent-1"]));
     lab.apply().exit(0);
     assert!(!lab.asked_by_member("/v2/members").contains("master-2"));

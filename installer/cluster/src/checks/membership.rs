@@ -98,11 +98,11 @@ fn elsewhere(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let role = ensemble.role;
     let has_data = |subject: &Subject<'_>| {
         let Subject { facts, plan, .. } = subject;
-        let is_well = |unit: &UnitName| {
+        let is_healthy = |unit: &UnitName| {
             facts.is_running(unit)
                 && plan.is_ok_and(|plan| !plan.unhealthy.contains(unit) || !facts.is_ours(unit))
         };
-        role.units.iter().filter(|unit| unit.quorum).any(|unit| is_well(&unit.name))
+        role.units.iter().filter(|unit| unit.quorum).any(|unit| is_healthy(&unit.name))
     };
     let name = |folder: &Spanned<PathRef>| match &folder.value {
         PathRef::Path(path) => path.to_string(),

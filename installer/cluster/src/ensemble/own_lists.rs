@@ -21,7 +21,7 @@ use model::diagnostic::commas;
 pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
     let still_runs = "a member that leaves could not be stopped, so this one keeps its list of members";
     let others_have_left = || match voters.last {
-        // One without a plan would be a majority with the spare and a server with the old list.
+        // An unreachable leaving server could form a second majority with the spare and a server that has not restarted.
         Some(spare) if count(Leave) < spare.stopped_before => After::Never(still_runs.to_owned()),
         _ => After::Done(&[Leave], still_runs),
     };

@@ -70,7 +70,11 @@ impl Roster<'_> {
             (format!("{missing} does not serve or was not asked"), remedy)
         } else if is_last {
             return None;
-        } else if old.is_empty() || has_lists && too_few {
+        } else if old.is_empty() {
+            let remedy =
+                "Give the leaving hosts their roles back for one run, which copies the data to the others.";
+            ("no remaining member has the data".to_owned(), remedy.to_owned())
+        } else if has_lists && too_few {
             // The last one leaves while it is healthy, which takes a majority of the old members.
             let remedy = "Take at most two hosts away at a time, and only after new members have joined: give the others the role \
                           back for now.";
@@ -122,14 +126,14 @@ pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: S
 }
 
 /// The leader and a follower of another one: neither has the other in the list that it runs with.
-fn strangers<'a>(roster: &Roster<'a>) -> Option<[&'a HostName; 2]> {
+fn disjoint_pair<'a>(roster: &Roster<'a>) -> Option<[&'a HostName; 2]> {
     let reports = roster.seats.iter().filter_map(|seat| Some((seat.member, seat.report.as_ref()?)));
     let mut serving = reports.filter(|(_, report)| report.serves && !report.is_outdated);
     let (leader, of_leader) = serving.clone().find(|(_, report)| report.leads)?;
-    let is_stranger = |(member, report): &(&Member, &Report)| {
+    let is_disjoint = |(member, report): &(&Member, &Report)| {
         !report.leads && report.lists(member) && !report.lists(leader) && !of_leader.lists(member)
     };
-    Some([&leader.name, &serving.find(is_stranger)?.0.name])
+    Some([&leader.name, &serving.find(is_disjoint)?.0.name])
 }
 
 /// A split ensemble: each part may be healthy by itself.
@@ -147,7 +151,7 @@ fn split(roster: &Roster<'_>) -> Option<Refusal> {
     } else if leaders.len() > 1 {
         format!("{role} is split: {} lead at once", names(&leaders))
     } else {
-        let [leader, other] = strangers(roster)?;
+        let [leader, other] = disjoint_pair(roster)?;
         format!("{role} is split: {other} serves, and it and the leader {leader} do not know each other")
     };
     let remedy = "Find out which part has the data that clients need, stop the service on the others, move their data away, and \

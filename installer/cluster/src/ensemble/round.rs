@@ -34,13 +34,14 @@ fn of_roster(roster: &Roster<'_>, is_repair: bool) -> Ensemble {
     let kept = if is_repair { repair::kept(roster) } else { Vec::new() };
     let last = own_lists::leaves_last(roster);
     let is_last = |name: &HostName| last.as_ref().is_some_and(|(last, _)| last == name);
-    let strangers = roster.former.iter().filter(|it| !roster.can_have(it.host) && !is_last(&it.host.name));
+    let false_members =
+        roster.former.iter().filter(|it| !roster.can_have(it.host) && !is_last(&it.host.name));
     let ensemble = Ensemble {
         members: roster.numbered(),
         new: hosts(roster.joining()),
         moved: hosts(roster.moved.iter().copied()),
         leaving: roster.leaving().into_iter().filter(|known| !kept.contains(known)).cloned().collect(),
-        strangers: strangers.map(|former| former.host.name.clone()).collect(),
+        false_members: false_members.map(|former| former.host.name.clone()).collect(),
         leaves_last: last.filter(|_| !is_repair),
         kept,
         ..roster.wanted.clone()

@@ -42,7 +42,7 @@ pub struct Ensemble {
     pub deferred: Vec<Member>,
     /// The hosts that falsely claim to have been members. Their services stop like any others, so that they hold up no member.
     #[serde(skip)]
-    pub strangers: Vec<HostName>,
+    pub false_members: Vec<HostName>,
     /// The change as a word, for the name of a backup; empty without one.
     pub change: String,
     /// Whether it is an external service, whose members are not hosts of the inventory.

@@ -88,7 +88,7 @@ pub struct Window {
     /// The number of tolerated failures: after one more, no other restart begins.
     pub max_failures: usize,
     /// Hosts that are out of service already: as many fewer restart at once.
-    pub away: usize,
+    pub unavailable: usize,
     /// The nodes that are to bring some of these back.
     pub returning: Vec<NodeId>,
 }

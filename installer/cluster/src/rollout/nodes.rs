@@ -43,14 +43,14 @@ fn voters<'a>(hosts: &[PlannedHost<'a>], unit: &'a ManagedUnit) -> Voters<'a> {
     let plans = || members.iter().filter_map(|host| hosts[*host].plan);
     let healthy = || plans().filter(|plan| !plan.unhealthy.contains(&unit.name));
     let left = hosts.iter().flat_map(|host| &host.desired.left);
-    let is_held = |step: &Step| step.action.held_by() == Some(&unit.name);
+    let is_deferred = |step: &Step| step.action.held_by() == Some(&unit.name);
     Voters {
         unit,
         members: members.len(),
         healthy: healthy().count(),
         lasting: healthy().filter(|plan| plan.restarts().all(|name| *name != unit.name)).count(),
         unreachable: members.len() - plans().count(),
-        is_reconfigured: plans().any(|plan| plan.steps.iter().any(is_held)),
+        is_reconfigured: plans().any(|plan| plan.steps.iter().any(is_deferred)),
         last: left.filter(|left| left.name == unit.name).find_map(|left| left.leaves_last),
     }
 }
@@ -89,7 +89,7 @@ impl<'a> Work<'a> {
         let first = first_of_units(plan);
         let is_later = |unit: &&UnitName| plan.steps[first..].iter().any(|step| restarts(step, unit));
         let held_by = |index: &usize| plan.steps[*index].action.held_by().filter(is_later);
-        let (held, rest): (Vec<_>, Vec<_>) = rest.into_iter().partition(|index| held_by(index).is_some());
+        let (deferred, rest): (Vec<_>, Vec<_>) = rest.into_iter().partition(|index| held_by(index).is_some());
         if !rest.is_empty() {
             self.prepared.insert(host, self.graph.push(host, rest));
         }
@@ -97,7 +97,7 @@ impl<'a> Work<'a> {
         // Other hosts wait for a mirror, so it waits for none of them.
         parts.sort_by_key(|part| Some(&part.units[0].role) != self.mirrors);
         for mut part in parts {
-            for index in &held {
+            for index in &deferred {
                 let is_restart =
                     |step: &usize| held_by(index).is_some_and(|unit| restarts(&plan.steps[*step], unit));
                 if let Some(at) = part.steps.iter().position(is_restart) {

@@ -76,7 +76,7 @@ impl<'a> Order<'a> {
         let is_restarted =
             |unit: &ManagedUnit| plan.steps[first..].iter().any(|step| restarts(step, &unit.name));
         let is_together = |unit: &ManagedUnit| self.together.contains(&unit.role);
-        let is_away = host.units.iter().any(|unit| is_together(unit) && is_restarted(unit));
+        let is_unavailable = host.units.iter().any(|unit| is_together(unit) && is_restarted(unit));
         let mut together =
             Part { units: Vec::new(), kind: Move::Restart, steps: Vec::new(), is_together: true };
         let mut parts = Vec::new();
@@ -95,7 +95,7 @@ impl<'a> Order<'a> {
             part(Move::Configure, later);
             let kind =
                 voters[&unit.name].start(unit, is_restarted(unit), plan.unhealthy.contains(&unit.name));
-            if is_away && is_together(unit) {
+            if is_unavailable && is_together(unit) {
                 if !steps.is_empty() {
                     together.units.push(unit);
                     together.steps.extend(steps);
@@ -115,7 +115,9 @@ impl<'a> Order<'a> {
         parts.sort_by_key(|part| {
             let role = &part.units[0].role;
             let place = if part.is_together { 1 } else { 2 * u8::from(self.behind.contains(role)) };
-            (place, self.level(role), part.kind, role)
+            // No host waits for the order of plain starts, so they keep that of the plan, which follows the needs on the host.
+            let is_plain = part.kind == Move::Start && !part.units[0].quorum;
+            (place, self.level(role), part.kind, is_plain, (!is_plain).then_some(role))
         });
         parts
     }

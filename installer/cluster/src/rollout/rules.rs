@@ -97,13 +97,13 @@ impl Work<'_> {
             Rolling::AgentsAtOnce => rollout.agents_at_once.of(self.voters[&unit.name].members),
         };
         let max_failures = if unit.quorum { 0 } else { rollout.max_failures as usize };
-        Window { role: unit.role.clone(), at_once, max_failures, away: 0, returning: Vec::new() }
+        Window { role: unit.role.clone(), at_once, max_failures, unavailable: 0, returning: Vec::new() }
     }
 
     /// The window of the hosts that restart several units together. Those that are out of service already count against it.
     fn agents_window(&self, role: &RoleName, rollout: Rollout) -> Window {
         let together = &self.order.together;
-        let is_away = |host: &&usize| {
+        let is_unavailable = |host: &&usize| {
             let mut units =
                 self.hosts[**host].desired.units.iter().filter(|unit| together.contains(&unit.role));
             self.hosts[**host].plan.is_none_or(|plan| units.any(|unit| plan.unhealthy.contains(&unit.name)))
@@ -114,8 +114,12 @@ impl Work<'_> {
             role: role.clone(),
             at_once: rollout.agents_at_once.of(agents.len()),
             max_failures: rollout.max_failures as usize,
-            away: agents.iter().filter(is_away).count(),
-            returning: agents.iter().filter(is_away).filter_map(|host| back.get(host).copied()).collect(),
+            unavailable: agents.iter().filter(is_unavailable).count(),
+            returning: agents
+                .iter()
+                .filter(is_unavailable)
+                .filter_map(|host| back.get(host).copied())
+                .collect(),
         }
     }
 

@@ -21,17 +21,18 @@ impl Work<'_> {
                 .then(|| (*moves != [Move::HandOver]).then(|| !is_removed_first(unit)))
         });
         for (unit, Stage(moves, after)) in all {
-            let held = self.of(unit, moves);
-            let (nodes, opens) = if held.is_empty() { continue } else { self.condition(unit, after, &held) };
+            let waiting = self.of(unit, moves);
+            let (nodes, opens) =
+                if waiting.is_empty() { continue } else { self.condition(unit, after, &waiting) };
             if !nodes.is_empty() || matches!(opens, Opens::Never(_) | Opens::Role { .. }) {
                 let gate = self.graph.gate(nodes, opens);
-                self.graph.hold(&held, [gate]);
+                self.graph.hold(&waiting, [gate]);
             }
         }
     }
 
-    /// The gate for the `held` nodes of a unit.
-    fn condition(&self, unit: &ManagedUnit, after: After, held: &[NodeId]) -> (Vec<NodeId>, Opens) {
+    /// The gate for the `waiting` nodes of a unit.
+    fn condition(&self, unit: &ManagedUnit, after: After, waiting: &[NodeId]) -> (Vec<NodeId>, Opens) {
         let before = |id: &NodeId| self.graph.nodes[*id].after;
         match after {
             After::Ended(moves) => (self.of(unit, moves), Opens::Over),
@@ -40,8 +41,9 @@ impl Work<'_> {
                 (self.of(unit, moves).iter().filter_map(before).collect(), Opens::Done(otherwise))
             }
             After::Ready(moves, otherwise) => {
-                let last_free =
-                    |id| std::iter::successors(Some(id), before).find(|id| !self.graph.is_behind(*id, held));
+                let last_free = |id| {
+                    std::iter::successors(Some(id), before).find(|id| !self.graph.is_behind(*id, waiting))
+                };
                 let nodes: BTreeSet<NodeId> =
                     self.of(unit, moves).into_iter().filter_map(last_free).collect();
                 (nodes.into_iter().collect(), Opens::Done(otherwise))

@@ -60,7 +60,7 @@ struct WindowState {
     /// Whether a displaced service was left out of `failures`.
     has_excused: bool,
     /// The hosts that are out of service without being restarted.
-    away: usize,
+    unavailable: usize,
     /// The nodes that may still bring some of these back.
     hopes: usize,
 }
@@ -99,9 +99,13 @@ impl<'g> Schedule<'g> {
             gate.nodes.iter().for_each(|node| nodes[*node].counts_for.push(id));
         }
         let mut windows = Vec::new();
-        for (id, Window { away, returning, .. }) in graph.windows.iter().enumerate() {
+        for (id, Window { unavailable, returning, .. }) in graph.windows.iter().enumerate() {
             returning.iter().for_each(|node| nodes[*node].returns_to = Some(id));
-            windows.push(WindowState { away: *away, hopes: returning.len(), ..WindowState::default() });
+            windows.push(WindowState {
+                unavailable: *unavailable,
+                hopes: returning.len(),
+                ..WindowState::default()
+            });
         }
         Self { graph, left: nodes.len(), nodes, gates, windows, running: 0 }
     }
@@ -139,7 +143,7 @@ impl<'g> Schedule<'g> {
                 let is_excused =
                     ended == Ended::Displaced && !std::mem::replace(&mut window.has_excused, true);
                 window.failures += usize::from(!is_excused);
-                window.away += usize::from(is_excused);
+                window.unavailable += usize::from(is_excused);
             }
         }
         let next = self.end(node, ended);
@@ -210,7 +214,7 @@ impl<'g> Schedule<'g> {
         if let Some(window) = returns_to.map(|window| &mut self.windows[window]) {
             window.hopes -= 1;
             let has_returned = ended == Ended::Done && self.graph.nodes[node].window.is_none();
-            window.away -= usize::from(has_returned);
+            window.unavailable -= usize::from(has_returned);
         }
         let mut next = VecDeque::from(followers);
         for gate in counts_for {
@@ -266,11 +270,11 @@ impl<'g> Schedule<'g> {
             let is_away = |node: &NodeId| nodes[*node].returns_to.is_some();
             let sick = (window.hopes > 0).then(|| window.queue.iter().position(is_away)).flatten();
             let is_alone = window.running + window.hopes == 0;
-            let is_free = is_alone || window.running + window.away < limit.at_once;
+            let is_free = is_alone || window.running + window.unavailable < limit.at_once;
             let Some(place) = sick.or(is_free.then_some(0)) else { break };
             let Some(node) = window.queue.remove(place) else { break };
             // From now on it counts as one that is restarted.
-            window.away -= usize::from(sick.is_some());
+            window.unavailable -= usize::from(sick.is_some());
             window.running += 1;
             self.begin(node, turn);
         }
@@ -354,7 +358,7 @@ mod tests {
 
     fn window(at_once: usize, max_failures: usize) -> Window {
         let role = "mesos-agent".parse().unwrap();
-        Window { role, at_once, max_failures, away: 0, returning: Vec::new() }
+        Window { role, at_once, max_failures, unavailable: 0, returning: Vec::new() }
     }
 
     #[test]
@@ -366,7 +370,7 @@ mod tests {
             node(None, vec![], Some(0)),
             node(None, vec![], Some(0)),
         ];
-        let windows = vec![Window { away: 3, returning: vec![0, 3], ..window(3, 0) }];
+        let windows = vec![Window { unavailable: 3, returning: vec![0, 3], ..window(3, 0) }];
         let graph = Graph { nodes, gates: vec![], windows };
         for of_ill in [Ended::Done, Ended::Failed] {
             let mut schedule = Schedule::new(&graph);
@@ -375,7 +379,7 @@ mod tests {
             assert_eq!(schedule.over(0, Ended::Done).begin, [2]);
         }
 
-        let windows = vec![Window { away: 1, ..window(1, 0) }];
+        let windows = vec![Window { unavailable: 1, ..window(1, 0) }];
         let graph = Graph { nodes: vec![node(None, vec![], Some(0))], gates: vec![], windows };
         let mut schedule = Schedule::new(&graph);
         assert_eq!(schedule.start().begin, [0], "a dead host stops no rollout");

@@ -203,7 +203,7 @@ fn only_hosts_that_the_members_know_can_have_been_members() {
             receipt.units.push(format!("{role}.service").parse().unwrap());
             bench.facts(&format!("m{number}")).receipt = Some(receipt);
         }
-        bench.round().ensembles[role].strangers.iter().map(ToString::to_string).collect::<Vec<_>>()
+        bench.round().ensembles[role].false_members.iter().map(ToString::to_string).collect::<Vec<_>>()
     };
     let three = "1@10.0.0.1 2@10.0.0.2 3@10.0.0.3";
     assert_eq!(liars("zookeeper", &[4], &format!("member follower {three}")), ["m4"]);

@@ -118,7 +118,7 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
         ("mesos-master", &[1], &[2, 3, 4, 5], Some(serves(1)), "only 1 of 5 members would remain"),
         // Its members are removed one after another while all of them run.
         ("etcd", &[1], &[2, 3, 4, 5], Some(serves(5)), ""),
-        ("etcd", &[1], &[2], Some("empty".to_owned()), "only 0 of 1 members would remain"),
+        ("etcd", &[1], &[2], Some("empty".to_owned()), "no remaining member has the data"),
     ];
     for (role, stay, leave, said, expected) in cases {
         let mut bench = Bench::with(&masters(stay, leave));

@@ -2,7 +2,7 @@
 
 use cluster::memory::MemoryHost;
 
-use crate::models::{Data, Ensemble, Model, Place, Process, majority};
+use crate::models::{Data, Ensemble, Model, Place, Process, file, majority};
 
 pub(crate) struct Etcd;
 
@@ -53,7 +53,7 @@ impl Model for Etcd {
         &self,
         all: &mut Ensemble,
         at: Place,
-        _host: &MemoryHost,
+        host: &MemoryHost,
         first: Option<&str>,
     ) -> Result<(), String> {
         match first.map(|script| script.lines().find(|line| line.ends_with(" new || exit"))) {
@@ -62,6 +62,10 @@ impl Model for Etcd {
                 all.servers[at].data = Data::Blank;
             }
             Some(None) => join(all, at)?,
+            // A restarted member campaigns after two missed heartbeats (`adjustTicks`), and its higher term deposes the leader.
+            None if !file(host, "/etc/etcd/etcd.conf").contains("\nETCD_PRE_VOTE=true") => {
+                all.servers.iter_mut().for_each(|server| server.leader = None);
+            }
             None => {}
         }
         let can_run = all.voters.contains(&at) && all.servers[at].data != Data::Empty;
@@ -101,6 +105,9 @@ impl Model for Etcd {
         script: &str,
     ) -> Result<(), String> {
         let wanted = script.lines().next().filter(|_| name == "etcd-members").unwrap_or_default();
-        named(wanted).try_for_each(|at| if all.voters.contains(&at) { remove(all, at) } else { Ok(()) })
+        let mut attempt = |at| if all.voters.contains(&at) { remove(all, at) } else { Ok(()) };
+        // The script comes back to a member whose removal was refused.
+        let refused: Vec<Place> = named(wanted).filter(|at| attempt(*at).is_err()).collect();
+        refused.into_iter().try_for_each(attempt)
     }
 }

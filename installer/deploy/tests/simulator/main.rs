@@ -2,8 +2,8 @@
 //!
 //! Each change runs with each leader, and with one fault at each moment: the run is killed, a host is lost, or a disk is emptied.
 //! After each step there must be no second majority and no lost write, and a step may take the quorum away only where
-//! docs/members.md says so; [`LIMITS`] has the exceptions. After a kill, the next run must complete the change. The snapshots have
-//! the plans, the order of steps, and every way in which the run after a host's fault refuses or fails.
+//! docs/members.md says so; [`LIMITS`] has the exceptions. After a kill, the next run must complete the change; after a host's
+//! fault it may also end with a remedy. The snapshots have the plans, the order of steps, and these endings.
 //!
 //! The leaders take turns at the faults of hosts; `SIMULATOR_ALL=1` tries all of them. `SIMULATOR_LOG=FOLDER` writes every run to
 //! files there, to compare two versions of the tool.
@@ -178,14 +178,25 @@ impl Simulation {
             return;
         }
         let Applied { course, errors, .. } = self.apply(course, &mut history);
-        if !errors.is_empty() || !self.is_complete(&course.world) {
-            let reason = errors
-                .into_iter()
-                .next()
-                .unwrap_or_else(|| "it succeeds, and members do not serve".to_owned());
-            let outcomes =
-                if history.starts_with("killed") { &mut self.violations } else { &mut self.unfinished };
-            outcomes.entry(reason).or_insert(history);
+        let Some(reason) = errors.into_iter().next() else {
+            if !self.is_complete(&course.world) {
+                self.violations.entry("it succeeds, and members do not serve".to_owned()).or_insert(history);
+            }
+            return;
+        };
+        let has_remedy = reason.starts_with("refused by") || self.begins_registry(course.world, &history);
+        let is_allowed = has_remedy && !history.starts_with("killed");
+        let outcomes = if is_allowed { &mut self.unfinished } else { &mut self.violations };
+        outcomes.entry(reason).or_insert(history);
+    }
+
+    /// Whether the remedy of docs/troubleshooting.md for too few masters with a log completes the change. No check can refuse
+    /// that state: a running master does not tell whether it has a log.
+    fn begins_registry(&self, world: World, history: &str) -> bool {
+        self.roles == ["mesos-master"] && history.contains("loses its data") && {
+            let Applied { course, errors, .. } =
+                self.inventory.apply(Course::new(world.with_one_log(), None));
+            errors.is_empty() && self.is_complete(&course.world)
         }
     }
 
@@ -299,4 +310,20 @@ fn masters_change_with_one_fault_at_any_moment() {
 #[test]
 fn all_three_change_on_the_same_hosts() {
     simulate(&["zookeeper", "etcd", "mesos-master"]);
+}
+
+#[test]
+fn a_restart_of_all_members_takes_one_election_for_each_service() {
+    const ROLES: [&str; 3] = ["etcd", "mesos-master", "zookeeper"];
+    let Simulation { inventory, starts, .. } =
+        Simulation::new(&ROLES, change("none", &[1, 2, 3], &[1, 2, 3], &[]));
+    for mut world in starts {
+        for at in 0..3 {
+            world.host(at).pending.extend(ROLES.map(|role| format!("{role}.service").parse().unwrap()));
+        }
+        let Applied { mut course, errors, .. } = inventory.apply(Course::new(world, None));
+        assert_eq!([errors, course.violations].concat(), [""; 0]);
+        course.elections.sort_unstable();
+        assert_eq!(course.elections, ROLES, "{:#?}", course.trace);
+    }
 }

@@ -59,6 +59,8 @@ impl Model for Masters {
     fn answer(&self, all: &Ensemble, at: Place) -> &'static str {
         match all.state(at) {
             "leader" => "\"master/elected\":1 registrar/registry_size_bytes",
+            // ZooKeeper elects a master whether or not it can recover the registry.
+            "" if all.running().next().is_some_and(|(first, _)| first == at) => "\"master/elected\":1",
             _ => "\"master/elected\":0",
         }
     }

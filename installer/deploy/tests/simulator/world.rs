@@ -56,6 +56,8 @@ pub(crate) struct Course {
     pub(crate) violations: Vec<String>,
     /// The roles whose quorum a step has taken away.
     pub(crate) paused: Vec<&'static str>,
+    /// The role of each election.
+    pub(crate) elections: Vec<&'static str>,
 }
 
 fn service_of(unit: &str) -> usize {
@@ -77,6 +79,17 @@ impl World {
     pub(crate) fn led_by(mut self, leader: Place) -> Self {
         let servers = self.ensembles.iter_mut().flat_map(|all| &mut all.servers);
         servers.for_each(|server| server.leader = server.leader.and(Some(leader)));
+        self
+    }
+
+    /// Stops all running masters but the first, and takes their logs away.
+    pub(crate) fn with_one_log(mut self) -> Self {
+        let masters = &mut self.ensembles[service_of("mesos-master.service")];
+        for at in masters.running().map(|(at, _)| at).skip(1).collect::<Vec<_>>() {
+            masters.stop(at);
+            masters.servers[at].data = Data::Empty;
+            "inactive".clone_into(&mut self.hosts[at].units.get_mut("mesos-master.service").unwrap().active);
+        }
         self
     }
 
@@ -152,8 +165,8 @@ impl World {
 
 impl Course {
     pub(crate) fn new(world: World, fault: Option<(usize, Fault)>) -> Self {
-        let (moments, unsettled, trace, violations, paused) = Default::default();
-        let mut course = Self { world, fault, moments, unsettled, trace, violations, paused };
+        let (moments, unsettled, trace, violations, paused, elections) = Default::default();
+        let mut course = Self { world, fault, moments, unsettled, trace, violations, paused, elections };
         course.moment(None);
         course
     }
@@ -162,7 +175,10 @@ impl Course {
     fn settle(&mut self, event: String) {
         self.trace.push(event);
         for (model, all) in MODELS.iter().zip(&mut self.world.ensembles) {
+            let before = all.leaders().next();
             model.settle(all);
+            let is_elected = all.leaders().any(|leader| Some(leader) != before);
+            self.elections.extend(is_elected.then(|| model.role()));
             let broken = if model.is_split(all) { Err("there can be two majorities") } else { all.write() };
             self.violations.extend(broken.err().map(|rule| format!("{}: {rule}", model.role())));
             for (host, server) in self.world.hosts.iter_mut().zip(&all.servers) {

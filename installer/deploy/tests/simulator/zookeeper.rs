@@ -22,12 +22,14 @@ fn is_majority(all: &Ensemble, of: &Process, counts: impl Fn(Place) -> bool) -> 
     listed.count() >= of.quorum
 }
 
-/// Each server without a leader votes for the best candidate in its own list. One without data takes no part.
+/// Each server without a leader votes for the best candidate in its own list. One without data takes no part, and a standalone
+/// one listens to no other.
 fn elect(all: &mut Ensemble) {
     let is_looking = |at: Place| all.servers[at].leader.is_none() && all.servers[at].data != Data::Empty;
     let mut votes = [None; HOSTS];
     for (at, own) in all.running().filter(|(at, _)| is_looking(*at)) {
         let candidates = all.running().filter(|(at, it)| is_looking(*at) && own.list.contains(&it.number));
+        let candidates = candidates.filter(|(other, it)| *other == at || it.list.len() > 1);
         votes[at] = candidates.max_by_key(|(at, it)| (all.servers[*at].data, it.number)).map(|(at, _)| at);
     }
     let agreed = all.running().filter(|(at, own)| is_majority(all, own, |other| votes[other] == votes[*at]));

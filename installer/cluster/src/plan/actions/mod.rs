@@ -287,7 +287,7 @@ impl Action {
         self.kind().waits_for()
     }
 
-    /// The unit right before whose restart packages change, or a file is written or removed.
+    /// The unit whose restart this change is deferred to.
     pub fn held_by(&self) -> Option<&UnitName> {
         match self {
             Self::WriteFile(file) => file.held_by.get().ok(),

@@ -30,7 +30,7 @@ pub struct Packages {
     /// Whether rpm must verify the signatures of uploaded packages.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub signed: bool,
-    /// The unit right before whose restart the packages change, if others would break it earlier.
+    /// The unit whose restart the change is deferred to, since other packages would break it while it runs.
     #[serde(skip)]
     pub held_by: Payload<UnitName>,
     /// The running units that the plan restarts.

@@ -1,4 +1,4 @@
-//! The execution of an action on a host, as data, so that the executor makes no decisions.
+//! The execution of an action on a host, as data.
 
 use std::time::Duration;
 

@@ -19,7 +19,7 @@ pub struct RemoveFile {
     pub path: HostPath,
     /// Whether a backup is kept.
     pub backup: bool,
-    /// The unit right before whose restart the file is removed, if that must not happen earlier.
+    /// The unit whose restart the removal is deferred to.
     #[serde(skip)]
     pub held_by: Payload<UnitName>,
     /// The running units that the plan restarts; only `held_by`, if there is one.

@@ -38,7 +38,7 @@ pub struct WriteFile {
     /// Whether the current file is kept for `reset`, unless an earlier one is.
     #[serde(skip)]
     pub keeps_original: Payload<bool>,
-    /// The unit right before whose restart the file is written, if it must not be written earlier.
+    /// The unit whose restart the write is deferred to.
     #[serde(skip)]
     pub held_by: Payload<UnitName>,
     /// With `held_by`: the unit with the health checks of the other members of its quorum, which must pass before.

@@ -43,7 +43,7 @@ pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
             let last = ensemble.and_then(|ensemble| ensemble.leaves_last.as_ref());
             let leaves_last =
                 last.filter(|(name, _)| unit.quorum && *name == host.host).map(|(_, last)| *last);
-            if ensemble.is_none_or(|ensemble| !ensemble.strangers.contains(&host.host)) {
+            if ensemble.is_none_or(|ensemble| !ensemble.false_members.contains(&host.host)) {
                 host.left.push(ManagedUnit { health, leaves_last, ..unit.clone() });
             }
             host.facts.extend(list.clone());
