@@ -250,7 +250,13 @@ fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
 
     lab.set("rollout", "drain", "never");
     set_vars(lab, "agent-2", toml::toml! { docker_environment = { A = "b" } });
+    let socket = lab.started("agent-2", "docker.socket");
     let run = lab.apply().exit(0);
+    assert_eq!(
+        lab.started("agent-2", "docker.socket"),
+        socket,
+        "clients of a new socket would wait for ever"
+    );
     let plan = run.events.iter().find(|event| event["type"] == "plan" && event["host"] == "agent-2");
     let steps = plan.unwrap()["steps"].to_string();
     assert!(steps.contains(&format!("this ends tasks: {docker}")) && !steps.contains(&plain), "{steps}");
