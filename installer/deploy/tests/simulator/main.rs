@@ -149,6 +149,7 @@ impl Simulation {
             |event: &&String| self.change.after.iter().any(|it| event.contains(&format!(" on m{it}")));
         let stopped = course.trace.iter().filter(|event| event.ends_with("is stopped")).filter(is_wanted);
         let stopped = stopped.map(|event| format!("{event}, although the inventory has it"));
+        let stopped = stopped.chain(self.leaves_too_early(&course.trace));
         for rule in course.violations.iter().cloned().chain(paused).chain(stuck).chain(stopped) {
             let is_limit = |[role, change, fault, part]: &&[&str; 4]| {
                 self.roles == [*role]
@@ -164,6 +165,18 @@ impl Simulation {
             }
         }
         applied
+    }
+
+    /// The broken rule, if a ZooKeeper server is stopped although a remaining one has lost its data and none has the new list.
+    fn leaves_too_early(&self, trace: &[String]) -> Option<String> {
+        let remaining = || self.change.after.iter().filter(|number| self.change.before.contains(number));
+        let is_loss =
+            |event: &String| remaining().any(|number| *event == format!("m{number} loses its data"));
+        let before_starts = trace.iter().take_while(|event| !event.ends_with("starts"));
+        let mut after_loss = before_starts.skip_while(|event| !is_loss(event));
+        let stop =
+            after_loss.find(|event| event.starts_with("zookeeper") && event.ends_with("is stopped"))?;
+        Some(format!("{stop}, although a remaining server has no data"))
     }
 
     /// Whether exactly the members of the inventory run, and all of them serve.
@@ -184,20 +197,23 @@ impl Simulation {
             }
             return;
         };
-        let has_remedy = reason.starts_with("refused by") || self.begins_registry(course.world, &history);
+        let has_remedy = reason.starts_with("refused by") || self.has_remedy(course.world, &history);
         let is_allowed = has_remedy && !history.starts_with("killed");
         let outcomes = if is_allowed { &mut self.unfinished } else { &mut self.violations };
         outcomes.entry(reason).or_insert(history);
     }
 
-    /// Whether the remedy of docs/troubleshooting.md for too few masters with a log completes the change. No check can refuse
-    /// that state: a running master does not tell whether it has a log.
-    fn begins_registry(&self, world: World, history: &str) -> bool {
-        self.roles == ["mesos-master"] && history.contains("loses its data") && {
-            let Applied { course, errors, .. } =
-                self.inventory.apply(Course::new(world.with_one_log(), None));
-            errors.is_empty() && self.is_complete(&course.world)
-        }
+    /// Whether the remedy that docs/members.md has for a lost disk completes the change.
+    fn has_remedy(&self, world: World, history: &str) -> bool {
+        let world = match self.roles {
+            // No check can refuse too few logs: a running master does not tell whether it has one.
+            ["mesos-master"] => world.with_one_log(),
+            // The failed run has repaired the member whose vote the removal needs.
+            ["etcd"] if self.change.name == "a running member replaced" => world,
+            _ => return false,
+        };
+        let Applied { course, errors, .. } = self.inventory.apply(Course::new(world, None));
+        history.contains("loses its data") && errors.is_empty() && self.is_complete(&course.world)
     }
 
     /// Makes the change with a fault, and completes it.
@@ -229,7 +245,13 @@ impl Simulation {
                     "killed before new server {start} has its data, of: {}\n",
                     course.trace.join("; ")
                 );
-                self.resume(Course::new(world.clone(), None), history);
+                self.resume(Course::new(world.clone(), None), history.clone());
+                // Other files than the list, and packages, are changed before the first start.
+                let mut world = world.clone();
+                for number in self.change.before.iter().filter(|number| self.change.after.contains(number)) {
+                    world.host(number - 1).pending.insert("zookeeper.service".parse().unwrap());
+                }
+                self.resume(Course::new(world, None), history + "the others have a pending restart\n");
             }
             if turn == 0 {
                 text += &shown;
@@ -263,32 +285,37 @@ impl Simulation {
     }
 }
 
-fn simulate(roles: &'static [&'static str]) {
-    let folder = std::env::var_os("SIMULATOR_LOG").map(std::path::PathBuf::from);
-    let tries_all = std::env::var_os("SIMULATOR_ALL").is_some();
-    let (name, mut text, mut wrong) = (roles.join("+"), String::new(), String::new());
-    for change in CHANGES {
-        let mut simulation = Simulation::new(roles, change);
-        text += &simulation.without_faults();
-        if roles.len() == 1 {
-            simulation.with_faults(tries_all);
-        }
-        for (reason, history) in &simulation.unfinished {
-            writeln!(text, "{history}→ {reason}\n").unwrap();
-        }
-        for ([.., rule], history) in &simulation.limits {
-            writeln!(text, "{history}→ known limit: {rule}\n").unwrap();
-        }
-        for (rule, history) in &simulation.violations {
-            writeln!(wrong, "{}\n{history}→ {rule}\n", change.name).unwrap();
-        }
-        if let Some(folder) = &folder {
-            fs_err::write(folder.join(format!("{name}, {}", change.name)), simulation.log).unwrap();
-        }
+/// The snapshot of a change, and its violations.
+fn outcome(roles: &'static [&'static str], change: Change, tries_all: bool) -> (String, String) {
+    let mut simulation = Simulation::new(roles, change);
+    let (mut text, mut wrong) = (simulation.without_faults(), String::new());
+    if roles.len() == 1 {
+        simulation.with_faults(tries_all);
     }
+    for (reason, history) in &simulation.unfinished {
+        writeln!(text, "{history}→ {reason}\n").unwrap();
+    }
+    for ([.., rule], history) in &simulation.limits {
+        writeln!(text, "{history}→ known limit: {rule}\n").unwrap();
+    }
+    for (rule, history) in &simulation.violations {
+        writeln!(wrong, "{}\n{history}→ {rule}\n", change.name).unwrap();
+    }
+    if let Some(folder) = std::env::var_os("SIMULATOR_LOG").map(std::path::PathBuf::from) {
+        fs_err::write(folder.join(format!("{}, {}", roles.join("+"), change.name)), simulation.log).unwrap();
+    }
+    (text, wrong)
+}
+
+fn simulate(roles: &'static [&'static str]) {
+    let tries_all = std::env::var_os("SIMULATOR_ALL").is_some();
+    let (text, wrong): (String, String) = std::thread::scope(|scope| {
+        let threads = CHANGES.map(|change| scope.spawn(move || outcome(roles, change, tries_all)));
+        threads.into_iter().map(|thread| thread.join().unwrap()).unzip()
+    });
     assert!(wrong.is_empty(), "{wrong}");
     if !tries_all {
-        insta::assert_snapshot!(name, text);
+        insta::assert_snapshot!(roles.join("+"), text);
     }
 }
 

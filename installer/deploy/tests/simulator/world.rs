@@ -46,7 +46,7 @@ pub(crate) struct Course {
     pub(crate) world: World,
     /// The fault, and the number of moments before it.
     pub(crate) fault: Option<(usize, Fault)>,
-    /// The moments at which a fault can hit: before the run, and after each change of a service or its list.
+    /// The moments at which a fault can hit: before the run, after its plan, and after each change of a service or its list.
     pub(crate) moments: Vec<Moment>,
     /// The worlds that a run leaves if it is killed before a new ZooKeeper server gets its data.
     pub(crate) unsettled: Vec<World>,
@@ -230,6 +230,12 @@ impl Course {
 
     /// Executes a step as a host would.
     pub(crate) fn perform(&mut self, at: Place, action: &Action) -> Result<(), String> {
+        if self.moments.len() == 1 {
+            self.moment(None);
+            if self.world.lost[at] {
+                return Err("the connection was lost".to_owned());
+            }
+        }
         if let Some(others) = action.waits_for().unwrap() {
             self.world.await_healthy(at, others)?;
         }
