@@ -123,13 +123,14 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     let verify = Command::new(TOOL).args(["verify", vagrant.inventory().as_str()]).output().unwrap();
     assert!(verify.status.success(), "{}", text(&verify));
     // Machines resolve each other's names, and their own name to an address outside the loopback network.
-    for (host, of) in [("agent-1", "master-1"), ("master-1", "master-1"), ("master-1", "agent-1")] {
-        let said = vagrant.ok(&["ssh", host, "-c", &format!("getent hosts {of}")], &[]);
-        assert!(said.contains(&subnet.prefix), "{host} takes {of} for {said}");
+    for (host, then) in [("master-1", "true"), ("agent-1", "sudo systemctl stop mesos-slave")] {
+        let said = vagrant.ok(&["ssh", host, "-c", &format!("getent hosts master-1 agent-1 && {then}")], &[]);
+        for place in [101, 102] {
+            assert!(said.contains(&format!("{} ", subnet.address(place))), "{host}: {said}");
+        }
     }
 
     // `vagrant provision` runs `apply`: it repairs the cluster, with the settings of the first `vagrant up`.
-    vagrant.ok(&["ssh", "agent-1", "-c", "sudo systemctl stop mesos-slave"], &[]);
     let said = vagrant.ok(&["provision"], &[]);
     assert!(said.contains("apply: 1 changed, 1 unchanged"), "{said}");
 

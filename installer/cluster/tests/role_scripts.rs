@@ -22,6 +22,7 @@ use std::process::{Child, Command, Stdio};
 
 use cluster::data::Data;
 use cluster::desired::DesiredHost;
+use cluster::facts::FactsQuery;
 use cluster::render::{self, Templates};
 use cluster::resolve::{Cluster, ListedMember};
 
@@ -505,4 +506,15 @@ fn docker_gets_one_network_and_mesos_a_version_that_it_can_parse() {
     ] {
         assert_eq!(called(words), format!("<-H><s>{passed}"));
     }
+}
+
+#[test]
+fn a_run_is_confirmed_without_the_facts_that_only_checks_read() {
+    let master = host("m1", "", |_| ());
+    let asks = |query: FactsQuery| {
+        ["etcd_member", "host_missing_programs"]
+            .map(|name| query.facts.iter().any(|fact| fact.name.as_str() == name))
+    };
+    assert_eq!(asks(FactsQuery::about(&master)), [true, true]);
+    assert_eq!(asks(FactsQuery::confirming(&master)), [true, false]);
 }

@@ -133,7 +133,8 @@ fn a_verification_waits_only_for_services_after_recent_starts() {
     let verify = |started: Duration| {
         shake(&bench, "b", 1);
         bench.hosts.host("a").units.get_mut(&unit(0)).unwrap().started = started;
-        let failed = bench.verify(&three(&[]), &packages);
+        // A changed file fails the verification, so it does not wait for a ZooKeeper that these hosts lack.
+        let failed = bench.verify(&three(&[(2, 7)]), &packages);
         failed
             .iter()
             .filter(|check| check.name == "services-healthy")
@@ -498,4 +499,17 @@ fn a_member_is_waited_for_again_after_a_run_that_was_not_confirmed() {
             waits
         );
     }
+}
+
+/// Docker starts before the containers in it, whose roles come first in the alphabet.
+#[test]
+fn units_that_need_no_other_host_start_in_the_order_of_the_plan() {
+    let mut hosts = three(&[]);
+    for unit in hosts.iter_mut().flat_map(|host| &mut host.units) {
+        (unit.needs, unit.quorum) = (Vec::new(), false);
+    }
+    let done = Bench::new().apply(&hosts, &bench::packages(&[(1, 0); 3]));
+    let started =
+        done.begun.iter().filter_map(|step| step.strip_prefix("a: start ")?.strip_suffix(".service"));
+    assert_eq!(started.collect::<Vec<_>>(), PACKAGES);
 }

@@ -52,8 +52,8 @@ impl Lab {
     fn digest(&self, host: &str) -> String {
         self.on(
             host,
-            "{ find /etc /calico /usr /var/cache/calico-mesos-install /var/lib/zookeeper -xdev -type f -print0 2>/dev/null | \
-             sort -z | xargs -0 sha256sum; rpm -qa | sort; systemctl list-unit-files --no-legend; \
+            "{ find /etc /calico /usr /var/cache/calico-mesos-install /var/lib/zookeeper -xdev -type f -printf '%p %s %C@\n' \
+             2>/dev/null | sort; rpm -qa | sort; systemctl list-unit-files --no-legend; \
              ls -A /var/lib/calico-mesos-install 2>/dev/null | grep -vx -e lock -e holder -e work.lock; } | sha256sum",
         )
     }

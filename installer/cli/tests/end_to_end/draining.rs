@@ -6,10 +6,8 @@ use crate::harness::Lab;
 
 const APP: &str = r#"{"cmd": "sleep 360001", "instances": 5, "cpus": 0.1, "mem": 16}"#;
 
-#[test]
-fn tasks_run_elsewhere_before_their_agent_gets_other_attributes() {
-    let mut lab = Lab::up("draining", 1, 2);
-    lab.apply().exit(0);
+/// The cluster has two agents without tasks.
+pub(crate) fn tasks_run_elsewhere_before_their_agent_gets_other_attributes(mut lab: Lab) {
     // All five tasks begin on the first agent.
     lab.on("agent-2", "systemctl stop mesos-slave");
     lab.on("master-1", &format!("curl -fsS -X PUT -d '{APP}' http://{}:8080/v2/apps/web", lab.address(101)));

@@ -95,7 +95,7 @@ impl Lab {
         let unit = "watch-zookeeper";
         let script = format!(
             "while :; do for a in {}; do (exec 3<>/dev/tcp/$a/2181 && echo ruok >&3 && timeout 2 head -c 4 <&3); \
-             done 2>/dev/null | xargs echo >> /root/watched; sleep 0.1; done",
+             done 2>/dev/null | xargs echo >> /root/watched; sleep 0.2; done",
             addresses.join(" ")
         );
         let quoted = script.replace('\'', r"'\''").replace('$', "$$");

@@ -11,7 +11,7 @@ use crate::subnet::Subnet;
 fn one_apply_repairs_what_a_fault_leaves() {
     let (subnet, dist) = (Subnet::claim(), packages());
     let mut campaign = Command::new(root().join("bench/faults"));
-    campaign.args(["--runs", "2", "--seed", "46", "--masters", "3", "--subnet", &subnet.cidr()]);
+    campaign.args(["--runs", "2", "--seed", "46", "--masters", "3", "--lean", "--subnet", &subnet.cidr()]);
     campaign.args(["--only", "change,resize,kill_installer,kill_shells,replace_files,empty_disk"]);
     campaign.args(["--tool", env!("CARGO_BIN_EXE_calico-mesos-install"), "--packages", dist.as_str()]);
     let output = campaign.args(["--dir", shared().join("faults").as_str()]).output().unwrap();

@@ -30,13 +30,15 @@ impl Lab {
 
     /// Installs Debian's packages without their dependencies.
     pub(crate) fn install_debs(&self, host: &str, packages: &[&str]) {
-        let folder = self.path("debs");
-        fs_err::create_dir_all(&folder).unwrap();
-        let mut apt = Command::new("apt-get");
-        apt.args(["-q", "-o", "APT::Sandbox::User=root", "download"]).args(packages);
-        let output = apt.current_dir(&folder).output().unwrap();
-        assert!(output.status.success(), "run `apt-get update`: {}", text(&output.stderr));
-        self.in_copy(host, &folder, "with-debian dpkg -i --force-depends *.deb");
+        let folder = self.path(&format!("debs-{}", packages[0]));
+        if !folder.exists() {
+            fs_err::create_dir(&folder).unwrap();
+            let mut apt = Command::new("apt-get");
+            apt.args(["-q", "-o", "APT::Sandbox::User=root", "download"]).args(packages);
+            let output = apt.current_dir(&folder).output().unwrap();
+            assert!(output.status.success(), "run `apt-get update`: {}", text(&output.stderr));
+        }
+        self.in_copy(host, &folder, "with-debian dpkg -i --force-depends --force-unsafe-io *.deb");
     }
 
     /// Installs the ZooKeeper client for Python.

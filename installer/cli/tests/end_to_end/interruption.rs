@@ -30,7 +30,7 @@ fn began(event: &Value, action: &str) -> bool {
 
 #[test]
 fn a_killed_run_is_finished_by_the_next() {
-    let mut lab = Lab::up("killed", 1, 1);
+    let mut lab = Lab::up("killed", 1, 1).without_marathon();
     for (what, moment) in moments() {
         let mut run = lab.begin();
         assert!(run.until(moment), "the run never came to: {what}: {}", run.end());
@@ -79,7 +79,9 @@ fn ctrl_c_ends_the_running_steps_and_tells_what_is_left() {
 
 #[test]
 fn of_two_runs_at_once_one_is_refused_and_told_by_whom() {
-    let lab = Lab::up("locked", 1, 1).without_marathon();
+    let mut lab = Lab::up("locked", 1, 1);
+    lab.set_roles("master-1", &["zookeeper"]);
+    lab.set_roles("agent-1", &["etcd"]);
     let mut first = lab.begin();
     let mut reached = 0;
     assert!(first.until(|event| {

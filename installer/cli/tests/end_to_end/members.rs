@@ -19,6 +19,10 @@ client.stop()"#;
 #[test]
 fn members_come_and_go_and_all_data_stays() {
     let mut lab = Lab::up("members", 5, 1);
+    // Marathon and Mesos-DNS come, go and move with the third master.
+    for master in ["master-2", "master-4", "master-5"] {
+        lab.set_roles(master, &["zookeeper", "etcd", "mesos-master"]);
+    }
     let all = lab.inventory["hosts"].clone();
     MASTERS.iter().for_each(|master| lab.install_zookeeper_client(master));
     lab.keep_masters(&all, 1);
@@ -149,7 +153,7 @@ fn a_new_host_takes_the_place_of_a_dead_one(lab: &mut Lab, all: &toml::Value) {
         })
     };
     let before = ids(lab);
-    let units = "mesos-dns marathon mesos-master etcd zookeeper";
+    let units = "mesos-master etcd zookeeper";
     lab.on(
         "master-2",
         &format!("systemctl stop {units}; rm -rf /var/lib/etcd/* /var/lib/zookeeper/* /var/lib/mesos/*"),

@@ -77,6 +77,7 @@ fn who_reaches_whom() {
     network.rules_open_and_close();
     network.the_host_has_its_own_traffic();
     network.what_ended_is_taken_away();
+    crate::tasks::who_of_the_tasks_reaches_whom(&network.lab);
     network.groups_of_tasks();
     network.addresses_belong_to_one();
     network.a_task_is_cleaned_up_after_its_process();

@@ -128,7 +128,7 @@ fn what_is_wrong_with_one_host_concerns_that_host_alone() {
 }
 
 #[test]
-fn hosts_that_depend_on_one_that_fails_are_skipped_and_told_why() {
+fn only_hosts_that_depend_on_one_that_fails_are_skipped() {
     let lab = Lab::up("dependents", 1, 2).without_marathon();
     lab.on("master-1", "systemd-run -q --unit=squatter python3 -m http.server 5050");
     let run = lab.apply_impatiently("mesos-master", &["--skip-check", "ports"]).exit(1);
@@ -139,8 +139,7 @@ fn hosts_that_depend_on_one_that_fails_are_skipped_and_told_why() {
         lab.on(agent, "! systemctl is-active mesos-slave");
     }
     lab.on("master-1", "systemctl stop squatter");
-    lab.apply().exit(0);
-    lab.run("verify", &[]).exit(0);
+    crate::unreachable::a_dead_host_keeps_none_of_the_others_from_being_finished(lab);
 }
 
 impl Lab {

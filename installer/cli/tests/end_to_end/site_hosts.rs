@@ -17,7 +17,7 @@ printf 'http_proxy=http://127.0.0.1:9\nhttps_proxy=http://127.0.0.1:9\n' >>/etc/
 
 #[test]
 fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies_work() {
-    let mut lab = Lab::up("site-hosts", 1, 1);
+    let mut lab = Lab::up("site-hosts", 1, 1).without_marathon();
     lab.set("cluster", "containerizers", vec!["docker".to_owned()]);
     lab.in_copy("agent-1", &lab.foreign_package("docker-ce-cli", "/usr/bin/docker"), "rpm -i *.rpm");
     lab.on("agent-1", AGENT);

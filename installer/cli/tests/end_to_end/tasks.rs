@@ -12,7 +12,7 @@ use crate::harness::Lab;
 const PROCESS: &str = "pgrep -xf 'sleep 360000'";
 
 #[test]
-fn tasks_run_on_agents_until_they_are_removed() {
+fn tasks_run_on_agents_until_they_are_removed_or_drained() {
     let lab = Lab::up("tasks", 1, 2);
     lab.apply().exit(0);
 
@@ -65,6 +65,7 @@ fn tasks_run_on_agents_until_they_are_removed() {
         );
     }
     the_address_of_a_task_that_outlived_its_agent_is_released(&lab, own);
+    crate::draining::tasks_run_elsewhere_before_their_agent_gets_other_attributes(lab);
 }
 
 fn the_address_of_a_task_that_outlived_its_agent_is_released(lab: &Lab, address: &str) {
@@ -120,13 +121,8 @@ fn a_task_has_a_network_of_its_own(lab: &Lab, task: &Value) {
     lab.on(task["host"].as_str().unwrap(), &script);
 }
 
-#[test]
-fn who_of_the_tasks_reaches_whom() {
-    let mut lab = Lab::up("reach", 1, 2);
-    lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);
-    // Tasks query Mesos-DNS, which is outside of the pool.
-    lab.set("vars", "ip_pool_nat_outgoing", true);
-    lab.apply().exit(0);
+/// The cluster has two agents and `ip_pool_nat_outgoing`: tasks query Mesos-DNS, which is outside of the pool.
+pub(crate) fn who_of_the_tasks_reaches_whom(lab: &Lab) {
     for agent in ["agent-1", "agent-2"] {
         lab.on(agent, &format!("echo 'nameserver {}' >/etc/resolv.conf", lab.address(101)));
     }
@@ -140,10 +136,10 @@ fn who_of_the_tasks_reaches_whom() {
     }
     let known = proof.events.iter().filter(|event| event["name"] == "dns-task" && event["level"] == "passed");
     assert_eq!(known.count(), 3, "by itself, and by the resolver of each agent: {proof}");
-    assert!(tasks(&lab).is_empty());
+    assert!(tasks(lab).is_empty());
 
-    the_stars(&lab);
-    a_node_that_does_not_run_is_found_out(&lab);
+    the_stars(lab);
+    a_node_that_does_not_run_is_found_out(lab);
 }
 
 /// The probes, each with the others that it reports as reached.
@@ -215,4 +211,5 @@ fn a_node_that_does_not_run_is_found_out(lab: &Lab) {
     proof.assert_check("bgp-established", "agent-1", &["agent-2: ", " start "]);
     assert!(failed("one-a", "one-b") && !failed("one-a", "one-c") && !failed("one-a", "two-b"), "{proof}");
     assert!(tasks(lab).is_empty(), "they are taken away whatever came of it");
+    lab.apply().exit(0);
 }

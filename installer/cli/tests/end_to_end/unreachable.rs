@@ -2,14 +2,13 @@
 
 use crate::harness::Lab;
 
-#[test]
-fn a_dead_host_keeps_none_of_the_others_from_being_finished() {
-    let mut lab = Lab::up("unreachable", 1, 2).without_marathon();
+/// The installation of both agents is incomplete.
+pub(crate) fn a_dead_host_keeps_none_of_the_others_from_being_finished(mut lab: Lab) {
     lab.set("ssh", "connect_timeout", "10s");
     lab.lab(&["cut", "agent-2"]);
     let run = lab.apply().exit(1);
-    assert_eq!(run.totals(), [2, 0, 0, 1, 0], "{run}");
-    assert_eq!(run.outcome("agent-2"), "unreachable");
+    assert_eq!(run.totals()[2..], [0, 1, 0], "{run}");
+    assert_eq!([run.outcome("agent-1"), run.outcome("agent-2")], ["changed", "unreachable"]);
     let (error, address) = (run.error("agent-2"), lab.address(103));
     assert!(error.contains(&address) && error.lines().count() > 1, "what is wrong and what to do: {error}");
     assert_eq!(lab.registered_agents(1), ["agent-1"]);
@@ -23,4 +22,5 @@ fn a_dead_host_keeps_none_of_the_others_from_being_finished() {
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [1, 2, 0, 0, 0], "{run}");
     assert_eq!(lab.registered_agents(1), ["agent-1", "agent-2"]);
+    lab.run("verify", &[]).exit(0);
 }

@@ -68,6 +68,8 @@ impl Calls {
         assert!(output.status.success(), "this is no shell script:\n{script}");
         // The tree is deeper than the JSON parser's limit, so single nodes are cut out of it.
         let tree = String::from_utf8(output.stdout).unwrap();
+        let lines = tree.lines().map(|line| (line.len(), line.trim_ascii_start()));
+        let tree: Vec<_> = lines.map(|(length, text)| (length - text.len(), text)).collect();
         for node in nodes(&tree, "FuncDecl") {
             self.functions.insert(node["Name"]["Value"].as_str().unwrap().to_owned());
         }
@@ -106,15 +108,13 @@ impl Calls {
     }
 }
 
-/// The nodes of a type in shfmt's indented JSON, each without what is more than six levels below it.
-fn nodes(tree: &str, kind: &str) -> Vec<Value> {
-    let lines: Vec<&str> = tree.lines().collect();
-    let depth = |line: &str| line.len() - line.trim_start().len();
+/// The nodes of a type in the lines of shfmt's JSON with their depths, each without what is more than six levels below it.
+fn nodes(lines: &[(usize, &str)], kind: &str) -> Vec<Value> {
     let first = format!("\"Type\": \"{kind}\"");
-    let starts = lines.iter().enumerate().filter(|(_, line)| line.trim_start().starts_with(&first));
-    let node = |(at, start): (usize, &&str)| {
-        let inside = lines.iter().skip(at).take_while(|line| depth(line) >= depth(start));
-        let near: String = inside.filter(|line| depth(line) <= depth(start) + 6).copied().collect();
+    let starts = lines.iter().enumerate().filter(|(_, (_, line))| line.starts_with(&first));
+    let node = |(at, (start, _)): (usize, &(usize, &str))| {
+        let inside = lines.iter().skip(at).take_while(|(depth, _)| depth >= start);
+        let near: String = inside.filter(|(depth, _)| *depth <= start + 6).map(|(_, line)| *line).collect();
         serde_json::from_str(&format!("{{{near}}}")).unwrap()
     };
     starts.map(node).collect()

@@ -72,9 +72,13 @@ class Session:
             time.sleep(1)
 
     def _look(self, path, candidate):
-        self.call("ensure_path", path)
+        try:
+            names = self.call("get_children", path)
+        except NoNodeError:
+            self.call("ensure_path", path)
+            names = []
         # The numbers have ten digits, so sorting by name also sorts by number.
-        nodes = sorted(f"{path}/{name}" for name in self.call("get_children", path) if name.startswith(PREFIX))
+        nodes = sorted(f"{path}/{name}" for name in names if name.startswith(PREFIX))
         # A node that was deleted in the meantime is skipped.
         masters = [json.loads(content) for content in map(self.read, nodes) if content]
         if candidate and candidate not in masters:
