@@ -40,7 +40,8 @@ def serve(work):
         session = work()
     except (Mistake, OSError) as mistake:
         give_up(str(mistake))
-    ended.wait()
+    while not ended.wait(0.5):  # a signal that reaches another thread does not end a wait
+        pass
     threading.Timer(5, os._exit, [0]).start()  # the client waits for ever if its session ends now
     session.client.stop()  # so that another one leads at once
     os._exit(0)  # other threads may still be answering requests
