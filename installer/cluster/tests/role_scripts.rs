@@ -8,6 +8,8 @@ mod boot;
 mod common;
 #[path = "role_scripts/distributions.rs"]
 mod distributions;
+#[path = "role_scripts/marathon.rs"]
+mod marathon;
 #[path = "role_scripts/programs.rs"]
 mod programs;
 #[path = "role_scripts/proxies.rs"]
@@ -248,7 +250,8 @@ fn a_member_of_etcd_is_not_taken_for_removed_without_an_answer() {
     // The uptime, which advances by a minute whenever it is read.
     place.program("cut", r#"echo >>"$0.reads"; echo $(($(wc -l <"$0.reads") * 60))"#);
     place.program("etcdctl", "echo 'deadline exceeded' >&2; exit 1");
-    assert_eq!(place.run(&members.write), (false, "deadline exceeded".to_owned()));
+    let (succeeded, said) = place.run(&members.write);
+    assert!(!succeeded && said.starts_with("deadline exceeded\n") && said.contains("apply again"), "{said}");
     place.program("etcdctl", "echo 'cd, started, m1'");
     place.says(&members.write);
 }
