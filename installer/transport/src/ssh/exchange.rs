@@ -212,7 +212,7 @@ impl<'a> Input<'a> {
     /// Reads the next chunk if the buffer is empty and the source has not ended.
     fn fill(&mut self) -> io::Result<()> {
         if self.state == InputState::Reading && self.sent == self.buffer.len() {
-            self.buffer.resize(CHUNK, 0);
+            self.buffer = vec![0; CHUNK];
             let count = self.source.read(&mut self.buffer)?;
             self.buffer.truncate(count);
             self.sent = 0;
