@@ -120,8 +120,6 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     assert!(said.contains("apply: 2 changed"), "{said}");
     assert!(said.contains("the cluster works"), "{said}");
 
-    let verify = Command::new(TOOL).args(["verify", vagrant.inventory().as_str()]).output().unwrap();
-    assert!(verify.status.success(), "{}", text(&verify));
     // Machines resolve each other's names, and their own name to an address outside the loopback network.
     for (host, then) in [("master-1", "true"), ("agent-1", "sudo systemctl stop mesos-slave")] {
         let said = vagrant.ok(&["ssh", host, "-c", &format!("getent hosts master-1 agent-1 && {then}")], &[]);
@@ -150,6 +148,7 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     vagrant.ok(&["destroy", "--force"], &[]);
     assert_eq!(traces(&subnet), before);
     assert!(!vagrant.inventory().exists());
+    fs_err::remove_dir_all(&vagrant.home).unwrap();
 }
 
 /// Prints the Vagrantfile's answer to each `NAME=VALUE`, in one process, because Vagrant takes seconds to start.

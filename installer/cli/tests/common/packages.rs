@@ -1,5 +1,7 @@
 //! The packages that all tests on hosts share: those of release `lab`, or those in a given folder.
 
+#![allow(dead_code, reason = "not every test uses all of it")]
+
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -17,7 +19,6 @@ fn given() -> Option<Utf8PathBuf> {
 }
 
 /// The release of the packages.
-#[allow(dead_code, reason = "not every test asks")]
 pub(crate) fn release() -> String {
     let Some(folder) = given() else { return "lab".to_owned() };
     let entries = folder.read_dir_utf8().unwrap().map(|entry| entry.unwrap().file_name().to_owned());
@@ -26,11 +27,13 @@ pub(crate) fn release() -> String {
     releases.concat()
 }
 
-/// The folder of the packages. The first test of a run that needs them builds them, while the others wait.
+/// The folder of the packages.
 pub(crate) fn packages() -> Utf8PathBuf {
-    if let Some(folder) = given() {
-        return folder;
-    }
+    given().unwrap_or_else(of_the_lab)
+}
+
+/// The folder with release `lab`. The first test of a run that needs it builds it, while the others wait.
+pub(crate) fn of_the_lab() -> Utf8PathBuf {
     let (dist, done) = (shared().join("dist"), shared().join("dist.run"));
     fs_err::create_dir_all(shared()).unwrap();
     let lock = fs_err::File::create(shared().join("dist.lock")).unwrap();

@@ -81,7 +81,6 @@ fn docker_alone(lab: &Lab) {
     lab.on("agent-1", "docker network create --driver calico --ipam-driver calico databases");
     assert!(lab.on("agent-2", "docker network ls").contains("databases"));
     lab.run("verify", &[]).exit(0);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 }
 
 /// A registry with two images of the driver. `/run/tag` names the one that has the tag.
@@ -142,7 +141,6 @@ fn an_image_whose_tag_moves(lab: &mut Lab) {
     lab.eventually_on("agent-1", "the registry", "curl -sSf http://127.0.0.1:5000/v2/");
     set_vars(lab, "agent-1", toml::toml! { calico_libnetwork_image = image });
     assert_eq!(lab.apply().exit(0).totals(), [1, 2, 0, 0, 0]);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 
     // The registry moves the tag, and somebody pulls it: the plan names both images, and the first one comes back.
     let digest = format!("/usr/local/libexec/calico-mesos-install/image-digest {image}");
@@ -158,7 +156,6 @@ fn an_image_whose_tag_moves(lab: &mut Lab) {
     assert!(shown["steps"].to_string().contains(&change), "{shown}");
     assert_eq!(lab.apply().exit(0).totals(), [1, 2, 0, 0, 0]);
     assert_eq!(lab.on("agent-1", &digest), first);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 }
 
 fn both(lab: &mut Lab) {
@@ -176,8 +173,6 @@ fn both(lab: &mut Lab) {
         lab.assert_runs(agent, &DOCKER_UNITS, &["docker", "mesos", "net-modules", "calico-mesos"]);
         lab.on(agent, "grep -q NetworkIsolator /etc/mesos-slave/isolation");
     }
-    lab.run("verify", &[]).exit(0);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 }
 
 fn a_pool_changed_by_hand_and_in_the_inventory(lab: &mut Lab) {

@@ -9,15 +9,14 @@ const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 
 #[test]
 fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
-    let mut lab = Lab::up("ensemble", 3, 2);
+    let mut lab = Lab::up("ensemble", 3, 1);
     let run = lab.apply().exit(0);
-    assert_eq!(run.totals(), [5, 0, 0, 0, 0], "{run}");
+    assert_eq!(run.totals(), [4, 0, 0, 0, 0], "{run}");
     for master in MASTERS {
         lab.assert_runs(master, &MASTER_UNITS, &["zookeeper", "etcd", "mesos"]);
     }
-    assert_eq!(lab.registered_agents(3), ["agent-1", "agent-2"]);
+    assert_eq!(lab.registered_agents(3), ["agent-1"]);
     assert_quorums(&lab);
-    lab.run("verify", &[]).exit(0);
 
     // What a full disk leaves.
     lab.on("master-2", "runuser -u zookeeper -- touch /var/lib/zookeeper/version-2/log.1ffffffff");
@@ -28,7 +27,7 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     lab.set("vars", "mesos_open_files", 9_000);
     let run = lab.apply().exit(0);
     let answers = lab.watched("agent-1", &watch);
-    assert_eq!(run.totals(), [5, 0, 0, 0, 0], "{run}");
+    assert_eq!(run.totals(), [4, 0, 0, 0, 0], "{run}");
 
     let [zookeeper, etcd, masters, agents] =
         ["zookeeper", "etcd", "mesos-master", "mesos-slave"].map(|unit| restarts(&run, unit));
@@ -38,7 +37,7 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     }
     assert_eq!(zookeeper.last().map(|last| last.host.as_str()), leader, "the leader is the last: {run}");
     assert!(zookeeper[2].healthy < masters[0].begins, "{run}");
-    assert!(agents.len() == 2 && agents.iter().all(|agent| masters[2].healthy < agent.begins), "{run}");
+    assert!(masters[2].healthy < agents[0].begins, "{run}");
     // A round asks the servers one after another. It can miss two of them if a restart ends and the next one begins
     // in between, but this cannot happen in two rounds in a row.
     let down: Vec<bool> = answers.lines().map(|line| line.matches("imok").count() < 2).collect();

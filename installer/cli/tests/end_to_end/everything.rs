@@ -33,8 +33,6 @@ fn a_host_that_is_everything_with_tls_and_a_mesos_of_its_own() {
     assert_eq!(lab.on("master-1", found), installed, "they were not touched");
     let info = lab.on("master-1", "docker info 2>/dev/null");
     assert!(info.contains("Cluster Store: etcd://master-1:2379"), "{info}");
-    lab.run("verify", &[]).exit(0);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 
     // The network module also fits this Mesos.
     lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);

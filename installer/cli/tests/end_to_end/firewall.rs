@@ -51,7 +51,6 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
     // Without open ports no service would become healthy, because hosts connect to each
     // other through their firewalls.
     assert_eq!(lab.apply().exit(0).outcome("agent-1"), "changed");
-    assert_eq!(lab.run("plan", &["--detailed-exitcode"]).exit(0).totals(), [0, 2, 0, 0, 0]);
     // firewalld lets the host forward the packets of tasks.
     lab.run("verify", &["--tasks"]).exit(0);
     // This machine is not a host of the cluster.

@@ -6,9 +6,8 @@ use std::process::{Command, Output};
 
 use camino::Utf8Path;
 
-use crate::harness::text;
 use crate::packages::packages;
-use crate::page::{self, Block, Page};
+use crate::page::{self, Block, Page, Shown};
 use crate::subnet::Subnet;
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
@@ -43,18 +42,20 @@ impl Desk {
         Utf8Path::from_path(self.folder.path()).unwrap()
     }
 
-    /// Executes the commands of a document, and returns their number.
-    fn follow(&self, page: &Page) -> usize {
+    /// Executes the commands of a document but those that are `done` with the same output, and returns them.
+    fn follow(&self, page: &Page, done: &[Shown]) -> Vec<Shown> {
         let is_for_hosts = |block: &&Block| block.kind == "console" && block.marker.as_deref() == Some("lab");
         let shown = page.blocks.iter().filter(is_for_hosts).flat_map(|block| {
             block.shown().into_iter().map(move |shown| (block, shown.in_network(&self.subnet.prefix)))
         });
         let tool = self.root().join("bin");
         shown
+            .filter(|(_, shown)| !done.contains(shown))
             .map(|(block, shown)| {
-                page::run(page, block, &shown, self.root().as_std_path(), tool.as_std_path())
+                page::run(page, block, &shown, self.root().as_std_path(), tool.as_std_path());
+                shown
             })
-            .count()
+            .collect()
     }
 
     fn lab(&self, arguments: &[&str]) -> Output {
@@ -70,16 +71,16 @@ impl Drop for Desk {
 }
 
 #[test]
-fn the_readme_shows_what_the_first_command_ends_with() {
-    let desk = Desk::new();
-    let up = desk.lab(&["up", "--var", "mesos_dns_refresh=2s"]);
-    assert!(up.status.success(), "{}", text(&up.stderr));
-    assert!(desk.follow(&Page::read("README.md".as_ref())) > 0);
-}
-
-#[test]
 fn the_guides_lead_where_they_say() {
     let desk = Desk::new();
-    let commands: usize = page::book().iter().map(|page| desk.follow(page)).sum();
-    assert!(commands > 10, "only {commands} commands are marked");
+    let mut count = 0;
+    for page in page::book() {
+        let done = desk.follow(&page, &[]);
+        count += done.len();
+        // The README shows the same installation, and goes on from there.
+        if page.path.ends_with("quick-start.md") {
+            assert!(!desk.follow(&Page::read("README.md".as_ref()), &done).is_empty());
+        }
+    }
+    assert!(count > 10, "only {count} commands are marked");
 }

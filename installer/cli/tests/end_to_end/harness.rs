@@ -1,5 +1,6 @@
 //! The common parts of all tests: a lab, packages, an inventory, and calls of the tool.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, ChildStdout, Command, Output, Stdio};
 
@@ -12,10 +13,27 @@ use crate::subnet::Subnet;
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
 
+/// For ssh in a lab's folder. A login costs more than most scripts of tests, so these share a connection to each host.
+const SSH_OPTIONS: [&str; 11] = [
+    "User=root",
+    "IdentityFile=id_ed25519",
+    "IdentitiesOnly=yes",
+    "UserKnownHostsFile=known_hosts",
+    "StrictHostKeyChecking=yes",
+    "LogLevel=ERROR",
+    "ConnectTimeout=10",
+    "KexAlgorithms=curve25519-sha256",
+    "ControlMaster=auto",
+    "ControlPath=../ssh-%h",
+    "ControlPersist=30",
+];
+
 /// A lab with its inventory, deleted at the end of the test in any case.
 pub(crate) struct Lab {
     root: Utf8PathBuf,
     subnet: Subnet,
+    /// The address with which each host was booted.
+    addresses: BTreeMap<String, String>,
     /// The inventory of the test, which [`Lab::write`] puts in place.
     pub(crate) inventory: toml::Table,
 }
@@ -25,7 +43,8 @@ impl Lab {
     pub(crate) fn up(name: &str, masters: usize, agents: usize) -> Self {
         let dist = packages();
         let root = shared().join(name);
-        let lab = Self { root, subnet: Subnet::claim(), inventory: toml::Table::new() };
+        let lab =
+            Self { root, subnet: Subnet::claim(), addresses: BTreeMap::new(), inventory: toml::Table::new() };
         // Removes what a killed test left.
         lab.lab(&["down"]);
         let _ = fs_err::remove_dir_all(&lab.root);
@@ -41,6 +60,10 @@ impl Lab {
     fn with_inventory(mut self, dist: &Utf8Path) -> Self {
         let made = fs_err::read_to_string(self.dir().join("inventory.toml")).unwrap();
         self.inventory = made.parse().unwrap();
+        for host in self.inventory["hosts"].as_array().unwrap() {
+            let [name, address] = ["name", "address"].map(|key| host[key].as_str().unwrap().to_owned());
+            self.addresses.insert(name, address);
+        }
         self.set("cluster", "release", release());
         self.set("packages", "repo", dist.as_str());
         self.set("ssh", "identity_file", self.dir().join("id_ed25519").as_str());
@@ -135,7 +158,11 @@ impl Lab {
 
     /// Runs a shell script on a host by plain ssh, and returns its status and what it printed.
     pub(crate) fn try_on(&self, host: &str, script: &str) -> (i32, String) {
-        let output = self.lab(&["ssh", host, "--", script]);
+        let mut ssh = Command::new("ssh");
+        ssh.current_dir(self.dir())
+            .args(["-F", "none"])
+            .args(SSH_OPTIONS.map(|option| format!("-o{option}")));
+        let output = ssh.args([&self.addresses[host], "--", script]).stdin(Stdio::null()).output().unwrap();
         let said = text(&output.stdout) + &text(&output.stderr);
         (output.status.code().unwrap(), said.trim().to_owned())
     }

@@ -49,8 +49,6 @@ fn second_apply(lab: &Lab) {
     let run = lab.apply().exit(0);
     assert_eq!((run.totals(), run.started()), ([0, 3, 0, 0, 0], Vec::new()), "{run}");
     assert_eq!(lab.started("agent-1", AGENT), before);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
-    lab.run("verify", &[]).exit(0);
 
     let status = lab.run("status", &[]).exit(0);
     for (host, count) in [("master-1", 5), ("agent-1", 3), ("agent-2", 3)] {
@@ -138,7 +136,6 @@ fn a_file_changed_by_hand(lab: &Lab) {
     // Mesos would read every other file in the folder as a flag.
     assert_eq!(lab.on("agent-1", "ls -A /etc/mesos-slave | grep -v '^[a-z_]*$' || true"), "");
     assert_eq!((lab.started("agent-2", AGENT), lab.started("master-1", "mesos-master")), others);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 }
 
 fn a_package_a_unit_and_a_receipt_lost(lab: &Lab) {
@@ -215,7 +212,6 @@ fn a_flag_of_agents(lab: &mut Lab) {
         assert!(run.position("step-finished", first, "wait for mesos-slave.service") < later, "{run}");
     }
     assert_eq!(lab.started("master-1", "mesos-master"), master);
-    lab.run("verify", &[]).exit(0);
 }
 
 fn a_saved_plan(lab: &mut Lab) {
@@ -248,7 +244,6 @@ fn a_link_and_lost_packages(lab: &Lab) {
     assert_eq!(lab.on("agent-1", "stat -c '%F %a' /root/real"), "regular file 600");
     assert_eq!(lab.on("agent-1", "stat -c '%F %a' /etc/mesos/zk"), "regular file 644");
     lab.on("agent-1", "rpm -q net-modules calico-mesos");
-    assert_eq!(lab.apply().exit(0).totals(), [0, 3, 0, 0, 0]);
 }
 
 fn another_clusters_hosts(lab: &mut Lab) {

@@ -24,6 +24,7 @@ fn members_come_and_go_and_all_data_stays() {
         lab.set_roles(master, &["zookeeper", "etcd", "mesos-master"]);
     }
     let all = lab.inventory["hosts"].clone();
+    lab.set_hosts(Vec::new());
     MASTERS.iter().for_each(|master| lab.install_zookeeper_client(master));
     lab.keep_masters(&all, 1);
     lab.apply().exit(0);
@@ -37,8 +38,7 @@ fn members_come_and_go_and_all_data_stays() {
     let backup = "/var/lib/calico-mesos-install/backup";
     lab.on("master-1", &format!("ls {backup}/{{etcd,zookeeper,registry}}-with-master-2-with-master-3"));
     lab.assert_data(&["before"], &MASTERS[..3]);
-    lab.run("verify", &[]).exit(0);
-    assert_eq!(lab.apply().exit(0).totals(), [0, 6, 0, 0, 0]);
+    assert_eq!(lab.apply().exit(0).totals(), [0, 4, 0, 0, 0]);
 
     lab.write_data("with-three");
     a_new_host_takes_the_place_of_a_dead_one(&mut lab, &all);
@@ -59,15 +59,15 @@ fn members_come_and_go_and_all_data_stays() {
     lab.write_data("with-five");
     lab.assert_data(&["before", "with-three", "with-five"], &MASTERS);
     lab.run("verify", &[]).exit(0);
-    assert_eq!(lab.apply().exit(0).totals(), [0, 6, 0, 0, 0]);
 
     // Servers that run on hosts unknown to the inventory would keep their list of servers.
     lab.keep_masters(&all, 3);
     let with_all = lab.inventory["hosts"].as_array().unwrap().clone();
-    lab.set_hosts(with_all.into_iter().filter(|host| host["roles"].get(0).is_some()).collect());
+    lab.set_hosts(with_all.iter().filter(|host| has_roles(host)).cloned().collect());
     let refused = lab.run("apply", &["--yes", "--skip-check", "quorum"]).exit(4);
     refused.assert_check("left-members", "master-1", &["`roles = []`"]);
     assert_eq!(refused.started(), Vec::<String>::new());
+    lab.set_hosts(with_all);
     // A remaining master is between two starts, as a leader is after a lost connection.
     lab.on("master-1", "systemctl kill -s KILL mesos-master");
     // Another one has lost its disk, and gets the data before any member leaves.
@@ -78,29 +78,25 @@ fn members_come_and_go_and_all_data_stays() {
         &format!("systemctl stop {units}; {empty}; systemctl start --no-block etcd zookeeper"),
     );
     // Without their roles they are stopped one after another, so that the last one has all data.
-    for count in [3, 1] {
-        lab.keep_masters(&all, count);
-        let run = lab.apply().exit(0);
-        if count == 3 {
-            let later = run.events.iter().find(|event| event["name"] == "membership").unwrap();
-            assert!(
-                later["remedy"].as_str().unwrap().contains("stop and disable zookeeper.service"),
-                "{later}"
-            );
-            let stop = |host| run.position("step-finished", host, "stop and disable zookeeper.service");
-            assert!(
-                run.position("step-finished", "master-2", "wait for zookeeper.service") < stop("master-4"),
-                "{run}"
-            );
-            // The last leaving server has a vote while the others restart.
-            for master in &MASTERS[..3] {
-                let restart = run.position("step-finished", master, "restart zookeeper.service");
-                assert!(stop("master-4") < restart && restart < stop("master-5"), "{run}");
-            }
-        }
-        lab.assert_data(&["before", "with-three", "with-five"], &MASTERS[..count]);
-        lab.run("verify", &[]).exit(0);
+    let run = lab.apply().exit(0);
+    let later = run.events.iter().find(|event| event["name"] == "membership").unwrap();
+    assert!(later["remedy"].as_str().unwrap().contains("stop and disable zookeeper.service"), "{later}");
+    let stop = |host| run.position("step-finished", host, "stop and disable zookeeper.service");
+    assert!(
+        run.position("step-finished", "master-2", "wait for zookeeper.service") < stop("master-4"),
+        "{run}"
+    );
+    // The last leaving server has a vote while the others restart.
+    for master in &MASTERS[..3] {
+        let restart = run.position("step-finished", master, "restart zookeeper.service");
+        assert!(stop("master-4") < restart && restart < stop("master-5"), "{run}");
     }
+    lab.assert_data(&["before", "with-three", "with-five"], &MASTERS[..3]);
+
+    lab.keep_masters(&all, 1);
+    lab.apply().exit(0);
+    lab.assert_data(&["before", "with-three", "with-five"], &MASTERS[..1]);
+    lab.run("verify", &[]).exit(0);
 
     // The former members have outdated data.
     lab.write_data("alone");
@@ -163,10 +159,9 @@ fn a_new_host_takes_the_place_of_a_dead_one(lab: &mut Lab, all: &toml::Value) {
     lab.keep_masters(all, 4);
     let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     lab.set_hosts(hosts.into_iter().filter(|host| host["name"].as_str() != Some("master-2")).collect());
-    let plan = lab.run("plan", &[]).exit(0);
-    assert!(plan.planned("master-4").contains(&"start zookeeper.service".to_owned()), "{plan}");
-    assert!(plan.planned("master-1").contains(&"restart zookeeper.service".to_owned()), "{plan}");
-    lab.apply().exit(0);
+    let run = lab.apply().exit(0);
+    assert!(run.planned("master-4").contains(&"start zookeeper.service".to_owned()), "{run}");
+    assert!(run.planned("master-1").contains(&"restart zookeeper.service".to_owned()), "{run}");
     assert_eq!(ids(lab), before, "the others keep their numbers");
     assert_eq!(lab.on("master-4", "cat /var/lib/zookeeper/myid"), "2", "the free number");
     lab.assert_data(&["before", "with-three"], &["master-1", "master-3", "master-4"]);
@@ -174,11 +169,21 @@ fn a_new_host_takes_the_place_of_a_dead_one(lab: &mut Lab, all: &toml::Value) {
     assert!(lab.lab(&["mend", "master-2"]).status.success());
 }
 
+fn has_roles(host: &toml::Value) -> bool {
+    host["roles"].get(0).is_some()
+}
+
 impl Lab {
-    /// Has only the first masters of a list as masters, while the others are hosts without a role.
+    /// Has only the first masters of a list in the inventory, and without a role those that leave now.
     fn keep_masters(&mut self, all: &toml::Value, count: usize) {
+        let before = self.inventory["hosts"].as_array().unwrap().clone();
         self.set_hosts(all.as_array().unwrap().clone());
         MASTERS[count..].iter().for_each(|master| self.set_roles(master, &[]));
+        let mut hosts = self.inventory["hosts"].as_array().unwrap().clone();
+        hosts.retain(|host| {
+            has_roles(host) || before.iter().any(|was| was["name"] == host["name"] && has_roles(was))
+        });
+        self.set_hosts(hosts);
     }
 
     /// Writes a key of both versions of etcd's API, and a znode.

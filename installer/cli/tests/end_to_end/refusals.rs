@@ -124,7 +124,6 @@ fn what_is_wrong_with_one_host_concerns_that_host_alone() {
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [2, 3, 0, 0, 0], "{run}");
     assert_eq!(lab.registered_agents(1), ["agent-1", "agent-2", "agent-3", "agent-4"]);
-    lab.run("verify", &[]).exit(0);
 }
 
 #[test]

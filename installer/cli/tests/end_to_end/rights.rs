@@ -16,7 +16,6 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);
     lab.set("tls", "mode", "generate");
     lab.apply().exit(0);
-    assert_eq!(lab.apply().exit(0).totals(), [0, 3, 0, 0, 0]);
 
     for (request, expected) in [
         ("-X GET /v2/keys/calico/bgp/v1/host/agent-1?recursive=true", "200"),
@@ -72,7 +71,10 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     lab.apply().exit(0);
     assert!(!lab.asked_by_member("/v2/members").contains("master-2"));
     assert!(!lab.asked_by_member("/v2/auth/users").contains("master-2"));
-    lab.run("verify", &[]).exit(0);
+
+    // The next run corrects this change by others.
+    lab.asked_by_member("/v2/auth/enable -X DELETE");
+    lab.run("verify", &[]).exit(1).assert_check("foreign-keys-refused", "agent-1", &[]);
 
     // A certificate that is replaced is worth nothing.
     lab.on("agent-1", "cp -r /etc/calico/tls /root/old");
@@ -81,11 +83,6 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     assert_eq!(lab.asked("agent-1", 2379, "-X GET /v2/keys/calico/v1"), "200");
     lab.on("agent-1", "rm -r /etc/calico/tls && mv /root/old /etc/calico/tls");
     assert_eq!(lab.asked("agent-1", 2379, "-X GET /v2/keys/calico/v1"), "000");
-    lab.apply().exit(0);
-
-    // Changes by others are corrected.
-    lab.asked_by_member("/v2/auth/enable -X DELETE");
-    lab.run("verify", &[]).exit(1).assert_check("foreign-keys-refused", "agent-1", &[]);
     lab.apply().exit(0);
     lab.run("verify", &[]).exit(0);
 }

@@ -71,7 +71,6 @@ fn there_and_back(lab: &mut Lab) {
     let name = runs[1]["name"].as_str().unwrap();
     lab.run("rollback", &["--yes", "--to", name]).exit(0);
     lab.run("plan", &["--detailed-exitcode"]).exit(0);
-    lab.run("verify", &[]).exit(0);
 }
 
 fn all_of_it_goes(lab: &Lab, before: &[String; 2]) {

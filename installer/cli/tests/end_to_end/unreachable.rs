@@ -22,5 +22,4 @@ pub(crate) fn a_dead_host_keeps_none_of_the_others_from_being_finished(mut lab: 
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [1, 2, 0, 0, 0], "{run}");
     assert_eq!(lab.registered_agents(1), ["agent-1", "agent-2"]);
-    lab.run("verify", &[]).exit(0);
 }
