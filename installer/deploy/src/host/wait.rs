@@ -9,7 +9,7 @@ use cluster::facts::{Answer, Facts, FactsQuery, Question, problems};
 use model::PortRange;
 
 /// The first and the longest pause between two checks.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
 
 /// When a wait says what it waits for: after 10 s, and then every 20 s.
 #[derive(Debug)]
