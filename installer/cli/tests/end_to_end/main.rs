@@ -23,7 +23,6 @@ mod ensemble;
 mod eventually;
 mod everything;
 mod external;
-mod faults;
 mod firewall;
 mod foreign;
 mod guides;

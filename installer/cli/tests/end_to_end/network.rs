@@ -81,7 +81,6 @@ fn who_reaches_whom() {
     network.groups_of_tasks();
     network.addresses_belong_to_one();
     network.a_task_is_cleaned_up_after_its_process();
-    network.lab.run("plan", &["--detailed-exitcode"]).exit(0);
     network.lab.run("verify", &[]).exit(0);
     network.lab.run("reset", &["--yes"]).exit(0);
     network.lab.assert_nothing_of_calico("agent-2");

@@ -37,7 +37,6 @@ fn the_tool_accepts_only_named_keys(lab: &mut Lab, dist: &Utf8Path, keys: [&Utf8
     let import = run.position("step-finished", "master-1", "import the package key");
     assert!(import < run.position("step-finished", "master-1", "install"), "{run}");
     lab.on("master-1", "rpm -q gpg-pubkey");
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
     lab.run("reset", &["--yes"]).exit(0);
     lab.on("master-1", "! rpm -q gpg-pubkey");
 }

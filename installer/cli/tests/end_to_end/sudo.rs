@@ -8,6 +8,10 @@ const VARIABLE: &str = "CALICO_MESOS_INSTALL_BECOME_PASSWORD";
 #[test]
 fn users_become_root_through_sudo_and_passwords_stay_secret() {
     let mut lab = Lab::up("sudo", 1, 1).without_marathon();
+    let cluster = lab.inventory["hosts"].as_array().unwrap().clone();
+    // The whole cluster is installed at the end.
+    lab.set_roles("master-1", &["zookeeper"]);
+    lab.set_roles("agent-1", &["etcd"]);
     let file = lab.dir().join("operator.password");
     let secret = fs_err::read_to_string(&file).unwrap().trim().to_owned();
 
@@ -17,7 +21,7 @@ fn users_become_root_through_sudo_and_passwords_stay_secret() {
     let wrong = run_with(&lab, "not-the-password").exit(1);
     assert_refused(&lab, &wrong, "does not accept the password");
 
-    // The password in the environment: installs everything.
+    // The password in the environment.
     let log = lab.path("run.log");
     let mut command = lab.command("apply", &["--yes", "-vv", "--log-file", log.as_str()]);
     command.env(VARIABLE, &secret);
@@ -43,9 +47,10 @@ fn users_become_root_through_sudo_and_passwords_stay_secret() {
     let table = lab.inventory["ssh"].as_table_mut().unwrap();
     table.remove("become_password_file");
     lab.set("ssh", "user", "deploy");
-    lab.on("agent-1", "echo by-hand > /etc/mesos-slave/isolation");
+    lab.on("master-1", "echo '# by hand' >> /etc/zookeeper/zoo.cfg");
     assert_eq!(lab.apply().exit(0).totals(), [1, 1, 0, 0, 0]);
-    lab.run("reset", &["--yes"]).exit(0);
+    lab.run("reset", &["--yes", "--purge-data"]).exit(0);
+    lab.set_hosts(cluster);
     install_behind_a_jump_host(&mut lab, file.as_str());
 }
 

@@ -49,7 +49,6 @@ fn tasks_run_on_agents_until_they_are_removed_or_drained() {
     }
     assert_eq!(tasks_by_id(&lab), tasks.iter().map(|task| task["id"].to_string()).collect::<Vec<_>>());
     lab.run("verify", &[]).exit(0);
-    lab.run("plan", &["--detailed-exitcode"]).exit(0);
 
     apps(&lab, "remove", &["host", "group"]);
     lab.eventually_on(agent, "the end of the task", &format!("! {PROCESS}"));

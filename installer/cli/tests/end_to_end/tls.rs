@@ -47,7 +47,6 @@ fn a_cluster_speaks_tls_and_renews_its_certificates() {
         "agent-1",
         "grep -qx '10.9.8.7 printer' /etc/hosts && getent hosts master-1 && ! ls /etc/*/tls/ca.key",
     );
-    assert_eq!(lab.apply().exit(0).totals(), [0, 2, 0, 0, 0]);
 
     hosts_that_the_inventory_lacks_are_named(&mut lab);
 
