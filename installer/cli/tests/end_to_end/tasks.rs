@@ -76,6 +76,7 @@ fn the_address_of_a_task_that_outlived_its_agent_is_released(lab: &Lab, address:
     let plan = Value::from(lab.run("plan", &[]).exit(0).events).to_string();
     assert!(plan.contains(address), "{plan}");
     lab.apply().exit(0);
+    lab.run("verify", &[]).exit(0);
 }
 
 /// Opens a connection from the task's own address to the host's sshd, which answers only after the services have restarted.
