@@ -25,7 +25,8 @@ const SSH_OPTIONS: [&str; 11] = [
     "KexAlgorithms=curve25519-sha256",
     "ControlMaster=auto",
     "ControlPath=../ssh-%h",
-    "ControlPersist=30",
+    // Longer than any test: a script that starts while its connection expires fails.
+    "ControlPersist=1h",
 ];
 
 /// A lab with its inventory, deleted at the end of the test in any case.
@@ -156,13 +157,16 @@ impl Lab {
         command.output().unwrap()
     }
 
+    fn ssh(&self) -> Command {
+        let mut ssh = Command::new("ssh");
+        ssh.current_dir(self.dir()).stdin(Stdio::null()).args(["-F", "none"]);
+        ssh.args(SSH_OPTIONS.map(|option| format!("-o{option}")));
+        ssh
+    }
+
     /// Runs a shell script on a host by plain ssh, and returns its status and what it printed.
     pub(crate) fn try_on(&self, host: &str, script: &str) -> (i32, String) {
-        let mut ssh = Command::new("ssh");
-        ssh.current_dir(self.dir())
-            .args(["-F", "none"])
-            .args(SSH_OPTIONS.map(|option| format!("-o{option}")));
-        let output = ssh.args([&self.addresses[host], "--", script]).stdin(Stdio::null()).output().unwrap();
+        let output = self.ssh().args([&self.addresses[host], "--", script]).output().unwrap();
         let said = text(&output.stdout) + &text(&output.stderr);
         (output.status.code().unwrap(), said.trim().to_owned())
     }
@@ -219,6 +223,10 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
+        for address in self.addresses.values() {
+            // Fails where no script has opened a connection.
+            let _ = self.ssh().args(["-O", "exit", address]).output();
+        }
         let output = self.lab(&["down"]);
         if std::thread::panicking() {
             return;
