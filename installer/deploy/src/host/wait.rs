@@ -11,6 +11,9 @@ use model::PortRange;
 /// The first and the longest pause between two checks.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
 
+/// The longest pause on a host so busy that the checks themselves are slow.
+const BUSY_PAUSE: Duration = Duration::from_secs(3);
+
 /// When a wait says what it waits for: after 10 s, and then every 20 s.
 #[derive(Debug)]
 pub struct Reminder(Instant);
@@ -44,6 +47,7 @@ pub fn await_healthy(
     let mut query =
         FactsQuery { units: vec![unit.name.clone()], probes: unit.health.clone(), ..FactsQuery::default() };
     loop {
+        let asked = Instant::now();
         let facts = host.facts(&query)?;
         let (mut verdict, final_) = look(unit, &facts);
         if verdict.is_none() {
@@ -63,8 +67,9 @@ pub fn await_healthy(
             return Err(HostError::Unhealthy { unit: unit.name.clone(), what, journal, is_displaced });
         }
         progress(Progress::Waits(unit.name.as_str(), &what));
-        // The host itself waits before the next check.
-        query.pause = pause;
+        // The host itself waits before the next check, and leaves most of its time to the starting service.
+        let took = asked.elapsed().saturating_sub(query.pause);
+        query.pause = pause.max((took * 2).min(BUSY_PAUSE));
         pause = (pause * 2).min(longest);
     }
 }
