@@ -62,8 +62,8 @@ def confd():
     etcd, own, config = Etcd(), pathlib.Path("/etc/confd/confd.toml"), pathlib.Path(bird.CONFIG)
     # Unless it is told not to, confd uses the given address only to learn those of the members.
     if not own.exists() or "no_discover = true" not in own.read_text():
-        with etcd.opener.open(f"{etcd.scheme}://{etcd.authority}/v2/members") as answer:
-            etcd.scheme, etcd.authority = json.load(answer)["members"][0]["clientURLs"][0].split("://")
+        members = json.loads(etcd.request("GET", "/v2/members")[2])["members"]
+        etcd.scheme, etcd.authority = members[0]["clientURLs"][0].split("://")
 
     def keep(tree):
         text = bird.configuration(tree, os.environ["HOSTNAME"], os.environ["IP"])

@@ -1,21 +1,22 @@
 """A client for etcd's v2 keys API, with the address and certificates from Calico's environment variables."""
 
-import http.client
 import json
 import os
 import re
-import ssl
+import socket
 import sys
 import time
-import urllib.error
 import urllib.parse
-import urllib.request
 
 ROOT = "/calico/"
 
 
 class Failed(Exception):
     """A failed operation, with a message for the user or the caller."""
+
+
+class Refused(Failed):
+    """An error in an answer of etcd."""
 
 
 class Etcd:
@@ -29,31 +30,42 @@ class Etcd:
             raise Failed(f"Invalid {authority}. Address must take the form <address>:<port>.")
         if self.scheme not in ("http", "https"):
             raise Failed(f"Invalid protocol scheme in {scheme}.")
-        context = None
+        self.tls = None
         if self.scheme == "https":
+            import ssl
+
             try:
-                context = ssl.create_default_context(cafile=os.environ.get("ETCD_CA_CERT_FILE"))
+                self.tls = context = ssl.create_default_context(cafile=os.environ.get("ETCD_CA_CERT_FILE"))
                 # Calico's etcd library speaks nothing else.
                 context.set_ciphers("DEFAULT@SECLEVEL=0")
                 context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1
                 context.load_cert_chain(os.environ.get("ETCD_CERT_FILE", ""), os.environ.get("ETCD_KEY_FILE"))
             except OSError as error:
                 raise Failed(f"ETCD_CA_CERT_FILE, ETCD_CERT_FILE or ETCD_KEY_FILE: {error}") from error
-        handlers = [urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)]
-        self.opener = urllib.request.build_opener(*handlers)
+
+    def request(self, method, path, form="", timeout=10):
+        """Returns status, head and body of an answer. Importing urllib would take longer than most commands do."""
+        host, port = self.authority.split(":")
+        headers = f"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {len(form)}"
+        plain = socket.create_connection((host.encode(), port), timeout)
+        if self.scheme == "https" and not self.tls:
+            raise OSError("no certificate")
+        with self.tls.wrap_socket(plain, server_hostname=host) if self.scheme == "https" else plain as connection:
+            connection.sendall(f"{method} {path} HTTP/1.0\r\n{headers}\r\n\r\n{form}".encode())
+            head, _, body = connection.makefile("rb").read().decode().partition("\r\n\r\n")
+        return int(head[9:12]), head, body
 
     def ask(self, method, key, query="", value=None, timeout=10):
         """Returns status, index and body of an answer; 404 is a missing key, 403 a folder, 412 an unmet condition."""
-        url = f"{self.scheme}://{self.authority}/v2/keys{ROOT}{urllib.parse.quote(key)}{query}"
-        form = None if value is None else urllib.parse.urlencode({"value": value}).encode()
+        path = f"/v2/keys{ROOT}{urllib.parse.quote(key)}{query}"
+        form = "" if value is None else urllib.parse.urlencode({"value": value})
         try:
-            with self.opener.open(urllib.request.Request(url, form, method=method), timeout=timeout) as answer:
-                return answer.status, int(answer.headers.get("X-Etcd-Index", 0)), json.load(answer)
-        except urllib.error.HTTPError as error:
-            if error.code in (403, 404, 412):
-                return error.code, int(error.headers.get("X-Etcd-Index", 0)), {}
-            raise Failed(f"etcd refused {key}: {error.read().decode(errors='replace')}") from error
-        except (OSError, http.client.HTTPException, ValueError) as error:
+            status, head, body = self.request(method, path, form, timeout)
+            if status >= 300 and status not in (403, 404, 412):
+                raise Refused(f"etcd refused {key}: {body}")
+            index = re.search(r"X-Etcd-Index: (\d+)", head)
+            return status, int(index[1]) if index else 0, json.loads(body) if status < 300 else {}
+        except (OSError, ValueError) as error:
             # The wording of Calico's own programs.
             raise Failed(f"etcd at {self.authority}: No more machines in the cluster ({error})") from error
 
@@ -74,7 +86,7 @@ class Etcd:
             self.ask("GET", "", f"?recursive=true&wait=true&waitIndex={index + 1}", timeout=seconds)
         except Failed as failure:
             # etcd refuses an index that is too old, which also means that keys have changed.
-            if not isinstance(failure.__cause__, (TimeoutError, urllib.error.HTTPError)):
+            if not isinstance(failure, Refused) and not isinstance(failure.__cause__, TimeoutError):
                 raise
 
     def follow(self, keep):

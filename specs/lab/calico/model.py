@@ -1,6 +1,5 @@
 """Calico's data in etcd: hosts, pools, addresses, profiles and endpoints, under the same keys as the real Calico."""
 
-import dataclasses
 import ipaddress
 import json
 import re
@@ -68,17 +67,12 @@ def profiles(tree):
     return found
 
 
-@dataclasses.dataclass
 class Endpoint:
     """The network interface of a container, as seen from its host."""
 
-    host: str
-    orchestrator: str
-    workload: str
-    id: str
-    profiles: list
-    addresses: list
-    mac: str
+    def __init__(self, host, orchestrator, workload, id, profiles, addresses, mac):
+        self.host, self.orchestrator, self.workload, self.id = host, orchestrator, workload, id
+        self.profiles, self.addresses, self.mac = profiles, addresses, mac
 
     @property
     def interface(self):

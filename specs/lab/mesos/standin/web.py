@@ -48,7 +48,7 @@ class Server(socketserver.ThreadingTCPServer):
 
     def start(self, answer):
         self.answer = answer
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(None,), daemon=True).start()
 
     def finish_request(self, request, client_address):
         request.settimeout(PATIENCE)

@@ -53,30 +53,38 @@ class Session:
         self.call("set", node, content.encode())
 
     def elect(self, path, candidate=None, watcher=lambda *_: None):
-        """Contends below a path with a candidate, and tells `watcher(leader, contenders)` about every second what the
+        """Contends below a path with a candidate, and tells `watcher(leader, contenders)` after each change what the
         leader has published; None if no one leads, or ZooKeeper was silent until the session ended."""
         threading.Thread(target=self._elect, args=(path, candidate, watcher), daemon=True, name="election").start()
 
     def _elect(self, path, candidate, watcher):
-        heard = time.monotonic()
+        heard, changed = time.monotonic(), threading.Event()
+
+        def wake(_):
+            changed.set()
+
+        # Watches end with their connection.
+        self.client.add_listener(wake)
         while True:
             try:
-                self.leader, contenders = self._look(path, candidate)
-                heard = time.monotonic()
+                changed.clear()
+                self.leader, contenders = self._look(path, candidate, wake)
                 watcher(self.leader, contenders)
+                changed.wait()
+                heard = time.monotonic()
             except self.failures as failure:
                 if time.monotonic() - heard > self.seconds:
                     logging.warning("No connection to ZooKeeper: %r", failure)
                     self.leader, heard = None, time.monotonic()
                     watcher(None, 0)
-            time.sleep(1)
+                time.sleep(1)
 
-    def _look(self, path, candidate):
+    def _look(self, path, candidate, wake):
         try:
-            names = self.call("get_children", path)
+            names = self.call("get_children", path, watch=wake)
         except NoNodeError:
             self.call("ensure_path", path)
-            names = []
+            names = self.call("get_children", path, watch=wake)
         # The numbers have ten digits, so sorting by name also sorts by number.
         nodes = sorted(f"{path}/{name}" for name in names if name.startswith(PREFIX))
         # A node that was deleted in the meantime is skipped.
