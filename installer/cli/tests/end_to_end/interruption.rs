@@ -98,14 +98,14 @@ fn of_two_runs_at_once_one_is_refused_and_told_by_whom() {
     lab.apply().exit(0);
 }
 
-/// Replaces `systemctl`, which a scriptlet calls during a transaction, by one that waits for `/run/go-on`.
-const GATE: &str = r#"mv /usr/bin/systemctl /usr/bin/systemctl.real && cat >/usr/bin/systemctl <<'END' && chmod 755 /usr/bin/systemctl
+/// Replaces `getent`, which a scriptlet calls during a transaction, by one that waits for `/run/go-on`.
+const GATE: &str = r#"mv /usr/bin/getent /usr/bin/getent.real && cat >/usr/bin/getent <<'END' && chmod 755 /usr/bin/getent
 #!/bin/sh
-if [ "$*" = daemon-reload ] && grep -qs rpm-tmp /proc/$PPID/cmdline; then
+if grep -qs rpm-tmp /proc/$PPID/cmdline; then
     : >/run/half-done
     until [ -e /run/go-on ]; do sleep 0.1; done
 fi
-exec /usr/bin/systemctl.real "$@"
+exec /usr/bin/getent.real "$@"
 END"#;
 
 #[test]

@@ -22,6 +22,8 @@ systemctl mask --quiet \
     dev-hugepages.mount proc-sys-fs-binfmt_misc.automount
 # Every reload of systemd runs the generators, which are for disks, consoles and scripts of SysV.
 rm /lib/systemd/system-generators/*
+# It also reads every unit that another one names, and these are for the boot from a disk.
+find /lib/systemd/system -regextype egrep -regex '.*(initrd|setup(-pre)?\.target|pcrphase|repart|fsck|sysext|random-seed|utmp).*' -delete
 # Enterprise Linux runs no programs for a greeting at each login.
 sed -i /pam_motd/d /etc/pam.d/sshd
 systemctl set-default --quiet multi-user.target
