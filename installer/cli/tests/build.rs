@@ -95,10 +95,10 @@ fn mixed_builds_are_refused(tool: &Tool, out: &camino::Utf8Path, set: &camino::U
 fn what_changes_is_built_again_with_what_needs_it() {
     let data = Data::new();
     let tool = Tool::with_data(&data);
-    let first = tool.build_json(&[]);
+    let first = tool.build_with_rpmlint(&[]);
     assert_eq!(first.names("package-built"), ["base", "top"]);
     assert_eq!([&first.summary()["packages"]["built"], &first.summary()["changes"]], [2, 2]);
-    assert!(first.summary()["lint"]["errors"].is_u64());
+    assert!(first.summary()["lint"]["warnings"].as_u64().unwrap() > 0);
     assert_eq!(tool.build_json(&[]).names("package-unchanged"), ["base", "top"]);
 
     data.write("lab/base/greeting.txt", "good evening\n");
@@ -121,8 +121,8 @@ fn what_changes_is_built_again_with_what_needs_it() {
 fn two_folders_hold_the_same_bytes() {
     let data = Data::new();
     let (one, other) = (Tool::with_data(&data), Tool::with_data(&data));
-    one.build_json(&[]);
-    let later = other.build_json(&["--jobs", "1"]);
+    one.build_with_rpmlint(&[]);
+    let later = other.build_with_rpmlint(&["--jobs", "1"]);
     assert_eq!(later.status, 0, "{}", later.stderr);
     assert_eq!(tool::digests(&one.set()), tool::digests(&other.set()));
 }

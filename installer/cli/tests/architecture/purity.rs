@@ -105,7 +105,7 @@ fn reaches(of: &Crate, path: &[String], module: &Module) -> Vec<(usize, String)>
 }
 
 #[test]
-fn pure_parts_reach_for_nothing_outside() {
+fn only_the_edges_of_pure_parts_reach_outside() {
     let mut wrong = Vec::new();
     let is_edge = |file: &Path| EDGES.iter().any(|(edge, _)| file.ends_with(edge));
     for (of, path, module) in workspace().modules().filter(|(of, path, _)| is_pure(of, path)) {
@@ -116,10 +116,6 @@ fn pure_parts_reach_for_nothing_outside() {
         }
     }
     assert!(wrong.is_empty(), "these parts are pure:\n{}", wrong.join("\n"));
-}
-
-#[test]
-fn what_is_an_edge_is_one() {
     for (edge, why) in EDGES {
         let mut modules = workspace().modules().filter(|(_, _, module)| module.file.ends_with(edge));
         let reaches =

@@ -121,6 +121,11 @@ impl Tool {
         self.build(&[&["--release", "tiny", "--out", out.as_str(), "--json"], arguments].concat())
     }
 
+    /// The same with the real rpmlint.
+    pub(crate) fn build_with_rpmlint(&self, arguments: &[&str]) -> Finished {
+        self.build_with(&[("PATH", &std::env::var("PATH").unwrap())], arguments)
+    }
+
     pub(crate) fn build_with_path(&self, path: &str, arguments: &[&str]) -> Finished {
         finish(self.command().args(arguments).env("PATH", path).current_dir(&self.folder))
     }
@@ -152,6 +157,12 @@ impl Tool {
         let mut command = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
         if let Some(data) = &self.data {
             command.args(["--data", data.as_str()]);
+            // rpmlint takes longer than the rest of a small build.
+            let programs = self.folder.join("quick");
+            if fs_err::create_dir(&programs).is_ok() {
+                fs_err::os::unix::fs::symlink("/bin/true", programs.join("rpmlint")).unwrap();
+            }
+            command.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
         }
         command.arg("build");
         command

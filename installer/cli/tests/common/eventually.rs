@@ -21,12 +21,14 @@ pub(crate) fn eventually<T, S: Debug>(
 ) -> T {
     let (begin, mut pause) = (Instant::now(), Duration::from_millis(2));
     loop {
+        let asked = Instant::now();
         match look() {
             Ok(found) => return found,
             Err(seen) if begin.elapsed() > limit => {
                 panic!("waited {limit:?} in vain for {what}; seen last: {seen:#?}")
             }
-            Err(_) => std::thread::sleep(pause),
+            // A costly look must leave time for what it waits for.
+            Err(_) => std::thread::sleep(pause.max((asked.elapsed() * 2).min(Duration::from_secs(1)))),
         }
         pause = (pause * 3 / 2).min(Duration::from_millis(400));
     }

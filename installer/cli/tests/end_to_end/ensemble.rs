@@ -93,8 +93,8 @@ impl Lab {
         let addresses: Vec<String> = (0..servers).map(|i| self.address(101 + i as u8)).collect();
         let unit = "watch-zookeeper";
         let script = format!(
-            "while :; do for a in {}; do (exec 3<>/dev/tcp/$a/2181 && echo ruok >&3 && timeout 2 head -c 4 <&3); \
-             done 2>/dev/null | xargs echo >> /root/watched; sleep 0.2; done",
+            "while :; do for a in {}; do (exec 3<>/dev/tcp/$a/2181 && echo ruok >&3 && read -t 2 -n 4 <&3 && echo -n $REPLY); \
+             done; echo; sleep 0.2; done 2>/dev/null >> /root/watched",
             addresses.join(" ")
         );
         let quoted = script.replace('\'', r"'\''").replace('$', "$$");

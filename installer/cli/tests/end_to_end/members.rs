@@ -25,7 +25,7 @@ fn members_come_and_go_and_all_data_stays() {
     }
     let all = lab.inventory["hosts"].clone();
     lab.set_hosts(Vec::new());
-    MASTERS.iter().for_each(|master| lab.install_zookeeper_client(master));
+    lab.install_zookeeper_client("master-1");
     lab.keep_masters(&all, 1);
     lab.apply().exit(0);
     lab.write_data("before");
@@ -203,13 +203,14 @@ impl Lab {
         let keys: String = names.iter().map(get).collect();
         let paths: String = names.iter().map(|name| format!(" /{name}")).collect();
         let script = format!(
-            "{HERE}; {keys} python3 -c '{ZNODES}' $a:2181 read{paths} 2>/dev/null; ETCDCTL_API=3 $ctl member list | wc -l"
+            "{keys} python3 -c '{ZNODES}' $a:2181 read{paths} 2>/dev/null; ETCDCTL_API=3 $ctl member list | wc -l"
         );
         let count = masters.len().to_string();
         let expected = names.iter().flat_map(|name| [name, "v", "v"]).chain(names.iter().map(|_| "v"));
         let expected: Vec<&str> = expected.chain([count.as_str()]).collect();
         for master in masters {
-            let said = self.on(master, &script);
+            let said = self
+                .on("master-1", &format!("a={master}; ctl=\"etcdctl --endpoints=http://$a:2379\"; {script}"));
             assert_eq!(said.split_whitespace().collect::<Vec<_>>(), expected, "{master}");
         }
     }

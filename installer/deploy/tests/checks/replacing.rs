@@ -20,9 +20,18 @@ impl Operator {
 
     /// The run on a day, with further keys of `[tls]`; its drafts are not saved.
     fn run(&self, day: i64, tls: &str) -> Bench {
+        self.run_with(day, &format!("[tls]\nmode = 'generate'\n{tls}"))
+    }
+
+    /// A run with secrets only, which need not wait for keys.
+    fn without_tls(&self) -> Bench {
+        self.run_with(0, "")
+    }
+
+    fn run_with(&self, day: i64, tables: &str) -> Bench {
         let hosts =
             INVENTORY.replace("\"m1\", address = \"10.0.0.1\"", "\"m{1..3}\", address = \"10.0.0.{1..3}\"");
-        let text = format!("{hosts}access.secrets = 'secrets.toml'\n[tls]\nmode = 'generate'\n{tls}");
+        let text = format!("{hosts}access.secrets = 'secrets.toml'\n{tables}");
         let base = PathBase { folder: self.0.path().to_str().unwrap().into(), home: None };
         let inventory = Parsed::new(&Source::new("inventory.toml", &text), &base).inventory;
         let mut cluster = common::resolve(&text, &Data::built_in()).0;
@@ -36,9 +45,7 @@ impl Operator {
     }
 
     fn saved(&self, day: i64, tls: &str) -> Bench {
-        let bench = self.run(day, tls);
-        bench.cluster.drafts.save().unwrap();
-        bench
+        self.run(day, tls).saved()
     }
 
     fn write_secrets(&self, change: impl Fn(&str) -> String) {
@@ -48,6 +55,11 @@ impl Operator {
 }
 
 impl Bench {
+    fn saved(self) -> Self {
+        self.cluster.drafts.save().unwrap();
+        self
+    }
+
     /// Gives the hosts the packages, files, receipts and running units of an earlier run.
     fn after(mut self, earlier: &Self) -> Self {
         for (before, desired) in earlier.desired.iter().zip(&self.desired) {
@@ -107,18 +119,18 @@ impl Bench {
 #[test]
 fn only_the_file_of_the_hosts_replaces_their_secrets() {
     let (own, other) = (Operator::new(), Operator::new());
-    let installed = own.saved(0, "");
+    let installed = own.without_tls().saved();
     assert_eq!(installed.of_check("secrets", "m1"), "", "new hosts get new secrets");
-    let said = |operator: &Operator, host| operator.run(0, "").after(&installed).of_check("secrets", host);
+    let said = |operator: &Operator, host| operator.without_tls().after(&installed).of_check("secrets", host);
     assert_eq!(said(&own, "m1"), "");
     assert!(said(&other, "a1").starts_with("fail secrets a1: it has secrets, and "));
     assert_eq!(other.0.path().read_dir().unwrap().count(), 0);
-    other.saved(0, "");
+    other.without_tls().saved();
     assert!(said(&other, "m1").ends_with("which may be another cluster's"));
 
     let without = |name: &'static str| move |text: &str| text.replace(&format!("\n{name}"), "\n#");
     own.write_secrets(without("mesos_agent_secret"));
-    assert!(own.run(0, "").cluster.drafts.lines[0].starts_with("generate the secret mesos_agent_secret "));
+    assert!(own.without_tls().cluster.drafts.lines[0].starts_with("generate the secret mesos_agent_secret "));
     assert_eq!(said(&own, "a1"), "warn secrets a1: the run replaces its mesos_agent_secret");
     own.write_secrets(|text| format!("{text}mesos_agent_secret = 'of\"my\\own'\n"));
     assert_eq!(said(&own, "m2"), "warn secrets m2: the run replaces its mesos_agent_secret");
@@ -130,13 +142,13 @@ fn only_the_file_of_the_hosts_replaces_their_secrets() {
 fn a_new_host_alone_begins_no_cluster() {
     let operator = Operator::new();
     let only = |host: &str| {
-        let mut bench = operator.run(0, "");
+        let mut bench = operator.without_tls();
         bench.desired.retain(|desired| desired.host.as_str() == host);
         bench.of_check("secrets", host)
     };
     assert!(only("a2").ends_with("which `--limit` leaves out"));
     assert_eq!(only("m1"), "");
-    operator.saved(0, "");
+    operator.without_tls().saved();
     assert_eq!(only("a2"), "");
 }
 
@@ -146,7 +158,7 @@ fn members_with_expired_certificates_restart_together() {
     let installed = operator.saved(0, "");
     let on = |day| operator.run(day, "").after(&installed);
     assert_eq!(on(300).of_check("tls-expiry", "m1"), "");
-    let (due, expired) = (on(340), on(366));
+    let (due, expired) = (on(340), operator.saved(366, "").after(&installed));
     let plans = due.plans();
     let standing = checks::run_standing(&due.input(&plans));
     assert!(standing.len() == 5 && !standing.iter().any(|finding| finding.fails()), "{standing:?}");
@@ -159,7 +171,7 @@ fn members_with_expired_certificates_restart_together() {
     assert_eq!(problem.as_deref(), Some(wanted));
     assert_eq!(expired.takes_turns(), [false; 3]);
     // An interrupted run has renewed one of them.
-    let renewed = operator.saved(366, "");
+    let renewed = expired;
     let mut expired = on(366);
     *expired.facts("m1") = operator.run(366, "").after(&renewed).facts["m1"].clone();
     assert_eq!(expired.takes_turns(), [false; 2]);

@@ -59,7 +59,12 @@ pub fn openssh(program: &str, arguments: &[&str]) -> String {
 /// Creates a key pair and returns the path of the private key.
 pub fn key_pair(folder: &Folder, name: &str, kind: &str, passphrase: &str) -> Utf8PathBuf {
     let file = folder.path.join(name);
-    openssh("ssh-keygen", &["-q", "-t", kind, "-N", passphrase, "-C", name, "-f", file.as_str()]);
+    // Tests need no strong keys, and would wait for them.
+    let bits = if kind == "rsa" { "2048" } else { "256" };
+    openssh(
+        "ssh-keygen",
+        &["-q", "-t", kind, "-b", bits, "-a", "1", "-N", passphrase, "-C", name, "-f", file.as_str()],
+    );
     file
 }
 

@@ -11,7 +11,7 @@ const NODE: &str = "/usr/local/libexec/calico-mesos-install/in-node";
 
 #[test]
 fn calico() {
-    let mut lab = Lab::up("contract-calico", 1, 2);
+    let mut lab = Lab::up("contract-calico", 1, 2).without_marathon();
     lab.set("cluster", "containerizers", vec!["mesos"]);
     lab.set("tls", "mode", "generate");
     lab.set("vars", "ip_pool_nat_outgoing", true);
