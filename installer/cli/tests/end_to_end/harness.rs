@@ -25,7 +25,7 @@ const SSH_OPTIONS: [&str; 11] = [
     "KexAlgorithms=curve25519-sha256",
     "ControlMaster=auto",
     "ControlPath=../ssh-%h",
-    // Longer than any test: a script that starts while its connection expires fails.
+    // Longer than any test, so that none expires just as a script starts.
     "ControlPersist=1h",
 ];
 
@@ -159,7 +159,8 @@ impl Lab {
 
     fn ssh(&self) -> Command {
         let mut ssh = Command::new("ssh");
-        ssh.current_dir(self.dir()).stdin(Stdio::null()).args(["-F", "none"]);
+        // Its own remarks are no output of the script.
+        ssh.current_dir(self.dir()).stdin(Stdio::null()).args(["-F", "none", "-E", "../ssh.log"]);
         ssh.args(SSH_OPTIONS.map(|option| format!("-o{option}")));
         ssh
     }
@@ -167,7 +168,10 @@ impl Lab {
     /// Runs a shell script on a host by plain ssh, and returns its status and what it printed.
     pub(crate) fn try_on(&self, host: &str, script: &str) -> (i32, String) {
         let output = self.ssh().args([&self.addresses[host], "--", script]).output().unwrap();
-        let said = text(&output.stdout) + &text(&output.stderr);
+        let mut said = text(&output.stdout) + &text(&output.stderr);
+        if output.status.code() == Some(255) {
+            said += &fs_err::read_to_string(self.path("ssh.log")).unwrap();
+        }
         (output.status.code().unwrap(), said.trim().to_owned())
     }
 
