@@ -188,14 +188,17 @@ mod tests {
         record.hosts.iter().map(|host| format!("{} {}", host.name, host.address)).collect()
     }
 
-    /// The second release wrote the same shape.
+    /// d61056f wrote the same shape as the first release.
     #[test]
-    fn the_record_of_the_first_release_opens_whole() {
-        let path =
-            Utf8Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../cli/tests/stored/3458756/lab.json"));
-        let mut written: serde_json::Value = serde_json::from_slice(&fs_err::read(path).unwrap()).unwrap();
-        written["format"] = 1.into();
-        assert_eq!(serde_json::json!(Record::load(path).unwrap()), written);
+    fn the_records_of_releases_open_whole() {
+        for release in ["3458756", "0.2.0"] {
+            let path = Utf8Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join(format!("../cli/tests/stored/{release}/lab.json"));
+            let mut written: serde_json::Value =
+                serde_json::from_slice(&fs_err::read(&path).unwrap()).unwrap();
+            written["format"] = 1.into();
+            assert_eq!(serde_json::json!(Record::load(&path).unwrap()), written);
+        }
     }
 
     #[test]

@@ -128,11 +128,13 @@ mod tests {
     fn plans_of_earlier_releases_are_compared_and_later_ones_refused() {
         let (mut inventory, _) = planned();
         "lab".clone_into(&mut inventory.name);
-        let [first, second] = [
+        let [first, second, third] = [
             &include_bytes!("../../tests/stored/3458756/saved-plan.json")[..],
             include_bytes!("../../tests/stored/d61056f/saved-plan.json"),
+            include_bytes!("../../tests/stored/0.2.0/saved-plan.json"),
         ]
         .map(|text| parse("plan.json".into(), text).unwrap());
+        assert_eq!(third.hosts[0].steps.len(), 3);
         for (saved, other) in [(&first, &second), (&second, &first)] {
             assert!(same(saved, &inventory, &saved.hosts.iter().collect::<Vec<_>>()).is_ok());
             let refusal = same(saved, &inventory, &other.hosts.iter().collect::<Vec<_>>()).unwrap_err();

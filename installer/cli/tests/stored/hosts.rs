@@ -33,12 +33,14 @@ fn receipt(release: &str) -> Receipt {
 
 #[test]
 fn receipts_open_whole() {
-    for release in RELEASES {
+    for release in &RELEASES[..2] {
         let mut written: Json = serde_json::from_str(&receipt(release).to_text()).unwrap();
         assert_eq!(written.as_object_mut().unwrap().remove("origin"), Some(json!({"version": "0.1.0"})));
         assert_eq!(std::mem::replace(&mut written["format"], json!(1)), 2);
         assert_eq!(written, json(release, "receipt.json"));
     }
+    let written: Json = serde_json::from_str(&receipt("0.2.0").to_text()).unwrap();
+    assert_eq!(written, json("0.2.0", "receipt.json"));
     assert_later(&Receipt::from_text(LATER.as_bytes()).unwrap_err().to_string());
 }
 
@@ -82,7 +84,7 @@ fn purged(receipt: &Json, record: &str) -> Vec<String> {
 fn the_data_of_the_first_release_is_purged() {
     let all = ["/var/lib/etcd/default.etcd", "/var/lib/mesos", "/var/lib/zookeeper", "/var/log/mesos"];
     // The second receipt is of a host that the first release had installed.
-    for release in RELEASES {
+    for release in &RELEASES[..2] {
         let mut receipt = json(release, "receipt.json");
         assert_eq!(purged(&receipt, "3458756"), all, "{release}");
         receipt["found"]["zookeeper"] = json!(true);
@@ -95,7 +97,7 @@ fn the_data_of_the_first_release_is_purged() {
     );
 }
 
-/// A record in each format. No release wrote formats 2 and 3, which are format 4 without some of its keys.
+/// A record in each format of version 0.1.0. No release wrote formats 2 and 3, which are format 4 without some of its keys.
 fn records() -> [Json; 4] {
     let four = json("d61056f", "record.json");
     let mut three = four.clone();
@@ -116,13 +118,14 @@ fn read(record: &Json, (cluster, desired): &(Cluster, DesiredHost)) -> Result<Ea
 #[test]
 fn records_of_all_formats_open_whole() {
     let lab = lab("", "");
-    for record in records() {
-        let EarlierState { origin, desired, packages, .. } = read(&record, &lab).unwrap();
+    let five = (json("0.2.0", "record.json"), "0.2.0", &self::lab("225.101", "196.101"));
+    for (record, version, lab) in records().map(|record| (record, "0.1.0", &lab)).into_iter().chain([five]) {
+        let EarlierState { origin, desired, packages, .. } = read(&record, lab).unwrap();
         let then = record.get("desired").unwrap_or(&record);
         let each = |list: &Json, key: &str| {
             list.as_array().unwrap().iter().map(|item| item[key].clone()).collect::<Vec<_>>()
         };
-        assert_eq!(origin.version, "0.1.0");
+        assert_eq!(origin.version, version);
         assert_eq!(desired.files.len(), then["files"].as_object().unwrap().len());
         for (path, file) in &desired.files {
             for key in ["content", "owner", "group", "mode"] {

@@ -74,7 +74,12 @@ fn manifests_open_whole() {
     for release in RELEASES {
         let (read, written) =
             (json!(PackageSet::open(&path(release, "")).unwrap().manifest), json(release, "build.json"));
-        for (key, value) in written.as_object().unwrap().iter().filter(|(key, _)| *key != "builds") {
+        for (key, value) in written
+            .as_object()
+            .unwrap()
+            .iter()
+            .filter(|(key, _)| !["builds", "format"].contains(&key.as_str()))
+        {
             assert_eq!(read[key], *value, "{key} of {release}");
         }
         for (name, build) in written["builds"].as_object().unwrap() {
@@ -103,6 +108,7 @@ fn locks_keep_their_digests() {
         let lock = build::sources::Lock::parse(&Source::new("sources.lock", written.as_str())).unwrap();
         let again = build::sources::Lock::parse(&Source::new("sources.lock", lock.text())).unwrap();
         let entries: toml::Table = toml::from_str(&written).unwrap();
+        let entries = entries.get("files").and_then(toml::Value::as_table).unwrap_or(&entries);
         assert!(!entries.is_empty());
         entries.iter().for_each(|(url, entry)| assert_eq!(json!(again.get(url)), json!(entry), "{url}"));
     }
@@ -139,18 +145,20 @@ fn load(folder: &Folder, table: &str) -> Result<cluster::resolve::Cluster, Strin
 
 #[test]
 fn secrets_are_kept() {
-    let (folder, table, written) =
-        (Folder::new(), "access = { secrets = \"secrets.toml\" }", text("d61056f", "secrets.toml"));
+    let (folder, table) = (Folder::new(), "access = { secrets = \"secrets.toml\" }");
     load(&folder, table).unwrap();
     assert!(folder.read("secrets.toml").contains("\nformat = 1\n"));
     load(&folder, table).unwrap();
-    folder.write("secrets.toml", &written);
-    let secrets = load(&folder, table).unwrap().secrets;
-    let kept = secrets
-        .values()
-        .filter(|secret| secrecy::ExposeSecret::expose_secret(*secret).starts_with("REMOVED"));
-    assert_eq!(kept.count(), written.matches(" = \"").count());
-    assert!(folder.read("secrets.toml").starts_with(&written));
+    for release in &RELEASES[1..] {
+        let written = text(release, "secrets.toml");
+        folder.write("secrets.toml", &written);
+        let secrets = load(&folder, table).unwrap().secrets;
+        let kept = secrets
+            .values()
+            .filter(|secret| secrecy::ExposeSecret::expose_secret(*secret).starts_with("REMOVED"));
+        assert_eq!(kept.count(), written.matches(" = \"").count());
+        assert!(folder.read("secrets.toml").starts_with(&written));
+    }
     folder.write("secrets.toml", "format = 99\n");
     assert_later(&load(&folder, table).unwrap_err());
     assert_eq!(folder.read("secrets.toml"), "format = 99\n");

@@ -13,8 +13,8 @@ use std::process::Command;
 use camino::{Utf8Path, Utf8PathBuf};
 use serde_json::Value as Json;
 
-/// The commits of the releases, which name the folders of their files.
-const RELEASES: [&str; 2] = ["3458756", "d61056f"];
+/// The folders of the releases' files. The two of version 0.1.0 are named by their commits.
+const RELEASES: [&str; 3] = ["3458756", "d61056f", "0.2.0"];
 
 fn path(release: &str, name: &str) -> Utf8PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "tests/stored", release, name].iter().collect()

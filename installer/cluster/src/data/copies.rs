@@ -11,7 +11,7 @@ use model::diagnostic::{Mistake, Mistakes, Source};
 /// The number of a copy's consequences in other files that its message shows.
 const SHOWN: usize = 3;
 
-/// The roles and templates of all earlier releases: a path and the first 16 digits of its SHA-256 on each line.
+/// The roles and templates of all releases: a path and the first 16 digits of its SHA-256 on each line.
 const RELEASED: &str = include_str!("released.txt");
 
 impl Data {
