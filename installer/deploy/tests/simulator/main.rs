@@ -309,10 +309,9 @@ fn outcome(roles: &'static [&'static str], change: Change, tries_all: bool) -> (
 
 fn simulate(roles: &'static [&'static str]) {
     let tries_all = std::env::var_os("SIMULATOR_ALL").is_some();
-    let (text, wrong): (String, String) = std::thread::scope(|scope| {
-        let threads = CHANGES.map(|change| scope.spawn(move || outcome(roles, change, tries_all)));
-        threads.into_iter().map(|thread| thread.join().unwrap()).unzip()
-    });
+    // One thread: for the scheduler, each can weigh as much as all hosts of a lab that another test runs.
+    let (text, wrong): (String, String) =
+        CHANGES.into_iter().map(|change| outcome(roles, change, tries_all)).unzip();
     assert!(wrong.is_empty(), "{wrong}");
     if !tries_all {
         insta::assert_snapshot!(roles.join("+"), text);
