@@ -273,6 +273,30 @@ fn a_setting_that_cannot_be_read_during_an_election_is_read_again() {
 }
 
 #[test]
+fn one_failed_read_of_a_setting_is_no_drift_and_no_change() {
+    let (bench, packages) = Bench::settled();
+    let mut desired = three(&[]);
+    let (name, wanted) = ("users".parse().unwrap(), "a".to_owned());
+    let (read, write) = (String::new(), String::new());
+    desired[0].units[0].settings =
+        vec![Setting { name, wanted, read, write, stored_by_unit: false, recurs: false }];
+    assert!(bench.apply(&desired, &packages).all_well());
+    bench.hosts.host("a").unreadable = 1;
+    assert_eq!(bench.apply(&desired, &packages).of("a").outcome, Outcome::Unchanged);
+
+    // Another host fails the verification, so it does not wait for a ZooKeeper that these hosts lack.
+    bench.hosts.host("b").unreachable = true;
+    let drift = |unreadable| -> Vec<String> {
+        bench.hosts.host("a").unreadable = unreadable;
+        let failed = bench.verify(&desired, &packages).into_iter();
+        failed.filter(|check| check.name == "no-drift").map(|check| check.seen).collect()
+    };
+    assert_eq!(drift(1), [""; 0]);
+    let seen = drift(2).concat();
+    assert!(seen.contains("set users to `a` because it cannot be read yet (status 1)"), "{seen}");
+}
+
+#[test]
 fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
     for recurs in [false, true] {
         let mut desired = three(&[]).remove(0);

@@ -11,9 +11,9 @@ use super::{HostRun, Run, RunError};
 use crate::event::Event;
 use crate::mission::Mission;
 use cluster::desired::ManagedUnit;
-use cluster::facts::{FactsQuery, problems};
+use cluster::facts::{Facts, FactsQuery, SettingFacts, problems};
 use cluster::finding::Finding;
-use cluster::plan::{AwaitHealthy, HostPlan, Payload};
+use cluster::plan::{Action, AwaitHealthy, HostPlan, Payload, Step};
 use cluster::verify::{self, Asked, Proof};
 
 /// The time within which services may need others that were just started to be ready.
@@ -33,6 +33,12 @@ const PAUSE: Duration = Duration::from_secs(1);
 fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     let brief = ManagedUnit { patience: unit.patience.min(limit), ..unit.clone() };
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
+}
+
+/// Whether the step is planned because the current value of its setting is unknown.
+fn is_unread(step: &Step, facts: &Facts) -> bool {
+    let Action::Set(set) = &step.action else { return false };
+    !matches!(facts.settings.get(&set.setting), Some(SettingFacts::Value(_)))
 }
 
 impl Run<'_> {
@@ -83,7 +89,7 @@ impl Run<'_> {
     ) -> Result<(), RunError> {
         let started: BTreeSet<RoleName> =
             self.hosts.iter().flat_map(|host| host.roles_started(RECENT)).cloned().collect();
-        let waited = self.await_all(mission, |host, plan| {
+        self.await_all(mission, |host, plan| {
             let allowed = |wait: &AwaitHealthy| {
                 let unit = host.desired().units.iter().find(|unit| unit.name == wait.unit && which(unit))?;
                 if unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role)) {
@@ -93,8 +99,28 @@ impl Run<'_> {
             };
             let waits = plan.waits_for_running();
             waits.filter_map(|(wait, reason)| Some((allowed(wait)?, reason.to_owned()))).collect()
-        });
-        waited.map(drop)
+        })?;
+        self.read_settings_again(mission)
+    }
+
+    /// Gathers facts once more from hosts that differ only in settings that could not be read. Their service, often on
+    /// another host, may have been busy or in an election.
+    fn read_settings_again(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
+        let is_in_doubt = |host: &HostRun<'_>| {
+            let Some((plan, facts)) = host.steps().zip(host.facts()) else { return false };
+            host.is_busy() && plan.steps.iter().all(|step| is_unread(step, facts))
+        };
+        if self.options.cancel.is_cancelled() || !self.hosts.iter().any(is_in_doubt) {
+            return Ok(());
+        }
+        let events = self.options.events.clone();
+        self.on_all(|host| {
+            if is_in_doubt(host) {
+                let desired = Arc::clone(host.desired());
+                host.connected(|connected| connected.gather(FactsQuery::about, &desired, &events));
+            }
+        })?;
+        self.plan_again(mission)
     }
 
     /// Waits for members of quorums that may recover by themselves, even if the plan restarts them. Returns whether there were any.
@@ -140,12 +166,18 @@ impl Run<'_> {
         })?;
         let has_waited = waited.contains(&true);
         if has_waited {
-            self.hosts.iter_mut().for_each(HostRun::begin_again);
-            self.learn()?;
-            self.gather_for_mission(mission)?;
-            self.plan(mission);
+            self.plan_again(mission)?;
         }
         Ok(has_waited)
+    }
+
+    /// Plans all hosts after some have sent new facts.
+    fn plan_again(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
+        self.hosts.iter_mut().for_each(HostRun::begin_again);
+        self.learn()?;
+        self.gather_for_mission(mission)?;
+        self.plan(mission);
+        Ok(())
     }
 
     /// Asks the services about each other, on all hosts concurrently, after a `pause` on each host. A host that cannot be
@@ -187,7 +219,11 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
             (true, "packages, files and units match the inventory".to_owned())
         }
         Some(Ok(plan)) => {
-            (false, format!("`apply` would: {}", commas(plan.steps.iter().map(|step| &step.action))))
+            let steps = plan.steps.iter().map(|step| match is_unread(step, &connected.facts) {
+                true => format!("{} because {}", step.action, step.reason),
+                false => step.action.to_string(),
+            });
+            (false, format!("`apply` would: {}", commas(steps)))
         }
         Some(Err(error)) => (false, with_causes(error)),
     };
