@@ -30,7 +30,7 @@ pub(super) fn gather<'a>(
         hosts.iter().filter_map(|desired| Some((cluster.host(desired.host.as_str())?, desired))).collect();
     debug_assert_eq!(resolved_hosts.len(), hosts.len(), "the hosts are rendered from this cluster");
     options.events.send(Event::Phase { phase: Phase::Facts, hosts: resolved_hosts.len() });
-    in_pool(options.forks, || {
+    in_pool(options.forks, resolved_hosts.len(), || {
         // One host per task, so that no host waits behind a slow one in the same chunk.
         let hosts = resolved_hosts.par_iter().with_max_len(1).map(|(resolved, desired)| HostRun {
             resolved,

@@ -241,10 +241,13 @@ impl<'a> Run<'a> {
         work: impl Fn(&mut HostRun<'a>) -> T + Send + Sync,
     ) -> Result<Vec<T>, RunError> {
         // One host per task, so that no host waits behind a slow one in the same chunk.
-        in_pool(self.options.forks, || self.hosts.par_iter_mut().with_max_len(1).map(&work).collect())
+        in_pool(self.options.forks, self.hosts.len(), || {
+            self.hosts.par_iter_mut().with_max_len(1).map(&work).collect()
+        })
     }
 }
 
-fn in_pool<T: Send>(forks: usize, work: impl FnOnce() -> T + Send) -> Result<T, RunError> {
-    Ok(rayon::ThreadPoolBuilder::new().num_threads(forks.max(1)).build()?.install(work))
+/// Runs `work` with at most one thread for each host: idle threads spin before they sleep.
+fn in_pool<T: Send>(forks: usize, hosts: usize, work: impl FnOnce() -> T + Send) -> Result<T, RunError> {
+    Ok(rayon::ThreadPoolBuilder::new().num_threads(forks.min(hosts).max(1)).build()?.install(work))
 }
