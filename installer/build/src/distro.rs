@@ -197,6 +197,21 @@ impl Distro {
         Err(BuildError::UnknownMachine { id, version_id, known: known.join(", ") })
     }
 
+    /// The profile that says how to install packages on the machine with this `/etc/os-release`: this one if it
+    /// matches, otherwise the machine's own, otherwise the last of its family, as Debian's is for Ubuntu.
+    pub(super) fn or_closest(&self, data: &Data, os_release: &str) -> Option<Self> {
+        let os = OsRelease::read(os_release);
+        if self.matches.accepts(os) {
+            return Some(self.clone());
+        }
+        Self::recognise(data, os_release).ok().or_else(|| {
+            let names = data.stems("specs/distros", ".toml");
+            let all: Vec<_> = names.filter_map(|name| Self::load(data, name).ok()).collect();
+            let mut family = std::iter::once(os.id).chain(os.id_like.split_whitespace());
+            family.find_map(|id| all.iter().rfind(|distro| distro.matches.id == id)).cloned()
+        })
+    }
+
     /// The profile for packages that are built on the machine with this `/etc/os-release` itself.
     #[must_use]
     pub fn built_on(mut self, os_release: &str) -> Self {
@@ -222,6 +237,16 @@ mod tests {
         no distribution profile matches this machine (ID `slackware`, VERSION_ID `15.0` in /etc/os-release)
         Give --distro with one of: debian12, el7, el8, el9, fedora.
         ");
+    }
+
+    #[test]
+    fn a_machine_without_a_profile_installs_packages_as_its_family_does() {
+        let data = Data::built_in();
+        let target = Distro::load(&data, "el8").unwrap();
+        let closest = |machine: &str| target.or_closest(&data, machine).map(|distro| distro.id);
+        assert_eq!(closest("ID=ubuntu\nID_LIKE=debian\nVERSION_ID=24.04\n").unwrap(), "debian12");
+        assert_eq!(closest("ID=rocky\nID_LIKE=\"rhel fedora\"\nVERSION_ID=10\n").unwrap(), "el9");
+        assert_eq!(closest("ID=arch\n"), None);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use cluster::data::DataError;
 use local::IoError;
 use local::program::ProgramError;
 use model::PackageName;
-use model::diagnostic::{Mistake, Mistakes, suggestion};
+use model::diagnostic::{Mistake, Mistakes, suggestion, with_causes};
 
 /// Why a build failed. The text carries the remedy.
 #[derive(Debug, thiserror::Error)]
@@ -50,13 +50,24 @@ pub enum BuildError {
         problem: String,
     },
     /// Programs or files are missing on the build machine.
-    #[error("this machine lacks what the build needs: {missing}\nInstall it: {command}")]
+    #[error("this machine lacks what the build needs: {missing}\n{remedy}")]
     MissingTools {
         /// The missing programs and files.
         missing: String,
-        /// The command that installs them.
-        command: String,
+        /// How to install them on this machine.
+        remedy: String,
     },
+    /// The build machine has an architecture that is not supported.
+    #[error(
+        "this machine is {found}, and only x86-64 is supported\nBuild on an x86-64 machine, for x86-64 hosts."
+    )]
+    Architecture {
+        /// The architecture, as `uname -m` prints it.
+        found: String,
+    },
+    /// The build machine has several problems.
+    #[error("{}", .0.iter().map(|error| with_causes(error)).collect::<Vec<_>>().join("\n\n"))]
+    Machine(Vec<BuildError>),
     /// A source is unavailable.
     #[error(transparent)]
     Source(#[from] SourceError),
@@ -83,7 +94,7 @@ pub enum BuildError {
     /// There is not enough disk space.
     #[error(
         "{folder} has room for {}, and the build may need {}\n\
-         Free some space, or give a folder on another disk with --out.",
+         Free some space, or give a folder on another disk with {option}.",
         bytesize::ByteSize(*free).display(),
         bytesize::ByteSize(*needed).display()
     )]
@@ -94,6 +105,8 @@ pub enum BuildError {
         free: u64,
         /// Required bytes.
         needed: u64,
+        /// The option that names the folder.
+        option: &'static str,
     },
     /// The signing key is unusable.
     #[error("nothing can be signed with the key `{key}`: {problem}")]
@@ -181,6 +194,12 @@ impl BuildError {
         IoError::new(doing, source).into()
     }
 
+    /// Combines the results of the checks of the build machine.
+    pub(super) fn all(results: Vec<Result<(), Self>>) -> Result<(), Self> {
+        let mut errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+        if errors.len() > 1 { Err(Self::Machine(errors)) } else { errors.pop().map_or(Ok(()), Err) }
+    }
+
     /// The error for the unknown `name` of a `kind`, with a suggestion from `known`.
     pub(super) fn unknown<'a>(
         kind: &'static str,
@@ -200,6 +219,8 @@ impl BuildError {
                 | Self::Data(_)
                 | Self::File { .. }
                 | Self::MissingTools { .. }
+                | Self::Architecture { .. }
+                | Self::Machine(_)
                 | Self::Source(SourceError::Unavailable { .. } | SourceError::Data(_))
                 | Self::Sources { unreachable: false, .. }
                 | Self::FolderName { .. }

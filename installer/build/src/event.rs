@@ -19,9 +19,9 @@ pub enum BuildEvent {
         /// The note with its remedy.
         message: String,
     },
-    /// A package is left out because its source was not given.
+    /// A remark, for example that a package is left out because its source was not given.
     Note {
-        /// The package, and how to provide the source.
+        /// The remark, with what the operator can do.
         message: String,
     },
     /// The answer of `--explain`: why a package would be built.
@@ -109,7 +109,7 @@ pub enum BuildEvent {
 pub enum Reason {
     /// The repository does not contain it.
     New,
-    /// An input changed since the last build: the spec, a source, a needed package, the profile or the tool.
+    /// An input changed since the last build: the spec, a source, a needed package, the profile or a compiler.
     Changed,
     /// Its RPM in the repository is missing or damaged.
     Damaged,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::job::ENVIRONMENT;
+use super::key::in_present_terms;
 use cluster::repository::PackageBuild;
 
 /// An input that differs between two builds.
@@ -20,8 +21,9 @@ pub struct Difference {
 
 /// The changed inputs, sorted by name. Installed packages are compared one by one.
 pub(super) fn differences(old: &PackageBuild, new: &PackageBuild) -> Vec<Difference> {
+    let (before, after) = (in_present_terms(&old.inputs), in_present_terms(&new.inputs));
     let mut found: Vec<_> =
-        compare("", &old.inputs, &new.inputs).filter(|difference| difference.input != ENVIRONMENT).collect();
+        compare("", &before, &after).filter(|difference| difference.input != ENVIRONMENT).collect();
     if old.inputs.get(ENVIRONMENT) != new.inputs.get(ENVIRONMENT) {
         found.extend(compare("installed ", &old.environment, &new.environment));
     }

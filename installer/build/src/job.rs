@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::backend::Builder;
 use super::distro::{Distro, SYSTEMD_MACROS};
 use super::environment::{Environment, Installed};
+use super::key::{self, BACK_END, PROCEDURE};
 use super::release::{Recipe, Release};
 use super::spec::{self, RenderedSpec};
 use super::{BuildError, Request};
@@ -46,8 +48,10 @@ pub(super) struct Job {
 pub(super) struct BuildHost<'a> {
     /// The installed packages; `None` unless packages are built on this machine or in an image.
     pub(super) installed: Option<&'a Installed>,
-    /// The back end's own part of the key.
-    pub(super) backend: Option<String>,
+    /// The back end.
+    pub(super) builder: &'a Builder,
+    /// Whether the output folder has a build of a package with this key.
+    pub(super) is_built: &'a dyn Fn(&PackageName, Digest) -> bool,
 }
 
 /// Renders the specs of `packages`, which must be in dependency order.
@@ -82,8 +86,13 @@ pub(super) fn prepare(
             inputs: BTreeMap::new(),
             key: Digest::of(""),
         };
-        job.inputs = inputs(&job, distro, release.source_date_epoch, build_host.backend.clone());
-        job.key = key(name, &job.inputs);
+        job.inputs = inputs(&job, distro, release.source_date_epoch, build_host.builder.input(distro));
+        // An existing build keeps its key, which is also an input of the packages that were built with it.
+        let former = key::in_former_terms(&job.inputs, build_host.builder.image());
+        if (build_host.is_built)(name, key::of(name, &former)) {
+            job.inputs = former;
+        }
+        job.key = key::of(name, &job.inputs);
         jobs.push(job);
     }
     Ok(jobs)
@@ -102,7 +111,7 @@ fn inputs(job: &Job, distro: &Distro, epoch: u64, backend: Option<String>) -> BT
     let mut add = |kind: &str, name: &str, value: String| {
         inputs.insert(format!("{kind} {name}").trim_end().to_owned(), value);
     };
-    add("tool", "", env!("CARGO_PKG_VERSION").to_owned());
+    add(PROCEDURE.0, "", PROCEDURE.1.to_owned());
     add("time stamp", "", epoch.to_string());
     add("version", "", job.version.clone());
     add("spec", "", Digest::of(&job.spec.text).to_string());
@@ -115,7 +124,7 @@ fn inputs(job: &Job, distro: &Distro, epoch: u64, backend: Option<String>) -> BT
     distro.macros.iter().for_each(|(name, value)| add("macro", name, value.clone()));
     add("macro", "_libdir", distro.libdir.clone());
     if let Some(backend) = backend {
-        add("back end", "", backend);
+        add(BACK_END, "", backend);
     }
     if !job.environment.is_empty() {
         let lines: String =
@@ -123,12 +132,6 @@ fn inputs(job: &Job, distro: &Distro, epoch: u64, backend: Option<String>) -> BT
         add(ENVIRONMENT, "", Digest::of(lines).to_string());
     }
     inputs
-}
-
-/// The digest of all inputs, which identifies a build.
-fn key(package: &PackageName, inputs: &BTreeMap<String, String>) -> Digest {
-    let lines: String = inputs.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
-    Digest::of(format!("{package}\n{lines}"))
 }
 
 impl Job {

@@ -20,7 +20,9 @@ mod explain;
 mod finished_build;
 mod header;
 mod job;
+mod key;
 mod lint;
+mod machine;
 mod metadata;
 mod own_package;
 mod patch;
@@ -43,6 +45,7 @@ mod start;
 mod supply;
 mod tools;
 mod verify;
+mod versions;
 mod watch;
 
 pub use backend::Backend;
@@ -51,11 +54,12 @@ pub use distro::{BuildRequire, Container, Distro, HostVersions, PackageManager, 
 pub use error::{BuildError, FailedPackage};
 pub use event::{BuildEvent, Reason, Summary};
 pub use explain::Difference;
-pub use release::{Recipe, Release, Variant};
+pub use release::{FormerVersion, Recipe, Release, Variant};
 pub use spec::{RenderedSpec, render};
 pub use verify::verify;
 pub use watch::{Progress, Step};
 
+use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use camino::Utf8Path;
@@ -63,6 +67,7 @@ use camino::Utf8Path;
 use cluster::data::Data;
 use cluster::repository::PackageSet;
 use job::BuildHost;
+use model::{Digest, PackageName};
 use publish::OutputFolder;
 use run::{Run, RunContext};
 use sign::Signer;
@@ -77,6 +82,8 @@ pub struct Request<'a> {
     pub release: &'a str,
     /// The packages to build; empty builds the whole release.
     pub packages: &'a [String],
+    /// Whether an unavailable source stops the run before anything is built.
+    pub needs_all: bool,
     /// Packages whose build reasons are reported; when not empty, nothing is built.
     pub explain: &'a [String],
     /// The distribution profile; `None` selects the one that matches this machine.
@@ -100,38 +107,30 @@ pub struct Request<'a> {
 }
 
 /// Builds the packages whose inputs have changed and publishes the repository. Packages whose sources are
-/// unavailable are left out, and listed in the summary.
+/// unavailable are left out, and listed in the summary, unless the request needs all.
 ///
 /// # Errors
 /// The request or the data are invalid, the machine misses a prerequisite, or a package failed to build.
 pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Result<Summary, BuildError> {
-    let release = Release::load(request.data, request.release)?;
-    let distro = match request.distro {
-        Some(name) => Distro::load(request.data, name)?,
-        None => Distro::recognise(request.data, &os_release()?)?,
-    };
-    let distro = if request.backend == Backend::Host {
-        distro.built_on(&os_release().unwrap_or_default())
-    } else {
-        distro
-    };
-    let release = release.on(&distro);
-    release.check_overrides(request.sources)?;
+    let (release, distro) = load(request, observe)?;
     let named = if request.explain.is_empty() { request.packages } else { request.explain };
     let (mut requested, mut left_out) = release.requested(named, request.sources);
     left_out.extend(own_package::leave_out(&mut requested, !named.is_empty(), &release, &distro)?);
     left_out.into_iter().for_each(|message| observe(BuildEvent::Note { message }));
     let wanted = release.select(&requested)?;
-    let recipes = wanted.iter().filter_map(|name| release.packages.get(*name));
-    tools::check(&distro, request.backend, request.sign.is_some(), recipes)?;
+    machine::check_for_build(request, &release, &distro, &wanted)?;
     let signer = request.sign.map(|key| Signer::find(key, &distro)).transpose()?;
     let place = OutputFolder::lock(request.out, &release.name, &distro.id, std::env::consts::ARCH)?;
     let old = PackageSet::open(&place.folder).ok();
     let selected = release.with_dependents(&wanted, |name| {
         old.as_ref().is_some_and(|set| set.manifest.builds.contains_key(name))
     });
-    let (builder, installed) = start::builder(request, &release, &distro, &selected)?;
-    let build_host = BuildHost { installed: installed.as_ref(), backend: builder.input() };
+    let (builder, installed) = start::builder(request, &release, &distro, &selected, observe)?;
+    let is_built = |package: &PackageName, key: Digest| {
+        let published = old.as_ref().and_then(|set| set.manifest.builds.get(package));
+        published.is_some_and(|build| build.key == key) || place.finished(package, &key).is_dir()
+    };
+    let build_host = BuildHost { installed: installed.as_ref(), builder: &builder, is_built: &is_built };
     let Supply { ready, missing } = supply::obtain(request, &release, &selected, observe)?;
     let jobs = job::prepare(request, &release, &distro, ready, &build_host)?;
     let run = Run::new(
@@ -159,6 +158,42 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
         observe(BuildEvent::Published { folder: place.folder.clone() });
     }
     Ok(run.summary(missing))
+}
+
+/// Checks that this machine can lock and build the packages. It needs no lock, and downloads and builds nothing.
+///
+/// # Errors
+/// The request or the data are invalid, or the machine misses prerequisites, which the error names all at once.
+pub fn check(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Result<Summary, BuildError> {
+    let (release, distro) = load(request, observe)?;
+    let folder = request.out.join(&release.name).join(&distro.id).join(std::env::consts::ARCH);
+    machine::check_in_advance(request, &release, &distro, &folder)?;
+    let (release, distro) = (release.name, distro.id);
+    Ok(Summary { release, distro, folder, built: 0, unchanged: 0, different: 0, missing: BTreeMap::new() })
+}
+
+/// The distribution profile, and the release as it is built for it.
+fn load(
+    request: &Request<'_>,
+    observe: &(dyn Fn(BuildEvent) + Sync),
+) -> Result<(Release, Distro), BuildError> {
+    let mut release = Release::load(request.data, request.release)?;
+    let distro = match request.distro {
+        Some(name) => Distro::load(request.data, name)?,
+        None => Distro::recognise(request.data, &os_release()?)?,
+    };
+    let distro = if request.backend == Backend::Host {
+        distro.built_on(&os_release().unwrap_or_default())
+    } else {
+        distro
+    };
+    let notes = release.choose_versions(request.sources, request.out)?;
+    let release = release.on(&distro);
+    release.check_overrides(request.sources)?;
+    for message in notes.into_iter().chain(release.replaced_files(request.sources)) {
+        observe(BuildEvent::Note { message });
+    }
+    Ok((release, distro))
 }
 
 /// Reads `/etc/os-release` of this machine.

@@ -47,9 +47,7 @@ impl OutputFolder {
         let parent = out.join(release).join(distro);
         fs::create_dir_all(&parent).map_err(io)?;
         let parent = parent.canonicalize_utf8().map_err(io)?;
-        if parent.as_str().contains(|c: char| c.is_whitespace() || "%\"'\\$`,".contains(c)) {
-            return Err(BuildError::FolderName { folder: parent });
-        }
+        check_name(&parent)?;
         let lock = Lock::try_take(&parent.join(format!(".lock-{arch}"))).map_err(io)?;
         let Some(lock) = lock else { return Err(BuildError::Locked { folder: parent }) };
         let place = Self {
@@ -73,12 +71,9 @@ impl OutputFolder {
         self.logs.join(format!("{package}.log"))
     }
 
-    /// An empty build folder for a package.
-    pub(super) fn topdir(&self, package: &PackageName) -> Result<Utf8PathBuf, BuildError> {
-        let folder = self.work.join("build").join(package.as_str());
-        remove(&folder)?;
-        fs::create_dir_all(&folder).map_err(|source| BuildError::io(format!("making {folder}"), source))?;
-        Ok(folder)
+    /// The build folder of a package.
+    pub(super) fn topdir(&self, package: &PackageName) -> Utf8PathBuf {
+        self.work.join("build").join(package.as_str())
     }
 
     /// The folder of a package's finished build.
@@ -146,6 +141,14 @@ impl OutputFolder {
         exchange(stage, &self.folder).map_err(io)?;
         remove(stage)
     }
+}
+
+/// Checks that rpmbuild can work below the absolute path `folder`.
+pub(super) fn check_name(folder: &Utf8Path) -> Result<(), BuildError> {
+    if folder.as_str().contains(|c: char| c.is_whitespace() || "%\"'\\$`,".contains(c)) {
+        return Err(BuildError::FolderName { folder: folder.to_owned() });
+    }
+    Ok(())
 }
 
 /// The path of rpmlint's report in a repository.

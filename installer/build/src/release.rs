@@ -68,6 +68,21 @@ pub struct Recipe {
     /// Differences for single distributions, by the name of their profile.
     #[serde(default)]
     pub on: BTreeMap<String, Variant>,
+    /// The version that the release had before. Those who have locked or built it keep it.
+    pub former: Option<FormerVersion>,
+    /// An estimate of the disk space that the build takes, in MiB, for `build --check`.
+    #[serde(default = "small_build")]
+    pub disk_mib: u32,
+}
+
+/// A version of a package that new users no longer get. Roles must not need to tell it from the present one.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FormerVersion {
+    /// The component's version.
+    pub version: String,
+    /// Replacements for all sources.
+    pub sources: BTreeMap<String, Source>,
 }
 
 /// The differences of a recipe on one distribution; missing keys are taken from the recipe.
@@ -85,6 +100,10 @@ pub struct Variant {
 
 /// The tag of stand-ins, which `stand_in` stands for.
 pub(super) const STAND_IN: &str = "standin";
+
+fn small_build() -> u32 {
+    128
+}
 
 fn first_revision() -> String {
     "1".to_owned()
@@ -215,14 +234,17 @@ impl Recipe {
     /// Reports mistakes to `wrong`: the path of the value inside the recipe, the message and the help.
     fn check(&self, mut wrong: impl FnMut(&[&str], String, &str)) {
         let tag = self.tag.iter().map(|tag| ("tag", tag));
-        for (key, text) in [("version", &self.version), ("revision", &self.revision)].into_iter().chain(tag) {
+        let former = self.former.iter().map(|former| ("former version", &former.version));
+        let own = [("version", &self.version), ("revision", &self.revision)];
+        for (key, text) in own.into_iter().chain(tag).chain(former) {
             let valid = |c: char| c.is_ascii_alphanumeric() || "._+~^".contains(c);
             if text.is_empty() || !text.chars().all(valid) {
                 let message = format!("{text:?} cannot be a {key} in RPM");
-                wrong(&[key], message, "use letters, digits and `._+~^`");
+                wrong(&key.split(' ').collect::<Vec<_>>(), message, "use letters, digits and `._+~^`");
             }
         }
         let variants = self.on.values().filter_map(|variant| variant.sources.as_ref());
+        let variants = variants.chain(self.former.iter().map(|former| &former.sources));
         for name in std::iter::once(&self.sources).chain(variants).flat_map(BTreeMap::keys) {
             if !is_file_name(name) {
                 let message = format!("{name:?} cannot be the name of a source");
@@ -235,6 +257,9 @@ impl Recipe {
         }
         for (name, source) in &self.sources {
             source.check(|key, message, help| wrong(&["sources", name, key], message, help));
+        }
+        for (name, source) in self.former.iter().flat_map(|former| &former.sources) {
+            source.check(|key, message, help| wrong(&["former", "sources", name, key], message, help));
         }
         for (distro, variant) in &self.on {
             for (name, source) in variant.sources.iter().flatten() {

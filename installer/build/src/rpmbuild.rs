@@ -1,5 +1,6 @@
 //! Builds one package with rpmbuild: source RPM first, then binary RPMs.
 
+use std::process::ExitStatus;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
@@ -75,10 +76,14 @@ pub(super) fn build(
     }
     let mut watch = Watch::new(&String::from_utf8_lossy(&last));
     let mut told = |text: &str| watch.line(text).into_iter().for_each(&mut observe);
-    let status = program::watched(&mut line.command(), site.log, site.cancel, &mut told)?;
+    let status = program::watched(&mut line.command(), site.log, site.cancel, &mut told);
+    if !status.as_ref().is_ok_and(ExitStatus::success) {
+        site.builder.stop(topdir);
+    }
     if site.cancel.load(Ordering::SeqCst) {
         return Err(BuildError::Interrupted);
     }
+    let status = status?;
     if !status.success() {
         let text = fs_err::read(site.log).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
@@ -164,7 +169,7 @@ fn source_rpm(job: &Job, macros: &[(String, String)], site: &Site<'_>) -> Result
     collect(&result)?.pop().ok_or_else(|| BuildError::io(format!("looking into {result}"), no_rpm()))
 }
 
-/// The macros that do not depend on the back end.
+/// The macros that do not depend on the back end. A change of them needs the next `PROCEDURE` in `key.rs`.
 pub(super) fn macros(distro: &Distro, make_jobs: usize) -> Vec<(String, String)> {
     let macros = [
         ("_libdir", distro.libdir.clone()),

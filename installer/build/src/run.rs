@@ -177,7 +177,11 @@ impl<'a> Run<'a> {
         let RunContext { request, place, release, distro, builder, .. } = &self.setting;
         if self.finished(job).is_none() {
             let needed: Vec<_> = job.needs.iter().flat_map(|(need, _)| self.rpms(need)).collect();
-            let topdir = place.topdir(&job.package)?;
+            let topdir = place.topdir(&job.package);
+            if topdir.exists() {
+                builder.clean(&topdir);
+                finished_build::remove(&topdir)?;
+            }
             let ccache = tools::ccache(&request.sources.store).filter(|_| job.compiles);
             let site = Site {
                 topdir: &topdir,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{BuildError, Release};
-use crate::sources::{Options, Source, SourceRequest, is_here, is_pinned};
+use crate::sources::{Options, Source, SourceRequest, is_here, is_pinned, replacement};
 use model::PackageName;
 
 impl Release {
@@ -33,6 +33,12 @@ impl Release {
         Ok(())
     }
 
+    /// A note for each source whose `default_sha256` the operator has replaced with another file.
+    pub fn replaced_files(&self, options: &Options) -> Vec<String> {
+        let sources = self.sources(&[]).unwrap_or_default();
+        sources.iter().filter_map(|wanted| replacement(wanted, options)).collect()
+    }
+
     /// The packages to build for the request `named`: these, or by default all whose sources are available. The
     /// second list explains how to provide the missing sources of the others.
     pub fn requested(&self, named: &[String], options: &Options) -> (Vec<String>, Vec<String>) {
@@ -55,7 +61,8 @@ impl Release {
                     }
                     _ => return None,
                 };
-                let wanted = SourceRequest { package, version: &recipe.version, name, source };
+                let wanted =
+                    SourceRequest { release: &self.name, package, version: &recipe.version, name, source };
                 (!is_here(&wanted, options)).then_some(remedy)
             });
             match missing {
@@ -112,7 +119,13 @@ impl Release {
         let recipes = self.select(wanted)?.into_iter().filter_map(|name| self.packages.get_key_value(name));
         let sources = recipes.flat_map(|(package, recipe)| {
             let sources = recipe.sources.iter();
-            sources.map(|(name, source)| SourceRequest { package, version: &recipe.version, name, source })
+            sources.map(|(name, source)| SourceRequest {
+                release: &self.name,
+                package,
+                version: &recipe.version,
+                name,
+                source,
+            })
         });
         Ok(sources.collect())
     }
@@ -178,6 +191,7 @@ mod tests {
         let mut options = Options {
             store: store.clone(),
             overrides: BTreeMap::new(),
+            versions: BTreeMap::new(),
             mirrors: vec![crate::sources::Mirror::Folder(store.clone())],
             offline: true,
             lock: crate::sources::Lock::default(),

@@ -1,9 +1,12 @@
 //! Checks the free disk space before a build.
 
-use camino::Utf8Path;
+use std::os::unix::fs::MetadataExt as _;
 
-use super::BuildError;
+use camino::{Utf8Path, Utf8PathBuf};
+
 use super::job::Job;
+use super::{BuildError, Recipe};
+use crate::sources::{Options, Source, SourceRequest, is_here};
 
 /// The build size of a package that compiles, as a multiple of its sources: C++ objects with templates are large. One
 /// known build takes 2.4 GiB for 60 MiB of sources.
@@ -26,11 +29,61 @@ pub(super) fn check<'a>(folder: &Utf8Path, jobs: impl Iterator<Item = &'a Job>) 
             ALWAYS + sources * if job.compiles { COMPILED } else { COPIED }
         })
         .sum();
+    has_room(folder, needed, "--out")
+}
+
+/// Checks the output folder and the store before the sizes of the sources are known. Neither has to exist.
+pub(super) fn check_estimates<'a>(
+    out: &Utf8Path,
+    recipes: impl Iterator<Item = &'a Recipe>,
+    sources: &[SourceRequest<'_>],
+    options: &Options,
+) -> Vec<Result<(), BuildError>> {
+    let builds: u64 = recipes.map(|recipe| u64::from(recipe.disk_mib) << 20).sum();
+    let absent = sources.iter().filter(|wanted| !is_here(wanted, options));
+    let downloads: u64 = absent.map(|wanted| download_size(wanted.source)).sum();
+    let (out, store) = (existing(out), existing(&options.store));
+    let disk = |folder: &Utf8Path| folder.metadata().map(|found| found.dev()).ok();
+    let mut results = vec![is_writable(out, "--out")];
+    results.extend((downloads > 0).then(|| is_writable(store, "--cache")));
+    if disk(out) == disk(store) {
+        results.push(has_room(out, builds + downloads, "--out"));
+    } else {
+        results.extend([has_room(out, builds, "--out"), has_room(store, downloads, "--cache")]);
+    }
+    results
+}
+
+/// An estimate of the bytes that a source takes in the store while it is fetched.
+fn download_size(source: &Source) -> u64 {
+    if matches!(source, Source::Image { .. }) { 512 << 20 } else { 64 << 20 }
+}
+
+/// `folder`, or the closest one above it that exists.
+fn existing(folder: &Utf8Path) -> &Utf8Path {
+    folder.ancestors().find(|folder| folder.exists()).unwrap_or(Utf8Path::new("."))
+}
+
+/// The absolute path, without links, that `folder` has or will have.
+pub(super) fn resolved(folder: &Utf8Path) -> Utf8PathBuf {
+    let above = existing(folder);
+    above.canonicalize_utf8().unwrap_or_default().join(folder.strip_prefix(above).unwrap_or(folder))
+}
+
+fn is_writable(folder: &Utf8Path, option: &str) -> Result<(), BuildError> {
+    if folder.is_dir() && rustix::fs::access(folder.as_std_path(), rustix::fs::Access::WRITE_OK).is_ok() {
+        return Ok(());
+    }
+    let problem = format!("this is no folder that you can write to\nGive another one with {option}.");
+    Err(BuildError::File { file: folder.to_string(), problem })
+}
+
+fn has_room(folder: &Utf8Path, needed: u64, option: &'static str) -> Result<(), BuildError> {
     let stat = rustix::fs::statvfs(folder.as_std_path())
         .map_err(|error| BuildError::io(format!("asking how much room {folder} has"), error.into()))?;
     let free = stat.f_bavail.saturating_mul(stat.f_frsize);
     if free >= needed {
         return Ok(());
     }
-    Err(BuildError::NoSpace { folder: folder.to_owned(), free, needed })
+    Err(BuildError::NoSpace { folder: folder.to_owned(), free, needed, option })
 }

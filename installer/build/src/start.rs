@@ -1,8 +1,10 @@
 //! The start of a run: prepares the back end and warns about the build machine.
 
+use std::sync::atomic::Ordering;
+
 use camino::Utf8Path;
 
-use super::backend::{Backend, Builder, CommandLine, Isolation, mock_config, prepare_image};
+use super::backend::{Backend, Builder, Isolation, container_of, mock_config, prepare_image};
 use super::distro::Distro;
 use super::environment::{self, Installed};
 use super::publish::OutputFolder;
@@ -22,16 +24,14 @@ pub(super) fn builder(
     release: &Release,
     distro: &Distro,
     selected: &[&PackageName],
+    observe: &(dyn Fn(BuildEvent) + Sync),
 ) -> Result<(Builder, Option<Installed>), BuildError> {
     match request.backend {
         Backend::Host => {
             Ok((Builder::Host(Isolation::find()), Some(Installed::ask(distro.package_manager)?)))
         }
-        Backend::Mock => {
-            tools::mock()?;
-            Ok((Builder::Mock(mock_config(distro, std::env::consts::ARCH)?), None))
-        }
-        Backend::Container => container(request, release, distro, selected),
+        Backend::Mock => Ok((Builder::Mock(mock_config(distro, std::env::consts::ARCH)?), None)),
+        Backend::Container => container(request, release, distro, selected, observe),
     }
 }
 
@@ -41,14 +41,10 @@ fn container(
     release: &Release,
     distro: &Distro,
     selected: &[&PackageName],
+    observe: &(dyn Fn(BuildEvent) + Sync),
 ) -> Result<(Builder, Option<Installed>), BuildError> {
-    let engine = tools::engine(request.data)?;
-    let container = distro.container.as_ref().ok_or_else(|| BuildError::File {
-        file: distro.file.clone(),
-        problem: "has no `[container]` with an `image` to build in\n\
-                  add it, or build with --backend host or mock"
-            .to_owned(),
-    })?;
+    let engine = tools::engine(request.data, None)?;
+    let container = container_of(distro)?;
     let recipes = selected.iter().filter_map(|name| release.packages.get(*name));
     let mut packages: Vec<String> = recipes.flat_map(|recipe| job::packages_of(recipe, distro)).collect();
     packages.sort();
@@ -62,14 +58,17 @@ fn container(
         if let Some((path, text)) = &make.file {
             fs_err::write(path, text).map_err(|source| BuildError::io(format!("writing {path}"), source))?;
         }
-        program::capture(&mut make.command(), &format!("making the image {image} to build in"))?;
+        let doing = format!("making the image {image} to build in");
+        observe(BuildEvent::Note { message: format!("{doing}, which can take some minutes") });
+        let made = program::capture(&mut make.command(), &doing);
+        if request.cancel.load(Ordering::SeqCst) {
+            return Err(BuildError::Interrupted);
+        }
+        made?;
     }
     let builder = Builder::Container { engine: engine.clone(), image: image.clone(), user };
     let (program, arguments) = environment::question(distro.package_manager);
-    let mut ask = CommandLine::new(
-        &[engine.program.as_str(), "run", "--rm", "--network=none", &image, program],
-        folder,
-    );
+    let mut ask = engine.command(&["run", "--rm", "--network=none", &image, program], folder);
     ask.arguments.extend(arguments.iter().map(|argument| (*argument).to_owned()));
     let text = program::capture(&mut ask.command(), "asking what the image has installed")?;
     Ok((builder, Some(Installed::read(distro.package_manager, &text))))

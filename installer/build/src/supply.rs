@@ -18,7 +18,8 @@ pub(super) struct Supply<'a> {
 /// Obtains the sources of `packages`, which must be in dependency order, and reports those that are left out.
 ///
 /// # Errors
-/// A path of `--source` is wrong, or no package is left. The error names all unavailable sources.
+/// A path of `--source` is wrong, the request needs all packages, or none is left.
+/// The error names all unavailable sources.
 pub(super) fn obtain<'a>(
     request: &Request<'_>,
     release: &Release,
@@ -31,12 +32,13 @@ pub(super) fn obtain<'a>(
         let Some(recipe) = release.packages.get(*package) else { continue };
         let (mut files, mut problems) = (Vec::new(), Vec::new());
         for (name, source) in &recipe.sources {
-            let wanted = SourceRequest { package, version: &recipe.version, name, source };
+            let wanted =
+                SourceRequest { release: &release.name, package, version: &recipe.version, name, source };
             match sources::obtain(request.data, &wanted, request.sources) {
                 Ok(obtained) => files.extend(obtained),
                 Err(error @ (SourceError::Unavailable { .. } | SourceError::Unreachable { .. })) => {
                     let is_given = request.sources.overrides.contains_key(name);
-                    is_refused |= is_given;
+                    is_refused |= is_given || request.needs_all;
                     let problem =
                         if is_given { error.to_string() } else { format!("{error}{}", wanted.remedy()) };
                     problems.push(problem.clone());

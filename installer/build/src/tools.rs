@@ -17,16 +17,16 @@ const ALWAYS: [&str; 5] = ["rpmbuild", "createrepo_c", "tar", "rpm2cpio", "cpio"
 /// The programs for signing.
 const SIGNING: [&str; 2] = ["gpg", "rpmsign"];
 
-/// Checks that all requirements of `recipes` and of the build itself are installed.
+/// The names of the build requirements that this machine itself must have to build `recipes`.
 ///
 /// # Errors
-/// All missing requirements, with the command that installs them.
-pub(super) fn check<'a>(
+/// The profile has no package for a requirement.
+pub(super) fn required<'a>(
     distro: &Distro,
     backend: Backend,
     signing: bool,
     recipes: impl Iterator<Item = &'a Recipe>,
-) -> Result<(), BuildError> {
+) -> Result<BTreeSet<&'a str>, BuildError> {
     let mut names: BTreeSet<_> = ALWAYS.into_iter().collect();
     if signing {
         names.extend(SIGNING);
@@ -40,24 +40,48 @@ pub(super) fn check<'a>(
             names.insert(name);
         }
     }
-    let mut missing = Vec::new();
-    let mut packages = BTreeSet::new();
+    Ok(names)
+}
+
+/// Checks that the build requirements `names` of `distro` are installed, and `programs`, whose packages have the same
+/// names everywhere. `here` is the profile of this machine, if there is one.
+///
+/// # Errors
+/// All that is missing, with the command that installs it on this machine.
+pub(super) fn check(
+    distro: &Distro,
+    here: Option<&Distro>,
+    names: &BTreeSet<&str>,
+    programs: &BTreeSet<&str>,
+) -> Result<(), BuildError> {
+    let mut missing: Vec<_> = programs.difference(names).copied().filter(|name| !on_path(name)).collect();
+    let mut packages: BTreeSet<_> = missing.iter().copied().collect();
+    let mut is_foreign = false;
     for name in names {
         let require = find_in_profile(distro, name)?;
         if !is_there(require) {
             let what = require.program.as_deref().or(require.file.as_deref().map(Utf8Path::as_str));
             missing.push(what.unwrap_or(name));
-            packages.insert(require.package.as_str());
+            // A package of this machine does not help if it puts the file elsewhere.
+            let own = here.unwrap_or(distro).build_requires.get(*name).filter(|own| own.file == require.file);
+            packages.extend(own.map(|own| own.package.as_str()));
+            is_foreign |= own.is_none();
         }
     }
     if missing.is_empty() {
         return Ok(());
     }
-    let packages: Vec<_> = packages.into_iter().collect();
-    Err(BuildError::MissingTools {
-        missing: missing.join(", "),
-        command: format!("{} {}", distro.install, packages.join(" ")),
-    })
+    let packages = packages.into_iter().collect::<Vec<_>>().join(" ");
+    let remedy = match here {
+        _ if is_foreign => {
+            format!("This machine does not run {}: build with --backend container.", distro.name)
+        }
+        Some(here) => format!("Install it: {} {packages}", here.install),
+        None => {
+            format!("Install it with this machine's package manager. {} has it in: {packages}", distro.name)
+        }
+    };
+    Err(BuildError::MissingTools { missing: missing.join(", "), remedy })
 }
 
 /// The distribution's package for a build requirement.
@@ -85,14 +109,18 @@ fn find_in_profile<'a>(distro: &'a Distro, name: &str) -> Result<&'a BuildRequir
 /// The installed container engine.
 ///
 /// # Errors
-/// None is installed.
-pub(super) fn engine(data: &Data) -> Result<Engine, BuildError> {
+/// None is installed. The remedy is for `here`, the profile of this machine.
+pub(super) fn engine(data: &Data, here: Option<&Distro>) -> Result<Engine, BuildError> {
     let engines = Engine::all(data)?;
     let names = engines.iter().map(|engine| engine.program.as_str()).collect::<Vec<_>>().join(" or ");
-    engines.into_iter().find(|engine| on_path(&engine.program)).ok_or_else(|| BuildError::NoBackend {
+    let remedy = match here.zip(engines.first()) {
+        Some((here, first)) => format!("Install one of them ({} {})", here.install, first.program),
+        None => "Install one of them".to_owned(),
+    };
+    engines.into_iter().find(|engine| on_path(&engine.program)).ok_or(BuildError::NoBackend {
         backend: "container",
         programs: names,
-        remedy: "Install one of them; the packages have the same names on most distributions".to_owned(),
+        remedy,
     })
 }
 
@@ -149,8 +177,9 @@ mod tests {
             .replace("\"tar\", package", "\"no-such-tar\", package");
         data.insert("specs/distros/x.toml", text);
         let distro = Distro::load(&data, "x").unwrap();
-        let check = |backend| check(&distro, backend, false, std::iter::empty()).unwrap_err();
-        insta::assert_snapshot!(check(Backend::Host), @"
+        let names = required(&distro, Backend::Host, false, std::iter::empty()).unwrap();
+        let error = check(&distro, Some(&distro), &names, &BTreeSet::new()).unwrap_err();
+        insta::assert_snapshot!(error, @"
         this machine lacks what the build needs: no-such-rpmbuild, no-such-tar
         Install it: apt-get install -y rpm tar
         ");

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::explain::differences;
-use super::{BuildError, BuildEvent, Request, Summary, build};
+use super::{BuildError, BuildEvent, Release, Request, Summary, build};
 use cluster::repository::{PackageBuild, PackageSet};
 use local::program;
 
@@ -25,7 +25,15 @@ pub fn verify(
     let out = Utf8PathBuf::from_path_buf(scratch.path().to_owned())
         .map_err(|path| BuildError::FolderName { folder: path.to_string_lossy().into_owned().into() })?;
     let packages: Vec<String> = old.manifest.builds.keys().map(ToString::to_string).collect();
+    let release = Release::load(request.data, &old.manifest.release)?;
+    let mut sources = request.sources.clone();
+    for (package, build) in &old.manifest.builds {
+        if release.versions_of(package.as_str()).contains(&build.version.as_str()) {
+            sources.versions.insert(package.to_string(), build.version.clone());
+        }
+    }
     let again = Request {
+        sources: &sources,
         release: &old.manifest.release,
         distro: Some(&old.manifest.distro),
         packages: &packages,

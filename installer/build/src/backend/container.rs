@@ -8,6 +8,7 @@ use super::{BuildTask, CommandLine, defines, macros_at};
 use crate::BuildError;
 use crate::distro::{Container, Distro};
 use cluster::data::Data;
+use local::program;
 use model::Digest;
 use model::diagnostic::Document;
 
@@ -22,6 +23,9 @@ pub(crate) struct Engine {
     /// Whether the user and group of the build must be set, because root inside the container is root outside, too.
     #[serde(default)]
     pub(crate) needs_user: bool,
+    /// The variables by which the program finds its daemon, storage and logins. They do not reach the container.
+    #[serde(default)]
+    environment: Vec<String>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -36,10 +40,45 @@ impl Engine {
     pub(crate) fn all(data: &Data) -> Result<Vec<Self>, BuildError> {
         Ok(Document::read_whole::<Engines>(&data.text(FILE)?)?.engines)
     }
+
+    /// The program with `arguments`, and with the caller's values of its variables.
+    pub(crate) fn command(&self, arguments: &[&str], folder: &Utf8Path) -> CommandLine {
+        let mut line = CommandLine::new(&[&[self.program.as_str()], arguments].concat(), folder);
+        line.inherited.clone_from(&self.environment);
+        line
+    }
+
+    /// Checks that the caller can use the engine.
+    pub(crate) fn check(&self) -> Result<(), BuildError> {
+        let mut info = self.command(&["info"], Utf8Path::new("/")).command();
+        program::capture(&mut info, "checking that you can use it").map(drop).map_err(|error| {
+            BuildError::File {
+                file: "--backend container".to_owned(),
+                problem: format!("{error}\nSet it up so that `{} info` works for your user.", self.program),
+            }
+        })
+    }
+}
+
+/// The image that `distro` is built in.
+///
+/// # Errors
+/// The profile does not name one.
+pub(crate) fn container_of(distro: &Distro) -> Result<&Container, BuildError> {
+    distro.container.as_ref().ok_or_else(|| BuildError::File {
+        file: distro.file.clone(),
+        problem: "has no `[container]` with an `image` to build in\n\
+                  add it, or build with --backend host or mock"
+            .to_owned(),
+    })
 }
 
 /// The build folder's path inside the container.
 const TOPDIR: &str = "/builddir";
+
+/// Root's tar restores the owners in an archive. An ordinary user's container has only 65,536 ids, and that user cannot
+/// remove files of the others.
+const OWN_FILES: &str = "TAR_OPTIONS=--no-same-owner";
 
 /// Prepares the image with everything in `packages`: its name, the command that prints its identity if it exists, and
 /// the command that builds it.
@@ -63,15 +102,10 @@ pub(crate) fn prepare_image(
         ));
     }
     let name = format!("calico-mesos-install/{}:{}", distro.id, Digest::of(&file).short());
-    let inspect = CommandLine::new(
-        &[engine.program.as_str(), "image", "inspect", "--format", "{{.Id}}", &name],
-        folder,
-    );
+    let inspect = engine.command(&["image", "inspect", "--format", "{{.Id}}", &name], folder);
     let path = folder.join("Containerfile");
-    let mut build = CommandLine::new(
-        &[engine.program.as_str(), "build", "--tag", &name, "--file", path.as_str(), folder.as_str()],
-        folder,
-    );
+    let mut build =
+        engine.command(&["build", "--tag", &name, "--file", path.as_str(), folder.as_str()], folder);
     build.file = Some((path, file));
     (name, inspect, build)
 }
@@ -81,10 +115,14 @@ pub(super) fn command(engine: &Engine, image: &str, user: (u32, u32), task: &Bui
     let volume = format!("{}:{TOPDIR}:Z", task.topdir);
     let epoch = format!("SOURCE_DATE_EPOCH={}", task.epoch);
     let home = format!("HOME={TOPDIR}");
+    let name = name(task.topdir);
     let mut words = vec![
-        engine.program.as_str(),
         "run",
         "--rm",
+        "--name",
+        &name,
+        // As the first process of a container, rpmbuild ignores SIGTERM.
+        "--stop-signal=KILL",
         "--network=none",
         "--volume",
         &volume,
@@ -95,15 +133,34 @@ pub(super) fn command(engine: &Engine, image: &str, user: (u32, u32), task: &Bui
     if engine.needs_user && user.0 != 0 {
         words.extend(["--user", &owner]);
     }
-    for variable in [epoch.as_str(), home.as_str(), "LC_ALL=C.UTF-8", "TZ=UTC"] {
+    for variable in [epoch.as_str(), home.as_str(), "LC_ALL=C.UTF-8", "TZ=UTC", OWN_FILES] {
         words.extend(["--env", variable]);
     }
     words.extend([image, "rpmbuild"]);
-    let mut line = CommandLine::new(&words, task.topdir);
+    let mut line = engine.command(&words, task.topdir);
     let macros = macros_at(task, TOPDIR);
     line.arguments.extend(defines(macros.iter().map(|(name, value)| (name.as_str(), value.clone()))));
     line.arguments.extend(["-bb".to_owned(), format!("{TOPDIR}/SPECS/{}.spec", task.package)]);
     line
+}
+
+/// The name of the container that builds in `topdir`, by which a later run finds it too.
+fn name(topdir: &Utf8Path) -> String {
+    // Jobs on several machines can share a daemon, and have the same paths.
+    let machine = fs_err::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    format!("calico-mesos-install-{}", Digest::of(format!("{machine}{topdir}")).short())
+}
+
+/// The command that kills and removes the container that builds in `topdir`.
+pub(super) fn removal(engine: &Engine, topdir: &Utf8Path) -> CommandLine {
+    engine.command(&["rm", "--force", &name(topdir)], topdir)
+}
+
+/// The command that deletes everything in `topdir` as the container's root.
+pub(super) fn emptying(engine: &Engine, image: &str, topdir: &Utf8Path) -> CommandLine {
+    let volume = format!("{topdir}:{TOPDIR}:Z");
+    let run = ["run", "--rm", "--network=none", "--volume", &volume, image];
+    engine.command(&[run.as_slice(), &["find", TOPDIR, "-mindepth", "1", "-delete"]].concat(), topdir)
 }
 
 #[cfg(test)]
@@ -121,11 +178,14 @@ mod tests {
         let macros = [("_libdir".to_owned(), "/usr/lib64".to_owned())];
         let [podman, docker] = engines();
         let line = command(&podman, "calico-mesos-install/el8:1", (1000, 1000), &task(&macros));
-        insta::assert_snapshot!(shown(&line), @"
+        insta::assert_snapshot!(shown(&line).replace(&name(&line.folder), "NAME"), @"
         in /out/.work/mesos
         podman
         run
         --rm
+        --name
+        NAME
+        --stop-signal=KILL
         --network=none
         --volume
         /out/.work/mesos:/builddir:Z
@@ -139,6 +199,8 @@ mod tests {
         LC_ALL=C.UTF-8
         --env
         TZ=UTC
+        --env
+        TAR_OPTIONS=--no-same-owner
         calico-mesos-install/el8:1
         rpmbuild
         --define

@@ -6,7 +6,7 @@ mod container;
 mod host;
 mod mock;
 
-pub(super) use container::{Engine, prepare_image};
+pub(super) use container::{Engine, container_of, prepare_image};
 pub(super) use host::Isolation;
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -14,6 +14,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use super::BuildError;
 use super::distro::Distro;
 use local::program;
+use model::Digest;
 
 /// The back end that the operator chooses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -79,6 +80,8 @@ pub(super) struct CommandLine {
     pub(super) program: String,
     pub(super) arguments: Vec<String>,
     pub(super) environment: Vec<(String, String)>,
+    /// The names of the caller's variables that the program gets too.
+    pub(super) inherited: Vec<String>,
     pub(super) folder: Utf8PathBuf,
     /// An input file, as path and content.
     pub(super) file: Option<(Utf8PathBuf, String)>,
@@ -91,6 +94,7 @@ impl CommandLine {
             program: words.next().unwrap_or_default(),
             arguments: words.collect(),
             environment: Vec::new(),
+            inherited: Vec::new(),
             folder: folder.to_owned(),
             file: None,
         }
@@ -99,6 +103,7 @@ impl CommandLine {
     /// The command in executable form.
     pub(super) fn command(&self) -> std::process::Command {
         let mut command = program::command(&self.program);
+        command.envs(self.inherited.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
         command.args(&self.arguments).envs(self.environment.iter().cloned()).current_dir(&self.folder);
         command
     }
@@ -115,11 +120,41 @@ impl Builder {
     }
 
     /// The back end's part of the cache key; empty for this machine, whose packages are inputs of their own.
-    pub(super) fn input(&self) -> Option<String> {
+    pub(super) fn input(&self, distro: &Distro) -> Option<String> {
         match self {
             Self::Host(_) => None,
             Self::Mock(config) => Some(format!("mock {config}")),
-            Self::Container { image, .. } => Some(format!("container {image}")),
+            // Not the prepared image, whose name changes with the user and with the other packages of a run.
+            Self::Container { .. } => distro.container.as_ref().map(|container| {
+                format!("container {} {}", container.image, Digest::of(container.prepare.join("\n")).short())
+            }),
+        }
+    }
+
+    /// The prepared image of a container.
+    pub(super) fn image(&self) -> Option<&str> {
+        match self {
+            Self::Host(_) | Self::Mock(_) => None,
+            Self::Container { image, .. } => Some(image),
+        }
+    }
+
+    /// Ends the build in `topdir`: a container outlives the command that started it.
+    pub(super) fn stop(&self, topdir: &Utf8Path) {
+        if let Self::Container { engine, .. } = self {
+            // It fails if the container has ended by itself.
+            let _ = program::run(&mut container::removal(engine, topdir).command(), "removing a container");
+        }
+    }
+
+    /// Removes what an earlier build in `topdir` has left beyond the caller's reach: the container of a killed run, and
+    /// files that belong to other users of a container.
+    pub(super) fn clean(&self, topdir: &Utf8Path) {
+        self.stop(topdir);
+        if let Self::Container { engine, image, .. } = self {
+            // Removing the folder reports what is left.
+            let _ =
+                program::run(&mut container::emptying(engine, image, topdir).command(), "emptying a folder");
         }
     }
 

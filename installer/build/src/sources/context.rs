@@ -16,6 +16,8 @@ pub struct Options {
     pub store: Utf8PathBuf,
     /// Local replacements by source name: an archive, a folder or a git repository.
     pub overrides: BTreeMap<String, Utf8PathBuf>,
+    /// The chosen versions by package, among those that the release has.
+    pub versions: BTreeMap<String, String>,
     /// Mirrors to try before upstream, in this order.
     pub mirrors: Vec<Mirror>,
     /// Whether network access is forbidden.

@@ -93,9 +93,9 @@ impl<'a> WantedFile<'a> {
             return Ok(());
         }
         Err(self.context.wanted.unavailable(format!(
-            "nothing says what {} must be: upstream publishes no checksum, and none is locked\n\
-             Record what is there, once you trust it: calico-mesos-install sources lock --release NAME",
-            self.url
+            "nothing says what {} must be: the release has no checksum, and none is locked\n\
+             Record what is there, once you trust it: calico-mesos-install sources lock --release {} {}",
+            self.url, self.context.wanted.release, self.context.wanted.package
         )))
     }
 

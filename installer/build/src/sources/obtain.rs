@@ -15,6 +15,7 @@ use super::{
     commit, files, own_program, tree,
 };
 use cluster::data::Data;
+use model::Digest;
 
 /// Obtains a source for a build; existing downloads are reused.
 ///
@@ -40,8 +41,8 @@ pub fn is_here(wanted: &SourceRequest<'_>, options: &Options) -> bool {
         Source::Git { commit, exclude, .. } => {
             commit::archive_path(wanted, commit, exclude, options).exists()
         }
-        Source::Download { url, sha256, .. } => {
-            files::stored_path(url, *sha256, options).is_some_and(|path| path.exists())
+        Source::Download { url, .. } => {
+            files::stored_path(url, checksum(wanted, options), options).is_some_and(|path| path.exists())
         }
         Source::Given { file, .. } => in_a_folder(file, options).is_some(),
         Source::Image { .. } => wanted.source.image().is_some_and(|image| {
@@ -50,6 +51,50 @@ pub fn is_here(wanted: &SourceRequest<'_>, options: &Options) -> bool {
                 || image.given(wanted, options).is_some()
         }),
     }
+}
+
+/// The programs that obtaining a source will run, beside those that every build needs.
+pub(crate) fn programs(wanted: &SourceRequest<'_>, options: &Options) -> Vec<&'static str> {
+    let is_mirrored = || {
+        is_pinned(wanted.source, options)
+            && wanted.source.file().is_some_and(|file| in_a_folder(&file, options).is_some())
+    };
+    match (wanted.source, options.overrides.get(wanted.name)) {
+        (Source::Git { .. }, Some(path)) if path.join(".git").exists() || path.join("HEAD").exists() => {
+            vec!["git"]
+        }
+        (_, Some(_)) => Vec::new(),
+        _ if is_here(wanted, options) => Vec::new(),
+        (Source::Git { .. }, None) => vec!["git"],
+        (Source::Image { .. }, None) if !options.offline && !is_mirrored() => vec!["skopeo"],
+        _ => Vec::new(),
+    }
+}
+
+/// The digest that the release demands of a download.
+pub fn checksum(wanted: &SourceRequest<'_>, options: &Options) -> Option<Digest> {
+    let Source::Download { sha256, default_sha256, .. } = wanted.source else { return None };
+    let is_replaced = is_pinned(wanted.source, options) || options.overrides.contains_key(wanted.name);
+    sha256.or(default_sha256.filter(|_| !is_replaced))
+}
+
+/// A note if the operator has locked or given another file than that of `default_sha256`.
+pub(crate) fn replacement(wanted: &SourceRequest<'_>, options: &Options) -> Option<String> {
+    let Source::Download { url, sha256: None, default_sha256: Some(known), .. } = wanted.source else {
+        return None;
+    };
+    let (how, digest) = match options.overrides.get(wanted.name) {
+        Some(path) if path.is_dir() => ("given", digest_of(&path.join(wanted.source.file()?)).ok()?),
+        Some(path) => ("given", digest_of(path).ok()?),
+        None => ("locked", options.lock.get(url)?.sha256),
+    };
+    (digest != *known).then(|| {
+        format!(
+            "the {how} file of source `{}` is not the one that upstream is known to publish: \
+             its SHA-256 is {digest} instead of {known}",
+            wanted.name
+        )
+    })
 }
 
 /// Whether the lock has a record of a source.
@@ -85,8 +130,8 @@ pub fn given_file(
 /// The source is missing, has another digest or no known one.
 pub fn verify(data: &Data, wanted: &SourceRequest<'_>, options: &Options) -> Result<(), SourceError> {
     let options = Options { offline: true, ..options.clone() };
-    if let Source::Download { url, sha256, .. } = wanted.source {
-        files::verify(wanted, url, *sha256, &options)?;
+    if let Source::Download { url, .. } = wanted.source {
+        files::verify(wanted, url, checksum(wanted, &options), &options)?;
     }
     obtain(data, wanted, &options).map(drop)
 }
@@ -98,7 +143,9 @@ impl Context<'_> {
             Source::Folder { path } => Ok(Obtained::one(SourceLocation::Local, self.folder(data, path)?)),
             Source::Itself {} => own_program::obtain(self, data),
             Source::Git { url, commit, exclude, .. } => commit::obtain(self, url, commit, exclude),
-            Source::Download { url, sha256, file } => files::obtain(self, url, *sha256, file.as_deref()),
+            Source::Download { url, file, .. } => {
+                files::obtain(self, url, checksum(self.wanted, self.options), file.as_deref())
+            }
             Source::Given { file, how } => given::obtain(self, file, how),
             Source::Image { image, path, file } => {
                 Image::new(image, path.as_deref(), file.as_deref()).obtain(self)

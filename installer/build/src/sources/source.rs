@@ -54,6 +54,9 @@ pub enum Source {
         url: String,
         /// The SHA-256 checksum that upstream publishes. Without one, the lock file records it; never invent one.
         sha256: Option<Digest>,
+        /// The SHA-256 of upstream's file according to others. Downloads must have it; unlike `sha256`, it gives way
+        /// to a record in the lock file and to a file of `--source`.
+        default_sha256: Option<Digest>,
         /// The local file name, if it differs from the end of the URL.
         file: Option<String>,
     },
@@ -218,6 +221,8 @@ fn is_inside(path: &Utf8PathBuf) -> bool {
 /// A source of one package.
 #[derive(Debug, Clone)]
 pub struct SourceRequest<'a> {
+    /// The release's name.
+    pub release: &'a str,
     /// The package that is built from it.
     pub package: &'a PackageName,
     /// The package's version.

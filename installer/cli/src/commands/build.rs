@@ -7,6 +7,7 @@ use camino::Utf8PathBuf;
 
 use super::build_show::Shown;
 use super::interrupt::Interrupts;
+use super::selection::Selection;
 use super::source_args::SourceArgs;
 use super::{Common, Exit, Failure};
 use crate::line::{self, LintTotals, PackageTotals};
@@ -20,8 +21,16 @@ pub struct Args {
     #[arg(value_name = "PACKAGE", conflicts_with_all = ["explain", "verify"])]
     pub packages: Vec<String>,
     /// The release, which determines the version and source of every component.
-    #[arg(long, required_unless_present = "verify")]
+    #[arg(long, required_unless_present_any = ["verify", "inventory"])]
     pub release: Option<String>,
+    /// Take the release from this inventory, and build only the packages that its hosts use. If a source of theirs is
+    /// missing, nothing is built.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["packages", "verify"], value_hint = clap::ValueHint::FilePath)]
+    pub inventory: Option<Utf8PathBuf>,
+    /// Only check that this machine can lock and build the packages: architecture, programs and disk space. Nothing is
+    /// downloaded or built.
+    #[arg(long, conflicts_with_all = ["explain", "verify"])]
+    pub check: bool,
     /// The distribution profile [default: that of this machine]
     #[arg(long, value_name = "PROFILE")]
     pub distro: Option<String>,
@@ -83,11 +92,20 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let started = Instant::now();
     let data = common.data()?;
     let mut sources = args.sources.options(common, &data)?;
+    let selection = Selection::new(&data, args.inventory.as_deref(), args.release.as_deref(), &args.packages)
+        .inspect_err(|failure| {
+            if common.json {
+                failure.json_lines();
+                json_line(&totals(&Shown::new(Format::Json, None), None, started));
+            }
+        })?;
     // The build itself reports mistakes in the release.
-    let release = args.release.as_deref().and_then(|name| Release::load(&data, name).ok());
+    let release = Release::load(&data, &selection.release).ok();
     super::mistakes::show_notes(release.iter().flat_map(|release| release.notes.iter()));
-    if let Some(release) = release
-        && let Ok(wanted) = release.sources(&release.requested(&args.packages, &sources).0)
+    if let Some(mut release) = release
+        && !args.check
+        && release.choose_versions(&sources, &args.out).is_ok()
+        && let Ok(wanted) = release.sources(&release.requested(&selection.packages, &sources).0)
     {
         args.sources.lock_given_files(common, &wanted, &mut sources)?;
     }
@@ -95,8 +113,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let cancel = interrupts.cancel.flag();
     let request = Request {
         data: &data,
-        release: args.release.as_deref().unwrap_or_default(),
-        packages: &args.packages,
+        release: &selection.release,
+        packages: &selection.packages,
+        needs_all: args.inventory.is_some(),
         explain: &args.explain,
         distro: args.distro.as_deref(),
         out: &args.out,
@@ -112,6 +131,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let observe = |event: BuildEvent| shown.lock().unwrap_or_else(PoisonError::into_inner).event(event);
     let result = match &args.verify {
         Some(folder) => build::verify(&request, folder, &observe),
+        None if args.check => build::check(&request, &observe),
         None => build::build(&request, &observe),
     };
     let shown = shown.into_inner().unwrap_or_else(PoisonError::into_inner);
@@ -126,7 +146,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         json_line(&totals);
     }
     let summary = result?;
-    if !common.json && args.explain.is_empty() {
+    if !common.json && args.check {
+        eprintln!("this machine can build release {} for {}", summary.release, summary.distro);
+    } else if !common.json && args.explain.is_empty() {
         show_summary(&summary, lint, started);
     }
     Ok(if summary.different > 0 || !summary.missing.is_empty() { Exit::HostFailed } else { Exit::Done })

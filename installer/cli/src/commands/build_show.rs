@@ -1,6 +1,7 @@
 //! The output of `build`: lines, progress bars, JSON and the log file, and JUnit's XML at the end.
 
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -8,19 +9,47 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use crate::escape::escape;
 use crate::report::{Bars, Format, Log, Paint as _, json_line};
 use build::{BuildError, BuildEvent, Difference, Progress};
+use model::PackageName;
 use model::diagnostic::with_causes;
+
+/// Decides when the progress of a package gets a line, where there are no progress bars. Short builds get none.
+struct Pace {
+    started: Instant,
+    /// The age of the build and the number of compiled files at the last line.
+    last: (Duration, u64),
+}
+
+impl Pace {
+    const FILES: u64 = 25;
+    const PAUSE: Duration = Duration::from_secs(30);
+
+    fn new() -> Self {
+        Self { started: Instant::now(), last: (Duration::ZERO, 0) }
+    }
+
+    /// The age of the build, if a line is due.
+    fn due(&mut self, done: u64) -> Option<Duration> {
+        let age = self.started.elapsed();
+        if age < self.last.0 + Self::PAUSE && done.saturating_sub(self.last.1) < Self::FILES {
+            return None;
+        }
+        self.last = (age, done);
+        Some(age)
+    }
+}
 
 /// The results so far.
 pub(super) struct Shown {
     format: Format,
     bars: Bars,
+    paces: BTreeMap<PackageName, Pace>,
     log: Option<Log>,
     told: Vec<BuildEvent>,
 }
 
 impl Shown {
     pub(super) fn new(format: Format, log: Option<Log>) -> Self {
-        Self { format, bars: Bars::new(format), log, told: Vec::new() }
+        Self { format, bars: Bars::new(format), paces: BTreeMap::new(), log, told: Vec::new() }
     }
 
     /// The number of packages that failed or were skipped.
@@ -77,6 +106,14 @@ impl Shown {
                     (1.., None) => format!("{step}, {done} files compiled"),
                     _ => step.to_string(),
                 };
+                if self.format == Format::Lines
+                    && let Some(age) = self.paces.entry(package.clone()).or_insert_with(Pace::new).due(*done)
+                {
+                    let share = total.map(|total| format!(", {done} of {total}")).unwrap_or_default();
+                    let (minutes, seconds) = (age.as_secs() / 60, age.as_secs() % 60);
+                    self.bars
+                        .line(&format!("building  {package}: {message}{share} ({minutes} min {seconds} s)"));
+                }
                 self.bars.show(package.as_str(), message, counted);
             }
             BuildEvent::PackageBuilt { package, rpms, duration_ms, lint } => {

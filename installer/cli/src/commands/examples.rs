@@ -20,6 +20,7 @@ changes on every host.";
 pub(super) const BUILD: &str = "\
 Examples:
   calico-mesos-install build --release lab
+  calico-mesos-install build --inventory inventory.toml --check
   calico-mesos-install build --release lab calico-mesos-install
   calico-mesos-install build --release 0.28 --source NAME=/srv/sources.git --out /srv/repository
 

@@ -54,9 +54,23 @@ pub(super) fn check(common: &Common, path: &Utf8Path) -> Result<Result<Loaded, M
     with(common, path, Access::Read)
 }
 
+/// Only resolves the inventory. Its keys, certificates and secrets need not be on this machine.
+///
+/// # Errors
+/// Exit status 2: the inventory cannot be read or has mistakes.
+pub(super) fn resolved(data: &Data, path: &Utf8Path) -> Result<(Inventory, Cluster), Failure> {
+    let parsed = inventory::read(path, home().as_deref()).map_err(Failure::usage)?;
+    let (inventory, cluster, _) = resolve(parsed, data).map_err(Failure::usage)?;
+    Ok((inventory, cluster))
+}
+
+fn home() -> Option<Utf8PathBuf> {
+    std::env::var("HOME").ok().filter(|home| !home.is_empty()).map(Utf8PathBuf::from)
+}
+
 fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loaded, Mistakes>, Failure> {
     let data = common.data()?;
-    let home = std::env::var("HOME").ok().filter(|home| !home.is_empty()).map(Utf8PathBuf::from);
+    let home = home();
     let parsed = inventory::load(path, home.as_deref()).map_err(Failure::usage)?;
     let check = |data: &Data| {
         let resolved = inventory::load(path, home.as_deref()).map(|parsed| resolve(parsed, data));

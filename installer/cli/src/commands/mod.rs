@@ -31,6 +31,7 @@ mod reset;
 mod rollback;
 mod saved_plan;
 mod schema;
+mod selection;
 mod source_args;
 mod sources;
 mod ssh;

@@ -19,6 +19,9 @@ pub struct SourceArgs {
     /// Use a local source: an archive or another file, a folder, or a git repository.
     #[arg(long = "source", value_name = "NAME=PATH", value_parser = named_path)]
     pub sources: Vec<(String, Utf8PathBuf)>,
+    /// Choose among the versions that the release has of a package [default: the one that you have locked or built]
+    #[arg(long = "package-version", value_name = "PACKAGE=VERSION", value_parser = named_version)]
+    pub versions: Vec<(String, String)>,
     /// A mirror to try before upstream: a folder or a URL that contains files under their own names and git
     /// repositories under the names of their sources. Can be given several times.
     #[arg(long = "mirror", value_name = "DIR|URL")]
@@ -59,6 +62,7 @@ impl SourceArgs {
         Ok(Options {
             store: self.cache.clone().unwrap_or_else(cache::of_this_user),
             overrides: self.sources.iter().cloned().collect(),
+            versions: self.versions.iter().cloned().collect(),
             mirrors,
             offline: self.offline,
             lock,
@@ -143,4 +147,9 @@ fn named_path(text: &str) -> Result<(String, Utf8PathBuf), String> {
         Some((name, path)) if !name.is_empty() && !path.is_empty() => Ok((name.to_owned(), path.into())),
         _ => Err("give the source's name and where it is: --source NAME=/srv/sources.git".to_owned()),
     }
+}
+
+fn named_version(text: &str) -> Result<(String, String), &'static str> {
+    let (package, version) = text.split_once('=').ok_or("give the package and its version: web=1.2")?;
+    Ok((package.to_owned(), version.to_owned()))
 }

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use camino::Utf8PathBuf;
+
+use super::selection::Selection;
 use super::source_args::SourceArgs;
 use super::{Common, Exit, Failure};
 use crate::line::{Answer, Summary};
@@ -41,6 +44,7 @@ Examples:
     #[command(after_long_help = "\
 Examples:
   calico-mesos-install sources lock --release 0.28
+  calico-mesos-install sources lock --inventory inventory.toml
   calico-mesos-install sources lock --release 0.28 --lock sources.lock")]
     Lock(Fetch),
     /// Verify the sources on this machine against their pinned digests, without network access.
@@ -57,13 +61,26 @@ struct Which {
     #[arg(value_name = "PACKAGE")]
     packages: Vec<String>,
     /// The release.
-    #[arg(long)]
-    release: String,
+    #[arg(long, required_unless_present = "inventory")]
+    release: Option<String>,
+    /// Take the release from this inventory, and select only the sources of the packages that its hosts use.
+    #[arg(long, value_name = "FILE", conflicts_with = "packages", value_hint = clap::ValueHint::FilePath)]
+    inventory: Option<Utf8PathBuf>,
     /// The distribution profile [default: that of this machine]
     #[arg(long, value_name = "PROFILE")]
     distro: Option<String>,
     #[command(flatten)]
     sources: SourceArgs,
+}
+
+impl Which {
+    /// The option that gives the release, for the commands that messages suggest.
+    fn option(&self) -> String {
+        match &self.inventory {
+            Some(inventory) => format!("--inventory {inventory}"),
+            None => format!("--release {}", self.release.as_deref().unwrap_or_default()),
+        }
+    }
 }
 
 #[derive(Debug, clap::Args)]
@@ -89,27 +106,36 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 struct Chosen {
     data: Data,
     release: Release,
+    /// Empty for the whole release.
+    packages: Vec<String>,
     options: Options,
 }
 
 impl Chosen {
     fn load(common: &Common, which: &Which) -> Result<Self, Failure> {
         let data = common.data()?;
-        let release = Release::load(&data, &which.release).map_err(Failure::usage)?;
+        let Selection { release, packages, repo } =
+            Selection::new(&data, which.inventory.as_deref(), which.release.as_deref(), &which.packages)?;
+        let mut release = Release::load(&data, &release).map_err(Failure::usage)?;
         super::mistakes::show_notes(release.notes.iter());
         let distro = match &which.distro {
             Some(name) => Distro::load(&data, name),
             None => os_release().and_then(|text| Distro::recognise(&data, &text)),
         };
-        let release = release.on(&distro.map_err(Failure::usage)?);
         let options = which.sources.options(common, &data)?;
+        let repo = repo.unwrap_or_else(|| "dist".into());
+        let notes = release.choose_versions(&options, &repo).map_err(Failure::usage)?;
+        let release = release.on(&distro.map_err(Failure::usage)?);
+        for message in notes.into_iter().chain(release.replaced_files(&options)) {
+            eprintln!("{} {message}", "note:".cyan());
+        }
         release.check_overrides(&options).map_err(Failure::usage)?;
-        Ok(Self { data, release, options })
+        Ok(Self { data, release, packages, options })
     }
 
     /// The selected packages, as for `build`; packages without an available source are reported.
-    fn requested(&self, packages: &[String]) -> Vec<String> {
-        let (requested, left_out) = self.release.requested(packages, &self.options);
+    fn requested(&self) -> Vec<String> {
+        let (requested, left_out) = self.release.requested(&self.packages, &self.options);
         left_out.iter().for_each(|message| eprintln!("{} {message}", "note:".cyan()));
         requested
     }
@@ -130,7 +156,7 @@ impl Chosen {
 
 fn list(common: &Common, which: &Which, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, which)?;
-    let wanted = chosen.wanted(&which.packages)?;
+    let wanted = chosen.wanted(&chosen.packages)?;
     let mut rows = Vec::new();
     for (source, packages) in &wanted {
         let (kind, from, pinned) = describe(source, &chosen.options);
@@ -175,8 +201,9 @@ fn describe(wanted: &SourceRequest<'_>, options: &Options) -> (&'static str, Str
         Source::Git { url, commit, .. } => {
             ("git", url.clone(), Some(format!("commit {}", commit.get(..12).unwrap_or(commit))))
         }
-        Source::Download { url, sha256, .. } => {
-            let published = sha256.map(|digest| format!("sha256 {}", digest.short()));
+        Source::Download { url, .. } => {
+            let published =
+                sources::checksum(wanted, options).map(|digest| format!("sha256 {}", digest.short()));
             let locked = || options.lock.get(url).map(|seen| format!("lock {}", seen.sha256.short()));
             ("download", url.clone(), published.or_else(locked))
         }
@@ -200,7 +227,7 @@ fn describe(wanted: &SourceRequest<'_>, options: &Options) -> (&'static str, Str
 
 fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, &args.which)?;
-    let wanted = chosen.wanted(&chosen.requested(&args.which.packages))?;
+    let wanted = chosen.wanted(&chosen.requested())?;
     let sources: Vec<_> = wanted.iter().map(|(source, _)| source.clone()).collect();
     let mut options = chosen.options.clone();
     args.which.sources.lock_given_files(common, &sources, &mut options)?;
@@ -223,9 +250,9 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
         println!("{} of {} sources are here", results.len() - failed, results.len());
         if !unlocked.is_empty() {
             println!(
-                "Nothing says what these must be: {}. Record what they are: calico-mesos-install sources lock --release {}",
+                "Nothing says what these must be: {}. Record what they are: calico-mesos-install sources lock {}",
                 unlocked.join(", "),
-                args.which.release
+                args.which.option()
             );
         }
     }
@@ -235,9 +262,8 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
 fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, &args.which)?;
     // Images that are not locked are left out of everything else.
-    let named = &args.which.packages;
     let wanted =
-        chosen.wanted(&if chosen.options.offline { chosen.requested(named) } else { named.clone() })?;
+        chosen.wanted(&if chosen.options.offline { chosen.requested() } else { chosen.packages.clone() })?;
     let wanted: Vec<_> = wanted.into_iter().map(|(source, _)| source).collect();
     let file = args.which.sources.lock_file(common);
     let mut own = args.which.sources.own_lock(common)?;
@@ -270,7 +296,7 @@ fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure
 fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Failure> {
     let mut chosen = Chosen::load(common, which)?;
     chosen.options.offline = true;
-    let wanted = chosen.wanted(&chosen.requested(&which.packages))?;
+    let wanted = chosen.wanted(&chosen.requested())?;
     let mut wrong = 0;
     for (source, _) in &wanted {
         let problem = sources::verify(&chosen.data, source, &chosen.options).err();
@@ -288,9 +314,9 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
         json_line(&Summary { sources: Some(wanted.len()), failed: Some(wrong), ..summary });
     } else if wrong > 0 {
         println!(
-            "{wrong} of {} sources are missing or wrong; fetch them: calico-mesos-install sources fetch --release {}",
+            "{wrong} of {} sources are missing or wrong; fetch them: calico-mesos-install sources fetch {}",
             wanted.len(),
-            which.release
+            which.option()
         );
     }
     Ok(if wrong == 0 { Exit::Done } else { Exit::HostFailed })

@@ -53,9 +53,9 @@ run)
     folder=
     while [ $# -gt 0 ]; do
         case $1 in
-        --rm | --network=none) ;;
+        --rm | --network=none | --stop-signal=KILL) ;;
         --volume) folder=${2%%:*}; shift ;;
-        --workdir) shift ;;
+        --workdir | --name) shift ;;
         --env) export "$2"; shift ;;
         calico-mesos-install/*) shift; break ;;
         *) echo "podman: what is $1?" >&2; exit 2 ;;

@@ -39,6 +39,16 @@ pub enum LoadError {
 /// # Errors
 /// The file does not exist or cannot be read.
 pub fn load(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadError> {
+    let mut parsed = read(path, home)?;
+    parsed.mistakes.extend(check_files(&parsed.inventory));
+    Ok(parsed)
+}
+
+/// Like [`load`], but the files that the inventory names need not exist.
+///
+/// # Errors
+/// The file does not exist or cannot be read.
+pub fn read(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadError> {
     let bytes = local::read_limited(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => LoadError::Missing { path: path.to_owned() },
         io::ErrorKind::FileTooLarge => LoadError::TooLarge(source),
@@ -52,9 +62,7 @@ pub fn load(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadErro
     let base = PathBase { folder, home: home.map(ToOwned::to_owned) };
     let source =
         Source::decode(path.as_str(), &bytes).map_err(|mistake| LoadError::NotText(mistake.into()))?;
-    let mut parsed = Parsed::new(&source, &base);
-    parsed.mistakes.extend(check_files(&parsed.inventory));
-    Ok(parsed)
+    Ok(Parsed::new(&source, &base))
 }
 
 /// Checks that the local files named in the inventory exist, and that logins can use the keys among them.

@@ -29,7 +29,7 @@ mod tls;
 pub use access::Access;
 pub use external::{External, Written};
 pub use jump::JumpHost;
-pub use load::{LoadError, check_files, load};
+pub use load::{LoadError, check_files, load, read};
 pub use offer::Offer;
 pub use parse::{InventoryFile, Parsed};
 pub use range::{Pattern, RangeError};

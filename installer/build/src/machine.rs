@@ -1,0 +1,92 @@
+//! Checks the build machine, and reports all its problems at once.
+
+use std::collections::BTreeSet;
+
+use camino::Utf8Path;
+
+use super::backend::{Backend, container_of, mock_config};
+use super::sign::Signer;
+use super::{BuildError, Distro, Release, Request, os_release, publish, sources, space, tools};
+use cluster::repository::PackageSet;
+use local::program;
+use model::PackageName;
+
+/// The architecture of the programs and images that the releases download.
+const ARCHITECTURE: &str = "x86_64";
+
+/// Checks what a build of `packages` needs before it starts.
+pub(super) fn check_for_build(
+    request: &Request<'_>,
+    release: &Release,
+    distro: &Distro,
+    packages: &[&PackageName],
+) -> Result<(), BuildError> {
+    BuildError::all(essentials(request, release, distro, packages, &BTreeSet::new()))
+}
+
+/// Also checks what `sources lock` and a build into `folder` would find out only on their way.
+pub(super) fn check_in_advance(
+    request: &Request<'_>,
+    release: &Release,
+    distro: &Distro,
+    folder: &Utf8Path,
+) -> Result<(), BuildError> {
+    let options = request.sources;
+    let (packages, wanted) = (release.select(request.packages)?, release.sources(request.packages)?);
+    let fetchers = wanted.iter().flat_map(|source| sources::programs(source, options)).collect();
+    let mut results = essentials(request, release, distro, &packages, &fetchers);
+    if request.backend == Backend::Container
+        && let Ok(engine) = tools::engine(request.data, None)
+    {
+        results.push(engine.check());
+    }
+    results.extend(request.sign.map(|key| Signer::find(key, distro).map(drop)));
+    for (name, path) in &options.overrides {
+        if !path.exists() && wanted.iter().any(|source| source.name == name) {
+            let problem =
+                "there is no such file or folder\nCorrect the path, or leave the option out.".to_owned();
+            results.push(Err(BuildError::File { file: format!("--source {name}={path}"), problem }));
+        }
+    }
+    results.push(publish::check_name(&space::resolved(folder)));
+    let built = PackageSet::open(folder).map(|set| set.manifest.builds).unwrap_or_default();
+    let new = packages.iter().filter(|name| !built.contains_key(**name));
+    let recipes = new.filter_map(|name| release.packages.get(*name));
+    results.extend(space::check_estimates(request.out, recipes, &wanted, options));
+    BuildError::all(results)
+}
+
+/// The architecture, the programs and the back end. `fetchers` are further programs, which obtain sources.
+fn essentials(
+    request: &Request<'_>,
+    release: &Release,
+    distro: &Distro,
+    packages: &[&PackageName],
+    fetchers: &BTreeSet<&str>,
+) -> Vec<Result<(), BuildError>> {
+    let here = distro.or_closest(request.data, &os_release().unwrap_or_default());
+    let recipes = packages.iter().filter_map(|name| release.packages.get(*name));
+    let required = tools::required(distro, request.backend, request.sign.is_some(), recipes);
+    let programs = required.and_then(|names| tools::check(distro, here.as_ref(), &names, fetchers));
+    let mut results = vec![architecture(), programs];
+    match request.backend {
+        Backend::Host => {}
+        Backend::Mock => results.extend([tools::mock(), mock_config(distro, ARCHITECTURE).map(drop)]),
+        Backend::Container => {
+            results.extend([
+                tools::engine(request.data, here.as_ref()).map(drop),
+                container_of(distro).map(drop),
+            ]);
+        }
+    }
+    results
+}
+
+/// Asks the kernel, as rpmbuild does for the architecture of its packages.
+fn architecture() -> Result<(), BuildError> {
+    let answer = program::capture(program::command("uname").arg("-m"), "asking for the architecture");
+    match answer.as_deref().map_or(std::env::consts::ARCH, str::trim) {
+        ARCHITECTURE => Ok(()),
+        other => Err(BuildError::Architecture { found: other.to_owned() }),
+    }
+}

@@ -1,0 +1,109 @@
+//! Chooses between the present and the former version of a package, so that an update of the tool changes nobody's.
+
+use std::collections::BTreeMap;
+
+use camino::Utf8Path;
+
+use super::{BuildError, Release};
+use crate::sources::{Options, Source, is_pinned};
+use cluster::repository::PackageSet;
+
+impl Release {
+    /// Takes the former version of each package for which the operator's options, lock or output folder `out` ask.
+    /// Returns a note for each.
+    ///
+    /// # Errors
+    /// `--package-version` names a package or version that the release does not have.
+    pub fn choose_versions(&mut self, options: &Options, out: &Utf8Path) -> Result<Vec<String>, BuildError> {
+        self.check_versions(options)?;
+        let mut notes = Vec::new();
+        for (name, recipe) in &mut self.packages {
+            let Some(former) = recipe.former.take() else { continue };
+            let built = built_versions(&out.join(&self.name), name.as_str());
+            let present = claim(name.as_str(), &recipe.version, &recipe.sources, options, &built);
+            let claim = claim(name.as_str(), &former.version, &former.sources, options, &built);
+            let Some(claim) = claim.filter(|claim| Some(*claim) >= present) else { continue };
+            let reason = match claim {
+                Claim::Given => "the name of the file of --source shows no version".to_owned(),
+                Claim::InUse if built.contains(&former.version) => format!("{out} has it"),
+                Claim::InUse => "it is locked".to_owned(),
+                Claim::Named => "--source names it".to_owned(),
+                Claim::Chosen => "--package-version names it".to_owned(),
+            };
+            notes.push(format!(
+                "{name} stays at version {}, since {reason}; for that of new clusters: --package-version {name}={}",
+                former.version, recipe.version
+            ));
+            (recipe.version, recipe.sources) = (former.version, former.sources);
+        }
+        Ok(notes)
+    }
+
+    /// The versions that the release has of a package.
+    pub(super) fn versions_of(&self, package: &str) -> Vec<&str> {
+        let Some(recipe) = self.packages.get(package) else { return Vec::new() };
+        let former = recipe.former.iter().map(|former| former.version.as_str());
+        std::iter::once(recipe.version.as_str()).chain(former).collect()
+    }
+
+    fn check_versions(&self, options: &Options) -> Result<(), BuildError> {
+        for (package, version) in &options.versions {
+            self.select(std::slice::from_ref(package))?;
+            let known = self.versions_of(package);
+            if !known.contains(&version.as_str()) {
+                return Err(BuildError::File {
+                    file: format!("--package-version {package}={version}"),
+                    problem: format!(
+                        "release {} has no such version\nGive {}.",
+                        self.name,
+                        known.join(" or ")
+                    ),
+                });
+            }
+        }
+        Ok(())
+    }
+}
+
+/// What speaks for a version, from the weakest to the strongest. On a tie the former version stays.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Claim {
+    /// `--source` gives a file, which may be of any version.
+    Given,
+    /// The lock or the output folder has the version.
+    InUse,
+    /// `--source` gives a file with the version in its name, or a folder with the version's file.
+    Named,
+    /// `--package-version` names it.
+    Chosen,
+}
+
+fn claim(
+    package: &str,
+    version: &str,
+    sources: &BTreeMap<String, Source>,
+    options: &Options,
+    built: &[String],
+) -> Option<Claim> {
+    let given = || sources.iter().filter_map(|(name, source)| Some((options.overrides.get(name)?, source)));
+    let is_named = given().any(|(path, source)| {
+        path.file_name().is_some_and(|name| name.contains(version))
+            || source.file().is_some_and(|file| path.join(file).is_file())
+    });
+    let is_locked = sources.values().any(|source| is_pinned(source, options));
+    let claims = [
+        (Claim::Chosen, options.versions.get(package).is_some_and(|chosen| chosen == version)),
+        (Claim::Named, is_named),
+        (Claim::InUse, is_locked || built.iter().any(|built| built == version)),
+        (Claim::Given, given().next().is_some()),
+    ];
+    claims.into_iter().find_map(|(claim, holds)| holds.then_some(claim))
+}
+
+/// The versions of a package in the folder of a release, for all distributions: one cluster can have several.
+fn built_versions(folder: &Utf8Path, package: &str) -> Vec<String> {
+    let distros = folder.read_dir_utf8().into_iter().flatten().flatten();
+    let sets =
+        distros.filter_map(|distro| PackageSet::open(&distro.path().join(std::env::consts::ARCH)).ok());
+    sets.filter_map(|set| Some(set.manifest.builds.get(package)?.version.clone())).collect()
+}

@@ -1,0 +1,82 @@
+//! The release and the packages that `build` and `sources` work on: those named, or those of an inventory.
+
+use std::collections::BTreeSet;
+
+use camino::{Utf8Path, Utf8PathBuf};
+
+use super::{Failure, load};
+use cluster::data::Data;
+use cluster::resolve::Cluster;
+use model::diagnostic::list;
+
+/// A release with some or all of its packages.
+pub(super) struct Selection {
+    /// The release's name.
+    pub(super) release: String,
+    /// The packages; empty for the whole release.
+    pub(super) packages: Vec<String>,
+    /// The folder from which the inventory takes packages.
+    pub(super) repo: Option<Utf8PathBuf>,
+}
+
+impl Selection {
+    /// The selection of a command line.
+    ///
+    /// # Errors
+    /// Exit status 2: the inventory has mistakes, has another release than `release`, or uses none of its packages.
+    pub(super) fn new(
+        data: &Data,
+        inventory: Option<&Utf8Path>,
+        release: Option<&str>,
+        packages: &[String],
+    ) -> Result<Self, Failure> {
+        let Some(path) = inventory else {
+            let release = release.unwrap_or_default().to_owned();
+            return Ok(Self { release, packages: packages.to_vec(), repo: None });
+        };
+        let (inventory, cluster) = load::resolved(data, path)?;
+        let own = inventory.release.value;
+        if let Some(other) = release.filter(|release| *release != own) {
+            return Err(Failure::usage(format!(
+                "{path} has release {own}, and --release names {other}\nLeave --release out."
+            )));
+        }
+        let packages = used(&cluster).map_err(|problem| {
+            Failure::usage(format!(
+                "selecting the packages of {path}: {problem}\n\
+                 Give --release {own} instead of --inventory, and name the packages that you want."
+            ))
+        })?;
+        Ok(Self { release: own, packages, repo: Some(inventory.packages.repo) })
+    }
+}
+
+/// The packages of the release whose RPMs the hosts install.
+fn used(cluster: &Cluster) -> Result<Vec<String>, String> {
+    let (mut used, mut unknown) = (BTreeSet::new(), BTreeSet::new());
+    for role in cluster.hosts.iter().flat_map(|host| cluster.roles_of(host)) {
+        for package in role.all_packages() {
+            let name = cluster.in_place_of(&package.value);
+            if cluster.provided.contains(name) {
+                continue;
+            }
+            if cluster.packages.contains_key(name.as_str()) {
+                used.insert(name.as_str());
+            } else if role.packages.iter().any(|required| required.value == package.value) {
+                // A subpackage, such as `web-devel`, is built with `web`.
+                let is_parent = |known: &&String| name.as_str().starts_with(&format!("{known}-"));
+                match cluster.packages.keys().rfind(is_parent) {
+                    Some(parent) => used.insert(parent.as_str()),
+                    None => unknown.insert(name.as_str()),
+                };
+            }
+        }
+    }
+    if !unknown.is_empty() {
+        return Err(format!("its hosts need {}, which the release does not name", list(&unknown)));
+    }
+    if used.is_empty() {
+        return Err("its hosts use no package of the release".to_owned());
+    }
+    Ok(used.into_iter().map(str::to_owned).collect())
+}
