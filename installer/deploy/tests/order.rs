@@ -13,6 +13,7 @@ use cluster::facts::{Answer, Facts, Listener, Process, UnitFacts, problems};
 use cluster::memory::UPTIME;
 use deploy::event::Outcome;
 use deploy::host::{Cancel, Connect as _, HostError, await_healthy};
+use deploy::mission::Converge;
 use deploy::run::RunError;
 
 /// The hosts on which a unit is restarted, in order.
@@ -536,4 +537,26 @@ fn units_that_need_no_other_host_start_in_the_order_of_the_plan() {
     let started =
         done.begun.iter().filter_map(|step| step.strip_prefix("a: start ")?.strip_suffix(".service"));
     assert_eq!(started.collect::<Vec<_>>(), PACKAGES);
+}
+
+#[test]
+fn a_dry_run_refuses_a_cycle_as_the_run_does() {
+    let (bench, packages, mut hosts) = (Bench::new(), bench::packages(&[(1, 0); 3]), three(&[]));
+    hosts.iter_mut().for_each(|host| host.units[1].needs.push("net-modules".parse().unwrap()));
+    let planned = bench.plan(&hosts, &Converge { repository: Some(&packages.repository) }).unwrap_err();
+    assert!(planned.to_string().contains("wait for each other: set pool to `pool 0` on a"), "{planned}");
+    assert_eq!(bench.try_apply(&hosts, &packages).unwrap_err().to_string(), planned.to_string());
+    assert!(bench.hosts.all().all(|host| host.done.is_empty() && host.receipt.is_none()));
+}
+
+#[test]
+fn a_dry_run_names_the_steps_that_the_run_would_skip() {
+    let (bench, packages) = Bench::settled();
+    bench.hosts.host("c").unreachable = true;
+    let reports =
+        bench.plan(&three(&[(0, 9)]), &Converge { repository: Some(&packages.repository) }).unwrap();
+    let outcomes: Vec<Outcome> = reports.iter().map(|report| report.outcome).collect();
+    assert_eq!(outcomes, [Outcome::Skipped, Outcome::Skipped, Outcome::Unreachable]);
+    let why = reports[0].error.as_deref().unwrap();
+    assert!(why.starts_with("the run cannot restart zookeeper.service: 1 of the 3 zookeeper hosts"), "{why}");
 }

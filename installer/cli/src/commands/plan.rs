@@ -38,11 +38,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     args.mixed.check(&prepared)?;
     let reporter = prepared.reporter(common, "plan")?;
     let mut run = Run::gather(prepared.options(&reporter, None, skip), &prepared.desired)?;
-    let mission = prepared.converge();
-    run.plan(&mission);
-    run.refuse_inputs()?;
     let operator = Terminal { prepared: &prepared, reporter: &reporter, yes: false, saved: None };
-    run.check_before_changes(&mission, &operator)?;
+    run.prepare(&prepared.converge(), &operator)?;
     run.announce();
     operator.show_drafts(&run.plans());
     operator.save_drafts(&run.plans())?;

@@ -11,7 +11,9 @@ impl From<RunError> for Failure {
             RunError::Repository(_) | RunError::NoPackage(_) | RunError::Threads(_) | RunError::Render(_) => {
                 Self::usage(error)
             }
-            RunError::Packages(_) | RunError::ForeignHost(_) => Self::new(Exit::Refused, error),
+            RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Cycle(_) => {
+                Self::new(Exit::Refused, error)
+            }
             RunError::Checks(failed) => refusal(&failed),
             RunError::Locked(_) => Self::new(Exit::Locked, error),
         }

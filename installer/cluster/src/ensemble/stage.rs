@@ -48,7 +48,7 @@ pub enum After {
     Ended(&'static [Move]),
     /// These moves have succeeded.
     Done(&'static [Move], &'static str),
-    /// All steps of their hosts before these moves have succeeded.
+    /// All steps of their hosts before these moves have succeeded. Only the other hosts wait.
     Reached(&'static [Move], &'static str),
     /// The hosts of these moves have got as far as they can without the stage itself.
     Ready(&'static [Move], &'static str),

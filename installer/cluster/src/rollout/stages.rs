@@ -21,7 +21,7 @@ impl Work<'_> {
                 .then(|| (*moves != [Move::HandOver]).then(|| !is_removed_first(unit)))
         });
         for (unit, Stage(moves, after)) in all {
-            let waiting = self.of(unit, moves);
+            let waiting = self.waiting(unit, moves, &after);
             let (nodes, opens) =
                 if waiting.is_empty() { continue } else { self.condition(unit, after, &waiting) };
             if !nodes.is_empty() || matches!(opens, Opens::Never(_) | Opens::Role { .. }) {
@@ -29,6 +29,17 @@ impl Work<'_> {
                 self.graph.hold(&waiting, [gate]);
             }
         }
+    }
+
+    /// The nodes that a stage holds. What a host does on its way to a move cannot wait until that move is reached.
+    fn waiting(&self, unit: &ManagedUnit, moves: &[Move], after: &After) -> Vec<NodeId> {
+        let mut waiting = self.of(unit, moves);
+        if let After::Reached(awaited, _) = after {
+            let host = |id: &NodeId| self.graph.nodes[*id].host;
+            let awaited: BTreeSet<usize> = self.of(unit, awaited).iter().map(host).collect();
+            waiting.retain(|id| !awaited.contains(&host(id)));
+        }
+        waiting
     }
 
     /// The gate for the `waiting` nodes of a unit.

@@ -10,6 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use schedule::{Ended, Schedule};
+pub(crate) use schedule::{Rehearsal, rehearse};
 
 use crate::event::{Event, Events};
 use crate::host::{Cancel, Host, HostError, Progress, Reminder, StepFailed};

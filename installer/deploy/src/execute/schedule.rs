@@ -86,6 +86,29 @@ pub(super) struct Turn {
     pub(super) skip: Vec<(NodeId, String)>,
 }
 
+/// The nodes of a graph that do not run although every step succeeds.
+#[derive(Debug)]
+pub(crate) struct Rehearsal {
+    /// Those that are skipped, with the reason.
+    pub(crate) skipped: Vec<(NodeId, String)>,
+    /// Those that are in a cycle, or behind one.
+    pub(crate) stuck: Vec<NodeId>,
+}
+
+/// Goes through a graph as if every step succeeded.
+pub(crate) fn rehearse(graph: &Graph) -> Rehearsal {
+    let (mut schedule, mut turn) = (Schedule::new(graph), Turn::default());
+    let all = 0..graph.nodes.len();
+    schedule.consider(all.clone().collect(), &mut turn);
+    while let Some(node) = turn.begin.pop() {
+        graph.nodes[node].window.into_iter().for_each(|window| schedule.windows[window].running -= 1);
+        let next = schedule.end(node, Ended::Done);
+        schedule.consider(next, &mut turn);
+    }
+    let stuck = all.filter(|id| !matches!(schedule.nodes[*id].state, State::Over(_)));
+    Rehearsal { skipped: turn.skip, stuck: stuck.collect() }
+}
+
 impl<'g> Schedule<'g> {
     pub(super) fn new(graph: &'g Graph) -> Self {
         let mut nodes = vec![NodeState::default(); graph.nodes.len()];
@@ -110,26 +133,12 @@ impl<'g> Schedule<'g> {
         Self { graph, left: nodes.len(), nodes, gates, windows, running: 0 }
     }
 
-    /// The nodes that can start immediately. With a cycle in the graph all nodes are skipped, so that no host changes.
+    /// The nodes that can start immediately.
     pub(super) fn start(&mut self) -> Turn {
         let mut turn = Turn::default();
-        if !Self::new(self.graph).has_cycle() {
-            self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
-        }
+        self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
         self.end_deadlock(&mut turn);
         turn
-    }
-
-    /// Whether nodes would wait for each other although all succeed.
-    fn has_cycle(mut self) -> bool {
-        let mut turn = Turn::default();
-        self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
-        while let Some(node) = turn.begin.pop() {
-            self.graph.nodes[node].window.into_iter().for_each(|window| self.windows[window].running -= 1);
-            let next = self.end(node, Ended::Done);
-            self.consider(next, &mut turn);
-        }
-        !self.finished()
     }
 
     /// Records the result of a running node and returns the consequences.
@@ -421,11 +430,7 @@ mod tests {
 
         nodes.push(node(None, vec![], None));
         let graph = Graph { nodes, ..graph };
-        let mut schedule = Schedule::new(&graph);
-        let Turn { begin, skip } = schedule.start();
-        assert_eq!((begin.len(), skip.len()), (0, 3), "not even the node outside the cycle runs");
-        assert!(skip[2].1.contains("wait for each other"));
-        assert!(schedule.finished());
+        assert_eq!(rehearse(&graph).stuck, [0, 1]);
     }
 
     #[test]

@@ -48,7 +48,7 @@ impl Run<'_> {
     ///
     /// # Errors
     /// A check failed, or no host remains.
-    pub fn check_before_changes<O: Operator>(
+    pub(super) fn check_before_changes<O: Operator>(
         &mut self,
         mission: &dyn Mission,
         operator: &O,

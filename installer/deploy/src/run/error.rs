@@ -23,6 +23,13 @@ pub enum RunError {
     /// Checks failed.
     #[error("checks failed, and nothing was changed")]
     Checks(Vec<Finding>),
+    /// The order of the plans has a cycle, in or behind which these steps are.
+    #[error(
+        "the plan cannot be executed, because its steps wait for each other: {0}\n\
+         This is a defect of the tool: please report it with the inventory. If the inventory has several changes, separate \
+         runs may avoid it."
+    )]
+    Cycle(String),
     /// Hosts belong to another cluster, or were installed under another name.
     #[error("{0}\nNothing was changed.")]
     ForeignHost(String),

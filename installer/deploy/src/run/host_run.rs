@@ -47,6 +47,8 @@ pub struct HostRun<'a> {
     pub(super) earlier: usize,
     /// Its steps, if they wait for the next plan of the run.
     pub(super) deferred: Option<HostPlan>,
+    /// Why its plan will not be completed, even if no step fails.
+    pub(super) stops_early: Option<String>,
 }
 
 /// A connected host.

@@ -8,6 +8,7 @@ mod error;
 mod gather;
 mod host_run;
 mod later;
+mod order;
 mod verify;
 
 pub use agree::{Operator, Stopped};
@@ -29,7 +30,6 @@ use cluster::ensemble::{Peers, Round};
 use cluster::plan::{self, HostPlan, PlanError};
 use cluster::repository::VerifiedPackages;
 use cluster::resolve::{Cluster, Ensembles};
-use cluster::rollout::PlannedHost;
 use model::diagnostic::Mistakes;
 
 /// Renders hosts with the members of a round.
@@ -97,11 +97,7 @@ impl<'a> Run<'a> {
     ) -> Result<(), Stopped<O::Refusal>> {
         let mut is_agreed = false;
         loop {
-            self.gather_for_mission(mission)?;
-            self.plan(mission);
-            self.refuse_inputs()?;
-            self.check_before_changes(mission, operator)?;
-            self.verify_packages(mission.takes_uploaded())?;
+            self.prepare(mission, operator)?;
             if !self.options.cancel.is_cancelled() {
                 if std::mem::replace(&mut is_agreed, true) {
                     self.announce();
@@ -122,24 +118,43 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// The phases before the operator's consent. A dry run ends after them, so every refusal belongs here.
+    ///
+    /// # Errors
+    /// The plans must not be executed.
+    pub fn prepare(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
+        self.gather_for_mission(mission)?;
+        self.plan(mission);
+        self.refuse_inputs()?;
+        self.check_before_changes(mission, operator)?;
+        self.verify_packages(mission.takes_uploaded())?;
+        self.rehearse(mission)
+    }
+
     /// Prepares the next plan if more members of an ensemble can join or leave now.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
-        let waiting = self.round.waiting();
-        let members_wait =
-            !waiting.is_empty() && mission.checked() == Checked::All && !self.options.cancel.is_cancelled();
+        let members_wait = !self.round.waiting().is_empty()
+            && mission.checked() == Checked::All
+            && !self.options.cancel.is_cancelled();
         if !members_wait || self.hosts.iter().any(HostRun::is_incomplete) {
             return Ok(false);
         }
         if self.rounds_left == 0 || self.hosts.iter().all(|host| !host.is_busy()) {
-            // Others have the reason in their reports.
-            let waits = |host: &&mut HostRun<'_>| host.steps().is_some() && waiting.contains(host.name());
-            self.hosts.iter_mut().filter(waits).for_each(HostRun::keeps_waiting);
+            self.report_waiting();
             return Ok(false);
         }
         self.rounds_left -= 1;
         self.hosts.iter_mut().for_each(HostRun::begin_again);
         self.learn()?;
         Ok(true)
+    }
+
+    /// Reports the hosts that wait for a round which does not come.
+    fn report_waiting(&mut self) {
+        let waiting = self.round.waiting();
+        // Others have the reason in their reports.
+        let waits = |host: &&mut HostRun<'_>| host.steps().is_some() && waiting.contains(host.name());
+        self.hosts.iter_mut().filter(waits).for_each(HostRun::keeps_waiting);
     }
 
     /// The event channel.
@@ -191,8 +206,7 @@ impl<'a> Run<'a> {
 
     /// Executes all plans in the mission's order.
     fn execute(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
-        let members: Vec<PlannedHost<'_>> = self.hosts.iter().map(HostRun::planned).collect();
-        let graph = mission.order(&members, self.options.cluster.rollout);
+        let graph = self.graph(mission);
         let busy = self.hosts.iter().filter(|host| host.is_busy()).count();
         if busy > 0 {
             self.options.events.send(Event::Phase { phase: Phase::Execute, hosts: busy });
@@ -218,12 +232,18 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Reports the pending changes, for a run that ends after planning.
+    /// Reports the pending changes, and the hosts that could not get all of theirs, for a run that ends after planning.
     pub fn report_pending(&mut self) {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
             let changes = host.drift().and_then(Result::ok).map_or(0, HostPlan::changes);
-            let outcome = if changes > 0 { Outcome::Changed } else { Outcome::Unchanged };
-            host.report(outcome, changes, None);
+            match host.stops_early.take() {
+                Some(why) => host.report(Outcome::Skipped, changes, Some(why)),
+                None if changes > 0 => host.report(Outcome::Changed, changes, None),
+                None => host.report(Outcome::Unchanged, 0, None),
+            }
+        }
+        if self.hosts.iter().all(|host| !host.is_busy()) {
+            self.report_waiting();
         }
     }
 

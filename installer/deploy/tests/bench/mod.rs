@@ -204,6 +204,21 @@ impl Bench {
         }
     }
 
+    /// The reports of a dry run.
+    pub(crate) fn plan(
+        &self,
+        desired: &[DesiredHost],
+        mission: &dyn Mission,
+    ) -> Result<Vec<HostReport>, RunError> {
+        let cancel = Cancel::default();
+        let options = self.options(&self.hosts, "plan", &cancel, Events::channel().0);
+        let desired: Vec<Arc<DesiredHost>> = desired.iter().cloned().map(Arc::new).collect();
+        let mut run = Run::gather(options, &desired)?;
+        run.prepare(mission, &Agreeing { interrupts: None })?;
+        run.report_pending();
+        Ok(run.reports())
+    }
+
     /// The failed checks of a verification.
     pub(crate) fn verify(&self, desired: &[DesiredHost], packages: &Packages) -> Vec<Finding> {
         let cancel = Cancel::default();

@@ -23,15 +23,22 @@ use deploy::run::{Operator, Render, Run, RunError, RunOptions, Stopped};
 use model::{Digest, HostName, HostPath, UnitName};
 use transport::TransportError;
 
-use crate::common;
 use crate::models::Place;
 use crate::world::{Course, place_of};
 
 /// The checks that are about members.
 const CHECKS: [&str; 5] = ["membership", "left-members", "quorum", "spare-members", "remaining-hosts"];
 
-/// The files that name members. Runs are faster without the others, and without packages.
-const FILES: [&str; 5] = ["/zoo.cfg", "/myid", "/etcd.conf", "/quorum", "/mesos/zk"];
+/// The files that name members.
+const FILES: [&str; 6] = ["/zoo.cfg", "/myid", "/etcd.conf", "/quorum", "/mesos/zk", "/mesos/zk-masters"];
+
+/// The files that hosts get. They get no packages, which no change of members touches.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Files {
+    All,
+    /// Only [`FILES`]: the models read no others, and thousands of runs are faster without them.
+    OfMembers,
+}
 
 /// An inventory, ready to be applied.
 pub(crate) struct Inventory {
@@ -48,10 +55,13 @@ pub(crate) struct Applied {
     pub(crate) errors: Vec<String>,
     /// The warnings and the plans.
     pub(crate) shown: String,
+    /// The steps in the order of their start: `m1: restart etcd.service`.
+    pub(crate) begun: Vec<String>,
 }
 
-fn reduced(mut host: DesiredHost) -> Arc<DesiredHost> {
-    let is_kept = |path: &HostPath| FILES.iter().any(|end| path.as_str().ends_with(end));
+fn reduced(mut host: DesiredHost, files: Files) -> Arc<DesiredHost> {
+    let is_kept =
+        |path: &HostPath| files == Files::All || FILES.iter().any(|end| path.as_str().ends_with(end));
     host.files.retain(|path, _| is_kept(path));
     for unit in &mut host.units {
         unit.reads.retain(is_kept);
@@ -62,16 +72,18 @@ fn reduced(mut host: DesiredHost) -> Arc<DesiredHost> {
 }
 
 impl Inventory {
-    pub(crate) fn new(text: &str, skipped: &[&str]) -> Self {
-        let (cluster, mistakes) = common::resolve(text, &Data::built_in());
-        assert!(mistakes.is_empty(), "{mistakes}");
+    pub(crate) fn new(cluster: Cluster, skipped: &[&str], files: Files) -> Self {
         static TEMPLATES: OnceLock<Templates> = OnceLock::new();
         let templates = TEMPLATES.get_or_init(|| Templates::load(&Data::built_in(), &cluster.roles).unwrap());
         // Hundreds of runs render the same few lists of members.
         let known: Mutex<BTreeMap<String, Vec<Arc<DesiredHost>>>> = Mutex::default();
         let render: Box<Render> = Box::new(move |cluster, round| {
             let render = || {
-                render::render_round(cluster, round, templates).unwrap().into_iter().map(reduced).collect()
+                render::render_round(cluster, round, templates)
+                    .unwrap()
+                    .into_iter()
+                    .map(|host| reduced(host, files))
+                    .collect()
             };
             Ok(known.lock().unwrap().entry(format!("{round:?}")).or_insert_with(render).clone())
         });
@@ -102,10 +114,11 @@ impl Inventory {
                 reports.filter_map(|report| Some(format!("{}: {}", report.name, report.error?))).collect()
             }
             Err(Stopped::Refused(RunError::Checks(findings))) => findings.iter().map(refusal).collect(),
+            Err(Stopped::Refused(error @ RunError::Cycle(_))) => vec![error.to_string()],
             Err(Stopped::Refused(error)) => panic!("{error}"),
         };
         drop(run);
-        let mut shown = String::new();
+        let (mut shown, mut begun) = (String::new(), Vec::new());
         for message in messages.try_iter() {
             let Message::Event(event) = message else { continue };
             match *event {
@@ -115,10 +128,11 @@ impl Inventory {
                 Event::Plan { plan } => plan.steps.iter().for_each(|step| {
                     writeln!(shown, "plan of {}: {} ({})", plan.host, step.action, step.reason).unwrap();
                 }),
+                Event::StepStarted { host, step, .. } => begun.push(format!("{host}: {}", step.action)),
                 _ => {}
             }
         }
-        Applied { course: hosts.0.into_inner().unwrap(), errors, shown }
+        Applied { course: hosts.0.into_inner().unwrap(), errors, shown, begun }
     }
 }
 

@@ -21,14 +21,17 @@ mod engine;
 mod etcd;
 mod masters;
 mod models;
+mod site;
+mod whole;
 mod world;
 mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use engine::{Applied, Inventory};
+use engine::{Applied, Files, Inventory};
 use models::Place;
+use site::Site;
 use world::{Course, Fault, Moment, World};
 
 /// A change of the inventory, by the numbers of its hosts.
@@ -78,19 +81,14 @@ const LIMITS: [[&str; 4]; 5] = [
     ["zookeeper", "five to three", "m5 loses its data", "takes the quorum away"],
 ];
 
-fn inventory(roles: &[&str], members: &[usize], leaving: &[usize], change: Change) -> Inventory {
-    let mut text = "cluster = { name = \"t\", release = \"lab\", containerizers = [\"mesos\"] }\n".to_owned();
-    if roles == ["mesos-master"] {
-        text += "external.zookeeper.servers = [\"zk.example.org:2181\"]\n";
-    }
+/// The inventory of `init` with only these roles. Agents and Marathon have no models, so only [`whole`] has them.
+fn inventory(site: &Site, roles: &[&str], members: &[usize], leaving: &[usize], change: Change) -> Inventory {
     // Only an installed host tells a cluster whose single member is unreachable from a new one. An agent would be one.
     let bystander = (change.before.len() == 1).then_some(&5);
-    for number in members.iter().chain(leaving).chain(bystander).collect::<BTreeSet<_>>() {
-        let roles = if members.contains(number) { roles } else { &[] };
-        writeln!(text, "[[hosts]]\nname = \"m{number}\"\naddress = \"10.0.0.{number}\"\nroles = {roles:?}")
-            .unwrap();
-    }
-    Inventory::new(&text, change.skip)
+    let numbers: BTreeSet<&usize> = members.iter().chain(leaving).chain(bystander).collect();
+    let host = |number: &usize| (*number, if members.contains(number) { roles } else { &[] });
+    let hosts: Vec<_> = numbers.into_iter().map(host).collect();
+    Inventory::new(site.cluster(&hosts), change.skip, Files::OfMembers)
 }
 
 /// One change of the ensembles of some roles.
@@ -113,7 +111,9 @@ struct Simulation {
 
 impl Simulation {
     fn new(roles: &'static [&'static str], change: Change) -> Self {
-        let installed = inventory(roles, change.before, &[], change).apply(Course::new(World::new(), None));
+        let site = Site::new();
+        let installed =
+            inventory(&site, roles, change.before, &[], change).apply(Course::new(World::new(), None));
         assert_eq!([installed.errors, installed.course.violations].concat(), [""; 0]);
         let is_gone = |number: &&usize| !change.after.contains(number) && !change.leaving.contains(number);
         let start = |leader: &usize| {
@@ -122,7 +122,7 @@ impl Simulation {
             course.world
         };
         let starts = change.before.iter().filter(|number| !is_gone(number)).map(start).collect();
-        let inventory = inventory(roles, change.after, change.leaving, change);
+        let inventory = inventory(&site, roles, change.after, change.leaving, change);
         let (seen, unfinished, violations, limits, log) = Default::default();
         Self { roles, change, inventory, starts, seen, unfinished, violations, limits, log }
     }
@@ -133,7 +133,7 @@ impl Simulation {
         let has_lost_leaver =
             self.change.before.iter().any(|it| is_lost(it) && !self.change.after.contains(it));
         let applied = self.inventory.apply(course);
-        let Applied { course, errors, shown } = &applied;
+        let Applied { course, errors, shown, .. } = &applied;
         writeln!(history, "apply: {}", course.trace.join("; ")).unwrap();
         writeln!(self.log, "{history}{shown}{}\n", errors.join("\n")).unwrap();
         let has_single = self.change.before.len() == 1 || self.change.after.len() == 1;
@@ -238,7 +238,8 @@ impl Simulation {
     fn without_faults(&mut self) -> String {
         let mut text = format!("# {}\n\n", self.change.name);
         for (turn, start) in self.starts.clone().into_iter().enumerate() {
-            let Applied { course, errors, shown } = self.apply(Course::new(start, None), &mut String::new());
+            let Applied { course, errors, shown, .. } =
+                self.apply(Course::new(start, None), &mut String::new());
             assert!(errors.is_empty() && self.is_complete(&course.world), "{errors:?} {:#?}", course.trace);
             for (start, world) in course.unsettled.iter().enumerate() {
                 let history = format!(

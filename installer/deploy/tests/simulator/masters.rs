@@ -65,7 +65,7 @@ impl Model for Masters {
         }
     }
 
-    /// The only setting gives up the registry of a single master.
+    /// The setting `mesos-registry` gives up the registry of a single master.
     fn set(
         &self,
         all: &mut Ensemble,

@@ -8,7 +8,7 @@ use cluster::memory::MemoryHost;
 pub(crate) type Place = usize;
 
 /// The number of hosts. An inventory may have fewer.
-pub(crate) const HOSTS: usize = 5;
+pub(crate) const HOSTS: usize = 7;
 
 /// The data of a server. Elections prefer the later variants.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

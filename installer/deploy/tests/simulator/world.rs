@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 
 use cluster::desired::{HealthCheck, ManagedUnit, Probe};
-use cluster::facts::{Answer, Facts, FactsQuery, problems};
+use cluster::facts::{Answer, Facts, FactsQuery, SettingFacts, problems};
 use cluster::memory::MemoryHost;
 use cluster::plan::Action;
 
@@ -60,8 +60,16 @@ pub(crate) struct Course {
     pub(crate) elections: Vec<&'static str>,
 }
 
+/// The settings that change the members or their data. The others are only stored.
+const OF_MEMBERS: [&str; 3] = ["etcd-address", "etcd-members", "mesos-registry"];
+
+/// The place of a unit's model. A unit without one is healthy whenever it runs.
+fn model_of(unit: &str) -> Option<usize> {
+    MODELS.iter().position(|model| unit.strip_suffix(".service") == Some(model.role()))
+}
+
 fn service_of(unit: &str) -> usize {
-    MODELS.iter().position(|model| unit.strip_suffix(".service") == Some(model.role())).unwrap()
+    model_of(unit).unwrap()
 }
 
 pub(crate) fn place_of(address: IpAddr) -> Place {
@@ -126,7 +134,11 @@ impl World {
     }
 
     fn probe(&self, HealthCheck { address, port, probe }: &HealthCheck) -> Answer {
-        let head = if matches!(probe, Probe::Http { .. }) { "HTTP/1.0 200 OK\r\n\r\n" } else { "" };
+        let head = if matches!(probe, Probe::Http { .. } | Probe::Https { .. }) {
+            "HTTP/1.0 200 OK\r\n\r\n"
+        } else {
+            ""
+        };
         let answer = self.answer(place_of(*address), *port);
         answer.map_or(Answer::Nothing, |text| Answer::Bytes(format!("{head}{text}").into_bytes()))
     }
@@ -134,7 +146,15 @@ impl World {
     pub(crate) fn facts(&self, at: Place, query: &FactsQuery) -> Facts {
         let host = &self.hosts[at];
         let mut facts = host.facts(query);
-        facts.answers = query.probes.iter().map(|check| self.probe(check)).collect();
+        for (check, answer) in query.probes.iter().zip(&mut facts.answers) {
+            if PORTS.contains(&check.port) {
+                *answer = self.probe(check);
+            }
+        }
+        if let Some(users) = facts.settings.get_mut("etcd-users").filter(|_| !self.serves(at, "etcd.service"))
+        {
+            *users = SettingFacts::Unreadable(7);
+        }
         for fact in &query.facts {
             let value = match fact.name.as_str() {
                 "mesos_master_kept" => Some("nothing".to_owned()),
@@ -151,11 +171,15 @@ impl World {
         facts
     }
 
+    fn serves(&self, at: Place, unit: &str) -> bool {
+        self.ensembles[service_of(unit)].servers[at].leader.is_some()
+    }
+
     /// The result of a wait. Everything that can happen without another step has happened.
     fn await_healthy(&self, at: Place, unit: &ManagedUnit) -> Result<(), String> {
         let answers = unit.health.iter().map(|check| self.probe(check)).collect();
         let facts = Facts { units: self.hosts[at].units.clone(), answers, ..Facts::of_bare_host() };
-        let has_leader = self.ensembles[service_of(unit.name.as_str())].servers[at].leader.is_some();
+        let has_leader = self.serves(at, unit.name.as_str());
         match problems(std::slice::from_ref(unit), &facts).remove(0).1 {
             None if unit.rejoined.is_some() && !has_leader => Err("it follows no leader".to_owned()),
             problem => problem.map_or(Ok(()), Err),
@@ -236,7 +260,11 @@ impl Course {
                 return Err("the connection was lost".to_owned());
             }
         }
-        if let Some(others) = action.waits_for().unwrap() {
+        let unit = if let Action::Stop(stop) = action { Some(&stop.unit) } else { action.starts_unit() };
+        if unit.is_some_and(|unit| model_of(unit.as_str()).is_none()) {
+            return action.kind().in_memory(self.world.host(at)).map_err(|error| error.to_string());
+        }
+        if let Some(others) = action.waits_for().unwrap().filter(|it| model_of(it.name.as_str()).is_some()) {
             self.world.await_healthy(at, others)?;
         }
         let (unit, first) = match action {
@@ -257,7 +285,12 @@ impl Course {
                     action.kind().in_memory(host).map_err(|error| error.to_string())
                 });
             }
-            Action::Set(set) if !set.setting.as_str().ends_with("-backup") => {
+            Action::Set(set)
+                if set.setting.as_str() == "etcd-users" && !self.world.serves(at, "etcd.service") =>
+            {
+                return Err("etcdserver: no leader".to_owned());
+            }
+            Action::Set(set) if OF_MEMBERS.contains(&set.setting.as_str()) => {
                 return self.change(
                     at,
                     set.unit.as_str(),

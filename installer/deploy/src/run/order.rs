@@ -1,0 +1,45 @@
+//! The order of the plans across hosts, and what it shows before any change.
+
+use std::collections::BTreeMap;
+
+use model::diagnostic::few;
+
+use super::{HostRun, Run, RunError};
+use crate::execute::{Rehearsal, rehearse};
+use crate::mission::Mission;
+use cluster::rollout::{Graph, Node, PlannedHost};
+
+impl Run<'_> {
+    /// The plans of all hosts in the mission's order.
+    pub(super) fn graph(&self, mission: &dyn Mission) -> Graph {
+        let hosts: Vec<PlannedHost<'_>> = self.hosts.iter().map(HostRun::planned).collect();
+        mission.order(&hosts, self.options.cluster.rollout)
+    }
+
+    /// Goes through the plans without executing them, and notes for each host where it would stop although no step fails.
+    ///
+    /// # Errors
+    /// Steps wait for each other.
+    pub(super) fn rehearse(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
+        let graph = self.graph(mission);
+        let Rehearsal { skipped, stuck } = rehearse(&graph);
+        if !stuck.is_empty() {
+            let first_of_hosts: BTreeMap<usize, &Node> =
+                stuck.iter().rev().map(|id| (graph.nodes[*id].host, &graph.nodes[*id])).collect();
+            let step = |node: &Node| format!("{} on {}", self.first_step(node), self.hosts[node.host].name());
+            return Err(RunError::Cycle(few(first_of_hosts.into_values().map(step))));
+        }
+        self.hosts.iter_mut().for_each(|host| host.stops_early = None);
+        for (id, why) in skipped {
+            let node = &graph.nodes[id];
+            let text = format!("the run cannot {}: {why}", self.first_step(node));
+            self.hosts[node.host].stops_early.get_or_insert(text);
+        }
+        Ok(())
+    }
+
+    fn first_step(&self, node: &Node) -> String {
+        let step = self.hosts[node.host].steps().zip(node.steps.first());
+        step.map(|(plan, index)| plan.steps[*index].action.to_string()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,67 @@
+//! The operator's folder: the inventory that `init` prints, with its secrets and certificates.
+
+use std::fmt::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
+
+use camino::Utf8PathBuf;
+use cluster::data::Data;
+use cluster::inventory::{Inventory, PathBase};
+use cluster::resolve::Cluster;
+use cluster::roles::VarKind;
+use cluster::secrets;
+use cluster::tls::{self, Access};
+use model::diagnostic::Source;
+
+use crate::common;
+
+/// A test of `init` compares this file with its output.
+const INIT: &str = include_str!("../../../../inventory.example.toml");
+
+pub(crate) struct Site(tempfile::TempDir);
+
+impl Site {
+    pub(crate) fn new() -> Self {
+        Self(tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir().unwrap())
+    }
+
+    /// The cluster of `init`'s inventory with other hosts, given by their numbers and roles.
+    pub(crate) fn cluster(&self, hosts: &[(usize, &[&str])]) -> Cluster {
+        let has = |role: &str| hosts.iter().any(|(_, roles)| roles.contains(&role));
+        let mut text = INIT.split_once("\n[[hosts]]").unwrap().0.to_owned();
+        if !has("master") {
+            // The variable of a role that no host has would be a mistake.
+            text = text.replace("\nmarathon_options", "\n# marathon_options");
+        }
+        if has("mesos-master") && !has("zookeeper") {
+            text += "[external.zookeeper]\nservers = [\"zk.example.org:2181\"]\n";
+        }
+        for (number, roles) in hosts {
+            writeln!(
+                text,
+                "[[hosts]]\nname = \"m{number}\"\naddress = \"10.0.0.{number}\"\nroles = {roles:?}"
+            )
+            .unwrap();
+        }
+        let (mut cluster, mistakes) = common::resolve(&text, &Data::built_in());
+        assert!(mistakes.is_empty(), "{mistakes}");
+        let folder = Utf8PathBuf::from_path_buf(self.0.path().to_owned()).unwrap();
+        let inventory =
+            Inventory::parse(&Source::new("inventory.toml", text), &PathBase { folder, home: None }).unwrap();
+
+        // The secrets are fixed, because the snapshots have their fingerprints.
+        let names = cluster.roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
+        let lines: Vec<String> = names.map(|(name, _)| format!("{name} = \"simulated-{name}\"\n")).collect();
+        let file = inventory.access.secrets.as_ref().unwrap();
+        fs_err::write(file, lines.concat()).unwrap();
+        fs_err::set_permissions(file, std::fs::Permissions::from_mode(0o600)).unwrap();
+        secrets::load(&inventory, &mut cluster, Access::Issue).unwrap();
+
+        let mistakes = tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now()).unwrap();
+        assert!(
+            mistakes.is_empty() && cluster.hosts.iter().all(|host| host.credentials.is_some()),
+            "{mistakes}"
+        );
+        cluster.drafts.save().unwrap();
+        cluster
+    }
+}

@@ -1,0 +1,77 @@
+//! Whole masters, with agents that run tasks and with all files. There are no faults here: such runs are too slow for hundreds of
+//! them, and only the ensembles have models.
+
+use crate::engine::{Applied, Files, Inventory};
+use crate::site::Site;
+use crate::world::{Course, World};
+
+const MASTER: &[&str] = &["master"];
+const AGENT: &[&str] = &["agent"];
+const NONE: &[&str] = &[];
+
+/// A cluster that goes from one inventory to the next.
+struct Life {
+    site: Site,
+    world: World,
+}
+
+impl Life {
+    /// Installs hosts with these roles, and launches a task of each containerizer on the agents.
+    fn new(roles: &[&[&str]]) -> Self {
+        let mut life = Self { site: Site::new(), world: World::new() };
+        life.apply(roles);
+        for at in (0..roles.len()).filter(|at| roles[*at].contains(&"agent")) {
+            let host = life.world.host(at);
+            host.tasks = vec!["plain.1".to_owned(), "docker.1".to_owned()];
+            host.task_units =
+                Some(["mesos-slave.service", "docker.service"].map(|unit| unit.parse().unwrap()));
+        }
+        life
+    }
+
+    /// Gives the hosts these roles. The run must succeed, end no task, and leave nothing for the next one.
+    fn apply(&mut self, roles: &[&[&str]]) -> Vec<String> {
+        let hosts: Vec<(usize, &[&str])> = (1..).zip(roles.iter().copied()).collect();
+        let inventory = Inventory::new(self.site.cluster(&hosts), &[], Files::All);
+        let Applied { course, errors, shown, begun } = inventory.apply(Course::new(self.world.clone(), None));
+        assert_eq!([errors, course.violations].concat(), [""; 0], "{roles:?}\n{shown}");
+        let again = inventory.apply(Course::new(course.world, None));
+        assert_eq!([again.errors, again.begun].concat(), [""; 0], "{roles:?}");
+        self.world = again.course.world;
+        let masters: Vec<usize> = (0..roles.len()).filter(|at| roles[*at].contains(&"master")).collect();
+        assert_eq!(self.world.members().flatten().collect::<Vec<_>>(), vec![masters; 6]);
+        assert!((0..roles.len()).all(|at| self.world.host(at).lost.is_empty()), "{begun:#?}");
+        begun
+    }
+}
+
+/// Asserts that steps with these beginnings were taken in this order.
+#[track_caller]
+fn assert_order(begun: &[String], steps: &[&str]) {
+    let place = |step: &&str| begun.iter().position(|begun| begun.starts_with(step));
+    let places: Vec<Option<usize>> = steps.iter().map(place).collect();
+    assert!(places[0].is_some() && places.is_sorted(), "{places:?} in {begun:#?}");
+}
+
+#[test]
+fn masters_grow_and_shrink_beside_agents() {
+    let mut life = Life::new(&[AGENT, AGENT, MASTER]);
+    let begun = life.apply(&[AGENT, AGENT, MASTER, MASTER, MASTER]);
+    assert_order(
+        &begun,
+        &["m5: set mesos-zookeeper-password", "m3: set mesos-registry", "m5: start mesos-master"],
+    );
+    life.apply(&[AGENT, AGENT, MASTER, MASTER, MASTER, MASTER, MASTER]);
+    life.apply(&[AGENT, AGENT, MASTER, MASTER, MASTER, NONE, NONE]);
+    life.apply(&[AGENT, AGENT, MASTER, NONE, NONE]);
+}
+
+#[test]
+fn masters_that_are_agents_too_grow_and_shrink() {
+    const BOTH: &[&str] = &["master", "agent"];
+    let mut life = Life::new(&[BOTH, AGENT]);
+    life.apply(&[BOTH; 3]);
+    life.apply(&[BOTH; 5]);
+    life.apply(&[BOTH, BOTH, BOTH, AGENT, NONE]);
+    life.apply(&[BOTH, NONE, AGENT, AGENT]);
+}
