@@ -9,7 +9,6 @@ on:
 
 permissions:
   contents: read
-  pull-requests: write
 
 # A newer push to the same branch makes an older build pointless.
 concurrency:
@@ -18,8 +17,8 @@ concurrency:
 
 env:
   RELEASE: "0.28"
-  # What comes from git and so needs no lock; none for the whole release. net-modules has no licence under which its
-  # packages could be published.
+  # Only the sources of these packages are fetched. Mesos comes from git and needs no lock. For all that a cluster uses,
+  # write `--inventory inventory.toml` and commit sources.lock; but net-modules has no licence that lets you publish it.
   PACKAGES: mesos
 
 jobs:
@@ -36,7 +35,8 @@ jobs:
       - name: Install what the builds need beside the container
         run: |
           sudo apt-get update
-          sudo apt-get install --yes --no-install-recommends rpm rpm2cpio cpio createrepo-c rpmlint podman gnupg jq
+          sudo apt-get install --yes --no-install-recommends rpm rpm2cpio cpio createrepo-c rpmlint git skopeo gnupg jq \
+            podman slirp4netns uidmap
 
       - name: Keep sources, compiled objects and packages for the next run
         uses: actions/cache@v4
@@ -51,6 +51,9 @@ jobs:
 
       - name: Install the tool
         run: cargo install --locked --path installer/cli
+
+      - name: Check the machine
+        run: calico-mesos-install build --check --release "$RELEASE" --distro "${{ matrix.distro }}" --backend container $PACKAGES
 
       - name: Import the signing key
         # Pull requests from forks have no secrets, and build packages without signatures.
@@ -89,16 +92,45 @@ jobs:
             build.jsonl
           include-hidden-files: false
 
+      - name: Write the report
+        if: always()
+        run: |
+          report="report-${{ matrix.distro }}.md"
+          echo "### Release $RELEASE for ${{ matrix.distro }}: ${{ job.status }}" >"$report"
+          touch build.jsonl
+          jq --raw-output '
+            if .type == "package-built" then "- built `\(.rpms | join("`, `"))` in \(.duration_ms / 1000 | floor) s"
+            elif .type == "package-unchanged" then "- unchanged \(.package)"
+            elif .type == "package-failed" then "- **failed** \(.package)\n```\n\(.error[-3000:])\n```"
+            elif .type == "error" then "- **error**\n```\n\(.message[:3000])\n```"
+            elif .type == "summary" then "- rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
+            else empty end' build.jsonl >>"$report"
+
+      - name: Upload the report
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: report-${{ matrix.distro }}
+          path: report-${{ matrix.distro }}.md
+
+  # One comment for all distributions, since `--edit-last` replaces that of any other job.
+  comment:
+    needs: packages
+    if: ${{ !cancelled() && github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository }}
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      pull-requests: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: report-*
+          merge-multiple: true
+
       - name: Comment on the pull request
-        if: always() && github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
         run: |
-          {
-            echo "### Packages of release $RELEASE for ${{ matrix.distro }}"
-            jq --raw-output 'select(.type == "package-built") | "- built `\(.rpms | join("`, `"))` in \(.duration_ms / 1000 | floor) s"' build.jsonl
-            jq --raw-output 'select(.type == "package-unchanged") | "- unchanged \(.package)"' build.jsonl
-            jq --raw-output 'select(.type == "package-failed") | "- **failed** \(.package)\n```\n\(.error)\n```"' build.jsonl
-            jq --raw-output 'select(.type == "summary") | "rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"' build.jsonl
-          } >comment.md
+          cat report-*.md >comment.md
           gh pr comment "${{ github.event.pull_request.number }}" --body-file comment.md --edit-last --create-if-none

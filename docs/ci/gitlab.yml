@@ -1,10 +1,17 @@
 # Builds the RPMs in GitLab. Copy it to .gitlab-ci.yml; docs/ci.md explains it.
 stages: [packages, report]
 
+# Without these rules, pipelines of merge requests would lack `packages`, which `comment` needs.
+workflow:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_COMMIT_TAG
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+
 variables:
   RELEASE: "0.28"
-  # What comes from git and so needs no lock; none for the whole release. net-modules has no licence under which its
-  # packages could be published.
+  # Only the sources of these packages are fetched. Mesos comes from git and needs no lock. For all that a cluster uses,
+  # write `--inventory inventory.toml` and commit sources.lock; but net-modules has no licence that lets you publish it.
   PACKAGES: mesos
   # Inside the project, so that the cache can hold them.
   CARGO_HOME: $CI_PROJECT_DIR/.cargo
@@ -24,7 +31,8 @@ packages:
     paths: [.cargo/registry, .sources, target, dist]
   before_script:
     - apt-get update
-    - apt-get install --yes --no-install-recommends $(grep -v '^#' scripts/debian-packages.txt) jq podman
+    - apt-get install --yes --no-install-recommends rpm rpm2cpio cpio createrepo-c rpmlint git skopeo gnupg jq
+    - apt-get install --yes podman iptables
     - cargo install --locked --path installer/cli
     - export PATH="$CARGO_HOME/bin:$PATH"
     # A variable of type "File", protected: merge requests from forks do not have it, and build without signatures.
@@ -35,6 +43,7 @@ packages:
       fi
   script:
     - set -o pipefail
+    - calico-mesos-install build --check --release "$RELEASE" --distro "$DISTRO" --backend container $PACKAGES
     - |
       if [ -n "${SIGNING_KEY_FILE:-}" ]; then
         calico-mesos-install build --release "$RELEASE" --distro "$DISTRO" --backend container --out dist \
@@ -43,10 +52,23 @@ packages:
         calico-mesos-install build --release "$RELEASE" --distro "$DISTRO" --backend container --out dist-unsigned \
           --junit junit.xml --json $PACKAGES | tee build.jsonl
       fi
+  # Artifacts of parallel jobs replace each other unless their names differ.
+  after_script:
+    - |
+      report="report-$DISTRO.md"
+      echo "### Release $RELEASE for $DISTRO: $CI_JOB_STATUS" >"$report"
+      touch build.jsonl
+      jq --raw-output '
+        if .type == "package-built" then "- built `\(.rpms | join("`, `"))` in \(.duration_ms / 1000 | floor) s"
+        elif .type == "package-unchanged" then "- unchanged \(.package)"
+        elif .type == "package-failed" then "- **failed** \(.package)\n```\n\(.error[-3000:])\n```"
+        elif .type == "error" then "- **error**\n```\n\(.message[:3000])\n```"
+        elif .type == "summary" then "- rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
+        else empty end' build.jsonl >>"$report"
   artifacts:
     when: always
     expire_in: 2 weeks
-    paths: [dist, dist-unsigned, build.jsonl]
+    paths: [dist, dist-unsigned, build.jsonl, report-$DISTRO.md]
     reports:
       junit: junit.xml
 
@@ -59,13 +81,8 @@ comment:
     - if: $CI_MERGE_REQUEST_IID && $COMMENT_TOKEN
       when: always
   script:
-    - apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl jq
-    - |
-      jq --raw-output '
-        if .type == "package-built" then "- built `\(.rpms | join("`, `"))`"
-        elif .type == "package-failed" then "- **failed** \(.package)\n```\n\(.error)\n```"
-        elif .type == "summary" then "rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
-        else empty end' build.jsonl >comment.md
+    - apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl
+    - cat report-*.md >comment.md
     - |
       curl --fail --silent --show-error --header "PRIVATE-TOKEN: $COMMENT_TOKEN" --form "body=<comment.md" \
         "$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes"

@@ -29,6 +29,7 @@ fn parse_commands(scripts: &[String]) -> usize {
         let Some(at) = line.find("calico-mesos-install build") else { continue };
         let command = line[at..].split(" | ").next().unwrap();
         let command = command.replace("${{ matrix.distro }}", "debian12");
+        assert_eq!(command.contains("--check"), parsed == 0, "the check comes first: {line}");
         let words = shlex::split(&command).expect(line);
         if let Err(error) = Cli::try_parse_from(&words) {
             panic!("{line}\n{error}");
@@ -68,7 +69,9 @@ fn github_actions() {
         assert!(uses.iter().any(|used| used.starts_with(action)), "{action}");
     }
     let runs: Vec<String> = steps.iter().filter_map(|step| Some(step["run"].as_str()?.to_owned())).collect();
-    assert_eq!(parse_commands(&runs), 2);
+    assert_eq!(parse_commands(&runs), 3);
+    assert!(!runs.iter().any(|run| run.contains("gh pr comment")), "jobs would replace each other's comment");
+    assert_eq!(file["jobs"]["comment"]["needs"], "packages");
     assert!(!runs.iter().any(|run| run.contains("secrets.")), "a secret in a script ends up in the log");
 }
 
@@ -80,7 +83,7 @@ fn gitlab() {
         .as_mapping()
         .unwrap()
         .iter()
-        .filter(|(name, _)| !["stages", "variables"].contains(&name.as_str().unwrap()));
+        .filter(|(name, _)| !["stages", "variables", "workflow"].contains(&name.as_str().unwrap()));
     let mut scripts = Vec::new();
     for (name, job) in jobs {
         assert!(stages.contains(&job["stage"].as_str().unwrap().to_owned()), "{name:?}");
@@ -93,5 +96,29 @@ fn gitlab() {
     assert_profiles(&packages["parallel"]["matrix"][0]["DISTRO"]);
     assert_eq!(packages["artifacts"]["reports"]["junit"], "junit.xml");
     assert!(texts(&packages["cache"]["paths"]).contains(&"dist".to_owned()));
-    assert_eq!(parse_commands(&scripts), 2);
+    assert_eq!(parse_commands(&scripts), 3);
+    // A job without rules is in the pipeline of a merge request only if the workflow says so.
+    assert_eq!(file["workflow"]["rules"][0]["if"], "$CI_PIPELINE_SOURCE == \"merge_request_event\"");
+    assert!(texts(&packages["artifacts"]["paths"]).contains(&"report-$DISTRO.md".to_owned()));
+}
+
+#[test]
+fn the_comment_in_gitlab_has_every_distribution_even_one_that_failed_before_its_build() {
+    let (file, folder) = (read("gitlab.yml"), tempfile::tempdir().unwrap());
+    let run = |script: &Value, distro: &str, status: &str| {
+        let mut sh = std::process::Command::new("sh");
+        sh.args(["-ec", script.as_str().unwrap()]).current_dir(&folder);
+        sh.envs([("RELEASE", "0.28"), ("DISTRO", distro), ("CI_JOB_STATUS", status)]);
+        assert!(sh.status().unwrap().success());
+    };
+    let report = &file["packages"]["after_script"][0];
+    run(report, "el8", "failed");
+    fs_err::write(folder.path().join("build.jsonl"), r#"{"type":"package-unchanged","package":"mesos"}"#)
+        .unwrap();
+    run(report, "el9", "success");
+    run(&file["comment"]["script"][1], "", "");
+    assert_eq!(
+        fs_err::read_to_string(folder.path().join("comment.md")).unwrap(),
+        "### Release 0.28 for el8: failed\n### Release 0.28 for el9: success\n- unchanged mesos\n"
+    );
 }
