@@ -11,6 +11,10 @@
 mod backends;
 #[path = "common/eventually.rs"]
 mod eventually;
+#[path = "build/inventory.rs"]
+mod inventory;
+#[path = "build/machine.rs"]
+mod machine;
 #[path = "build/own_package.rs"]
 mod own_package;
 #[path = "common/packages.rs"]
@@ -21,6 +25,10 @@ mod result;
 mod tool;
 #[path = "build/trouble.rs"]
 mod trouble;
+#[path = "build/update.rs"]
+mod update;
+#[path = "build/workflow.rs"]
+mod workflow;
 
 use tool::{Data, Tool, rpm};
 

@@ -133,6 +133,24 @@ fn another_file_than_the_pinned_one_is_refused_with_both_digests() {
 }
 
 #[test]
+fn a_default_digest_binds_downloads_and_gives_way_to_the_operators_own_file() {
+    let server = Server::new();
+    let url = server.put("/thing", Answer::File(b"forged".to_vec(), "\"one\""));
+    let place = Place::new(&format!("{}\ndefault_sha256 = \"{}\"", download(&url), sha256(b"known")));
+    let forged = place.run("lock", &[]);
+    assert!(forged.status == 1 && forged.stderr.contains(&sha256(b"known")), "{}", forged.stderr);
+    server.put("/thing", Answer::File(b"known".to_vec(), "\"two\""));
+    assert_eq!([place.run("fetch", &[]).status, place.run("verify", &[]).status], [0, 0], "without a lock");
+
+    place.write("own/thing", b"own");
+    for (verb, more) in [("lock", ["--source", "thing=own"]), ("fetch", ["--mirror", "own"])] {
+        let own = place.run(verb, &more);
+        assert!(own.status == 0 && own.stderr.contains("upstream is known to publish"), "{}", own.stderr);
+    }
+    assert!(place.folder.join("store/sha256").join(sha256(b"own")).exists());
+}
+
+#[test]
 fn a_lock_holds_what_was_seen_and_refuses_anything_else() {
     let server = Server::new();
     let url = server.put("/thing", Answer::File(b"first".to_vec(), "\"one\""));

@@ -19,7 +19,20 @@ impl Finished {
         summary
     }
 
-    fn events(&self) -> Vec<serde_json::Value> {
+    /// Asserts the exit status.
+    #[track_caller]
+    pub(crate) fn ended(self, status: i32) -> Self {
+        assert_eq!(self.status, status, "{}{}", self.stdout, self.stderr);
+        self
+    }
+
+    /// Asserts that the standard error has all these texts.
+    #[track_caller]
+    pub(crate) fn says(&self, texts: &[&str]) {
+        texts.iter().for_each(|text| assert!(self.stderr.contains(text), "{text}: {}", self.stderr));
+    }
+
+    pub(crate) fn events(&self) -> Vec<serde_json::Value> {
         self.stdout.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
     }
 
@@ -153,7 +166,20 @@ impl Tool {
         finish(command.envs(environment.iter().copied()))
     }
 
+    /// Runs any command in this tool's folder, with a cache of its own.
+    pub(crate) fn run(&self, line: &str) -> Finished {
+        let mut command = self.program();
+        command.env("CALICO_MESOS_INSTALL_CACHE", self.folder.join("cache")).current_dir(&self.folder);
+        finish(command.args(line.split_whitespace()))
+    }
+
     pub(crate) fn command(&self) -> Command {
+        let mut command = self.program();
+        command.arg("build");
+        command
+    }
+
+    fn program(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
         if let Some(data) = &self.data {
             command.args(["--data", data.as_str()]);
@@ -164,7 +190,6 @@ impl Tool {
             }
             command.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
         }
-        command.arg("build");
         command
     }
 }
