@@ -127,7 +127,8 @@ fn every_build_requirement_has_a_name_or_is_known_to_have_none() {
     for distro in profiles(&data) {
         for release in releases(&data) {
             let release = release.on(&distro);
-            let checked = tools::check(&distro, Backend::Container, false, release.packages.values());
+            let checked =
+                tools::required(&distro, Backend::Container, false, release.packages.values()).map(drop);
             let can_be_built = release.name != "lab" || distro.id == FIRST;
             let problem = checked.err().map(|error| error.to_string()).unwrap_or_default();
             assert_eq!(
