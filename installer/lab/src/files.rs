@@ -176,9 +176,17 @@ impl Layout {
         new: &[Host],
         contents: &Contents,
     ) -> Result<(), Error> {
-        let path = self.inventory();
-        let was_edited = self.is_edited(record)?;
-        let text = match fs_err::read_to_string(&path) {
+        let text = self.inventory_text(record, new, contents);
+        // An edited inventory stays an edited one.
+        if !self.is_edited(record)? {
+            record.inventory = Some(Digest::of(&text));
+        }
+        write(&self.inventory(), text.as_bytes(), 0o644)
+    }
+
+    /// The text that [`Self::write_inventory`] writes.
+    pub(super) fn inventory_text(&self, record: &Record, new: &[Host], contents: &Contents) -> String {
+        match fs_err::read_to_string(self.inventory()) {
             // An interrupted run may have added some of them.
             Ok(text) => new
                 .iter()
@@ -188,12 +196,7 @@ impl Layout {
                 let packages = relative(self.dir(), &contents.packages);
                 inventory(record, &Contents { packages, ..contents.clone() })
             }
-        };
-        // An edited inventory stays an edited one.
-        if !was_edited {
-            record.inventory = Some(Digest::of(&text));
         }
-        write(&path, text.as_bytes(), 0o644)
     }
 }
 

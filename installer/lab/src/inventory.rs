@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use camino::{Utf8Component, Utf8Path, Utf8PathBuf};
+use serde::Deserialize;
 
 use model::{ContainerizerName, RoleName};
 
@@ -15,8 +16,10 @@ pub struct Contents {
     pub release: String,
     /// The package repository.
     pub packages: Utf8PathBuf,
-    /// The containerizer of the agents.
-    pub containerizer: ContainerizerName,
+    /// The containerizers of the agents.
+    pub containerizers: Vec<ContainerizerName>,
+    /// Further tables, as TOML.
+    pub tables: String,
     /// The variables of all hosts. A value is a string unless it is valid TOML.
     pub vars: BTreeMap<String, String>,
     /// The roles of masters.
@@ -25,12 +28,50 @@ pub struct Contents {
     pub agents: Vec<RoleName>,
 }
 
+impl Contents {
+    /// Takes over the settings of another inventory that do not depend on its hosts: the containerizers,
+    /// `[access]`, `[tls]`, and the variables that are not set yet.
+    ///
+    /// # Errors
+    ///
+    /// The text is not an inventory.
+    pub fn with_settings_of(mut self, inventory: &str) -> Result<Self, toml::de::Error> {
+        #[derive(Deserialize)]
+        struct Other {
+            cluster: Cluster,
+            access: Option<toml::Table>,
+            tls: Option<toml::Table>,
+            #[serde(default)]
+            vars: toml::Table,
+        }
+        #[derive(Deserialize)]
+        struct Cluster {
+            containerizers: Option<Vec<ContainerizerName>>,
+        }
+
+        let other: Other = toml::from_str(inventory)?;
+        self.containerizers = other.cluster.containerizers.unwrap_or(self.containerizers);
+        for (name, table) in [("access", other.access), ("tls", other.tls)] {
+            let Some(table) = table else { continue };
+            let table = toml::Table::from_iter([(name.to_owned(), table.into())]);
+            self.tables = format!("{}\n{table}", self.tables);
+        }
+        for (name, value) in other.vars {
+            self.vars.entry(name).or_insert_with(|| value.to_string());
+        }
+        Ok(self)
+    }
+}
+
 /// The inventory of the lab, with the path of the repository relative to its own folder.
 pub(super) fn inventory(record: &Record, contents: &Contents) -> String {
     let hosts: String = record.hosts.iter().map(|host| host_table(host, contents)).collect();
     let packages = quote(contents.packages.as_str());
     let release = quote(&contents.release);
-    let containerizer = &contents.containerizer;
+    let containerizers: Vec<String> =
+        contents.containerizers.iter().map(|name| quote(name.as_str())).collect();
+    let containerizers = containerizers.join(", ");
+    let tables = &contents.tables;
     let vars: String = contents.vars.iter().map(|(name, value)| variable(name, value)).collect();
     let vars = if vars.is_empty() { vars } else { format!("\n[vars]\n{vars}") };
     format!(
@@ -39,7 +80,7 @@ pub(super) fn inventory(record: &Record, contents: &Contents) -> String {
 [cluster]
 name = "lab"
 release = {release}
-containerizers = ["{containerizer}"]
+containerizers = [{containerizers}]
 
 [packages]
 repo = {packages}
@@ -48,7 +89,7 @@ repo = {packages}
 user = "root"
 identity_file = "id_ed25519"
 known_hosts = "known_hosts"
-{vars}{hosts}"#
+{tables}{vars}{hosts}"#
     )
 }
 
@@ -91,11 +132,11 @@ pub(crate) mod tests {
     /// The file contents of the built-in roles.
     pub(crate) fn contents(packages: &str) -> Contents {
         let role = |name: &str| vec![name.parse().unwrap()];
-        let containerizer = "mesos".parse().unwrap();
         Contents {
             release: "lab".to_owned(),
             packages: packages.into(),
-            containerizer,
+            containerizers: vec!["mesos".parse().unwrap()],
+            tables: String::new(),
             vars: BTreeMap::new(),
             masters: role("master"),
             agents: role("agent"),

@@ -32,7 +32,7 @@ pub use image::{ImageOptions, image};
 pub use inventory::Contents;
 pub use machine::Systemd;
 pub use record::Role;
-pub use up::{DEFAULT_SUBNET, UpOptions, UpReport, up};
+pub use up::{DEFAULT_SUBNET, UpOptions, UpReport, dry_run, up};
 
 /// An event of a lab command.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -59,14 +59,10 @@ pub struct UpReport {
 /// Before any change: a tool is missing, the subnet is in use, the folder contains other files, or another run is
 /// working on the lab. Later: the image cannot be built, or some hosts do not boot; the others are running then.
 pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Error> {
-    tools::check(if image::is_made(&options.image) { Work::Boot } else { Work::BuildAndBoot })?;
-    let layout = Layout::of(&options.dir)?;
-    let packages = camino::absolute_utf8(&options.contents.packages);
-    let packages = packages.map_err(Error::io("resolving the packages' folder"))?;
-    let contents = Contents { packages, ..options.contents.clone() };
     // Once to refuse an impossible request before anything is created, and once more under the lock.
-    let (planned, _) = recorded(&layout, options)?;
-    limits::check(count_stopped(&planned)?)?;
+    dry_run(options)?;
+    let layout = Layout::of(&options.dir)?;
+    let contents = absolute_contents(options)?;
     fs_err::create_dir_all(layout.dir()).map_err(Error::io("making the lab's folder"))?;
     let _lock = lock(&layout)?;
     let (mut record, new) = recorded(&layout, options)?;
@@ -101,6 +97,25 @@ pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Erro
         hosts.iter().filter(move |(_, was)| *was == running).map(|(name, _)| name.clone()).collect()
     };
     Ok(UpReport { inventory: layout.inventory(), booted: names(false), running: names(true) })
+}
+
+/// Makes the checks of [`up`], and returns the text of the inventory that it would leave. Nothing is changed.
+///
+/// # Errors
+///
+/// A tool is missing, the subnet is in use, the folder contains other files, or the hosts exceed a limit.
+pub fn dry_run(options: &UpOptions) -> Result<String, Error> {
+    tools::check(if image::is_made(&options.image) { Work::Boot } else { Work::BuildAndBoot })?;
+    let layout = Layout::of(&options.dir)?;
+    let (record, new) = recorded(&layout, options)?;
+    limits::check(count_stopped(&record)?)?;
+    Ok(layout.inventory_text(&record, &new, &absolute_contents(options)?))
+}
+
+fn absolute_contents(options: &UpOptions) -> Result<Contents, Error> {
+    let packages = camino::absolute_utf8(&options.contents.packages);
+    let packages = packages.map_err(Error::io("resolving the packages' folder"))?;
+    Ok(Contents { packages, ..options.contents.clone() })
 }
 
 fn count_stopped(record: &Record) -> Result<usize, Error> {

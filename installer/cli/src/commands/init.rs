@@ -38,11 +38,16 @@ pub struct Args {
 const LARGEST: u32 = 10_000;
 
 /// The template of the inventory, a data file that a site can override.
-const TEMPLATE: &str = "templates/inventory.toml";
+pub(super) const TEMPLATE: &str = "templates/inventory.toml";
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     print!("{}", inventory(args, &common.data()?)?);
     Ok(Exit::Done)
+}
+
+/// The inventory of one master and two agents with the default settings.
+pub(super) fn default_inventory(data: &Data) -> Result<String, Failure> {
+    inventory(&Args { masters: 1, agents: 2, containerizers: Vec::new(), schema: String::new() }, data)
 }
 
 /// The context of the template.

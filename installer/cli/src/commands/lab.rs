@@ -7,9 +7,9 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::{Subcommand, ValueHint};
 use ipnet::Ipv4Net;
 
-use super::{Common, Exit, Failure, cache, examples};
+use super::{Common, Exit, Failure, cache, examples, init};
 use crate::line::{Answer, LabState, Summary};
-use crate::report::{eprintln, json_line, println};
+use crate::report::{eprintln, json_line, print, println};
 use cluster::roles::{Catalogue, HostKind};
 use deploy::event::{Outcome, Totals};
 use lab::{self, Contents, HostStatus, Kind, LabEvent, Systemd};
@@ -94,6 +94,12 @@ struct Up {
     /// A variable for `[vars]` in the inventory of a new lab, a string unless it is valid TOML; may be repeated
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]
     vars: Vec<(String, String)>,
+    /// Give the inventory of a new lab the settings that `init` prints: secrets, TLS, all containerizers, variables
+    #[arg(long)]
+    like_init: bool,
+    /// Only check that the hosts can be created, and print their inventory unless --json is given
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     image: Image,
 }
@@ -210,7 +216,7 @@ fn mend(output: &Output, Mend { dir, name }: &Mend) -> Result<Counts, lab::Error
 }
 
 /// The settings of a lab's inventory: hosts get the roles that the role files assign to new hosts, and agents the
-/// first containerizer.
+/// first containerizer unless the settings are those of `init`.
 fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
     let (data, release) = (common.data()?, args.release.as_str());
     let releases = || data.stems("specs/releases", ".toml");
@@ -221,15 +227,23 @@ fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
     let roles = Catalogue::load(&data).map_err(Failure::usage)?;
     let names = |hosts| roles.layout(hosts).into_iter().cloned().collect();
     let containerizer = roles.containerizers().next().map(|first| first.name.value.clone());
-    Ok(Contents {
+    let containerizer = containerizer.ok_or_else(|| {
+        Failure::usage("no role defines a containerizer\nadd `[[containerizers]]` to a role file")
+    })?;
+    let contents = Contents {
         release: release.to_owned(),
         packages: "dist".into(),
-        containerizer: containerizer.ok_or_else(|| {
-            Failure::usage("no role defines a containerizer\nadd `[[containerizers]]` to a role file")
-        })?,
+        containerizers: vec![containerizer],
+        tables: String::new(),
         vars: args.vars.iter().cloned().collect(),
         masters: names(HostKind::Masters),
         agents: names(HostKind::Agents),
+    };
+    if !args.like_init {
+        return Ok(contents);
+    }
+    contents.with_settings_of(&init::default_inventory(&data)?).map_err(|error| {
+        Failure::usage(format!("reading the inventory that `init` prints: {error}correct {}", init::TEMPLATE))
     })
 }
 
@@ -242,6 +256,13 @@ fn up(output: &Output, args: &Up, contents: Contents) -> Result<Counts, lab::Err
         image: args.image.options(),
         contents,
     };
+    if args.dry_run {
+        let inventory = lab::dry_run(&options)?;
+        if !output.json {
+            print!("{inventory}");
+        }
+        return Ok((0, 0));
+    }
     let brought = lab::up(&options, &|event| output.progress(&event))?;
     for (names, changed) in [(&brought.booted, true), (&brought.running, false)] {
         names.iter().for_each(|name| output.json_host(name, LabState::Running, changed));
