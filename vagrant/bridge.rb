@@ -3,27 +3,27 @@ module Bridge
   module_function
 
   # Different for each subnet; at most 15 characters.
-  def name(settings)
-    "cmi#{settings.subnet.split('.').map { |number| format('%02x', number.to_i) }.join}"
+  def name(subnet)
+    "cmi#{subnet.split('.').map { |number| format('%02x', number.to_i) }.join}"
   end
 
-  def raise(settings)
-    return if exists?(settings)
+  def raise(subnet)
+    return if exists?(subnet)
 
-    ip("link", "add", name(settings), "type", "bridge")
-    ip("addr", "add", "#{settings.subnet}.1/24", "dev", name(settings))
-    ip("link", "set", name(settings), "up")
+    ip("link", "add", name(subnet), "type", "bridge")
+    ip("addr", "add", "#{subnet}.1/24", "dev", name(subnet))
+    ip("link", "set", name(subnet), "up")
   end
 
   # A bridge with connected machines is kept.
-  def remove(settings)
-    return unless exists?(settings) && Dir.empty?("/sys/class/net/#{name(settings)}/brif")
+  def remove(subnet)
+    return unless exists?(subnet) && Dir.empty?("/sys/class/net/#{name(subnet)}/brif")
 
-    ip("link", "delete", name(settings))
+    ip("link", "delete", name(subnet))
   end
 
-  def exists?(settings)
-    Dir.exist?("/sys/class/net/#{name(settings)}")
+  def exists?(subnet)
+    Dir.exist?("/sys/class/net/#{name(subnet)}")
   end
 
   def ip(*arguments)

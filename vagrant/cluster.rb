@@ -1,4 +1,5 @@
 require "json"
+require_relative "addresses"
 
 # The machines of the cluster, and the inventory that describes them to the installer.
 class Cluster
@@ -13,15 +14,33 @@ class Cluster
     @settings = settings
     names = (1..settings.masters).map { |number| ["master", number, settings.master_memory] } +
             (1..settings.agents).map { |number| ["agent", number, settings.agent_memory] }
-    @machines = names.each.with_index(101).map do |(role, number, memory), place|
-      Machine.new("#{role}-#{number}", role, "#{settings.subnet}.#{place}", memory)
+    @addresses = Addresses.new(names.map { |role, number| "#{role}-#{number}" }, settings.subnet)
+    @machines = names.map do |role, number, memory|
+      Machine.new("#{role}-#{number}", role, @addresses.of("#{role}-#{number}"), memory)
     end
   end
 
-  # The text of the inventory. The block returns the private key of a machine.
+  def subnet
+    @addresses.subnet
+  end
+
+  # The memory of a machine in MB. The first one needs more if it compiles Mesos.
+  def memory(machine, provider)
+    builds = machine == machines.first && settings.builder(provider) == :guest
+    builds ? [machine.memory, settings.build_memory].max : machine.memory
+  end
+
+  # Stores the settings and the addresses for later commands.
+  def remember
+    settings.remember
+    @addresses.remember
+  end
+
+  # The text of the inventory. The block returns the private key of a machine, or nil.
   def inventory(provider:, packages:, user:)
     containerizers = settings.containerizers.split(",").map { |name| quote(name.strip) }.join(", ")
-    vars = provider == :lxc ? "" : "\n[vars]\nip_pool = #{quote(POOL_BESIDE_HYPERVISORS)}\n"
+    default_pool_fits = provider == :lxc && !subnet.start_with?("192.168.")
+    vars = default_pool_fits ? "" : "\n[vars]\nip_pool = #{quote(POOL_BESIDE_HYPERVISORS)}\n"
     <<~HEAD + vars + machines.map { |machine| host(machine, yield(machine)) }.join
       # Written by `vagrant up` and `vagrant provision`, anew each time.
 
@@ -67,20 +86,19 @@ class Cluster
 
   # Removes the files about deleted machines.
   def forget
-    [file, known_hosts].each { |path| path.delete if path.exist? }
+    [file, known_hosts, @addresses.file].each { |path| path.delete if path.exist? }
     settings.forget
   end
 
   private
 
   def host(machine, key)
-    <<~HOST
+    <<~HOST + (key ? "ssh = { identity_file = #{quote(key)} }\n" : "")
 
       [[hosts]]
       name = #{quote(machine.name)}
       address = #{quote(machine.address)}
       roles = [#{quote(machine.role)}]
-      ssh = { identity_file = #{quote(key)} }
     HOST
   end
 

@@ -11,19 +11,16 @@ module CalicoMesosInstall
     def initialize(provisioner)
       @provisioner = provisioner
       @machine = provisioner.machines.first.last
+      @settings = provisioner.settings
     end
 
     def run
       on("mkdir -p keys && chmod 0700 keys")
-      if @provisioner.packages_from_here?
-        bring_packages
-        bring_tool
-      else
-        bring_tool
-        tool("sources lock --release #{@provisioner.release.shellescape}")
-        tool("build --release #{@provisioner.release.shellescape} --out dist")
-      end
       bring_inventory
+      bring_packages unless builds?
+      install_requirements
+      bring_tool
+      build_packages if builds?
       tool("apply inventory.toml --yes")
       tool("verify inventory.toml")
       @provisioner.say("the cluster works: vagrant ssh #{@machine.name} -c 'cd #{folder} && #{@tool} status inventory.toml'")
@@ -40,9 +37,27 @@ module CalicoMesosInstall
       @machine.ssh_info[:username]
     end
 
+    def builds?
+      @settings.builder(@machine.provider_name) == :guest
+    end
+
+    def install_requirements
+      purposes = [("tool" unless @settings.tool_file || own_package), ("packages" if builds?)].compact
+      return if purposes.empty?
+
+      upload(File.expand_path("guest-setup", __dir__), "guest-setup")
+      on("sudo sh guest-setup #{purposes.join(' ')}")
+    end
+
+    def build_packages
+      tool("build --check --inventory inventory.toml --out dist")
+      tool("sources lock --inventory inventory.toml")
+      tool("build --inventory inventory.toml --out dist")
+    end
+
     # Uploads the release's packages, without source packages and reports.
     def bring_packages
-      @provisioner.build_packages
+      @provisioner.host.build_packages
       here = @provisioner.packages
       files = here.glob("#{@provisioner.release}/*/*/build.json").flat_map { |made| made.dirname.children.select(&:file?) }
       bring(files.to_h { |file| ["dist/#{file.relative_path_from(here)}", file] }, instead_of: "dist")
@@ -52,34 +67,32 @@ module CalicoMesosInstall
     # otherwise compiled from these sources.
     def bring_tool
       package = own_package
-      @tool = "./#{Provisioner::NAME}"
-      if @provisioner.named
-        bring({ Provisioner::NAME => @provisioner.named }, instead_of: Provisioner::NAME)
+      @tool = "./#{NAME}"
+      if @settings.tool_file
+        bring({ NAME => @settings.tool_file }, instead_of: NAME)
         on("chmod 0755 #{@tool}")
       elsif package
-        @tool = Provisioner::NAME
+        @tool = NAME
         install(package)
       else
-        upload(File.expand_path("guest-setup", __dir__), "guest-setup")
-        on("sudo sh guest-setup")
-        SOURCES.each { |path| upload(@provisioner.checkout.join(path), "source/#{path}") }
-        on("cd source && cargo build --release --locked && cp target/release/#{Provisioner::NAME} ..")
+        SOURCES.each { |path| upload(CHECKOUT.join(path), "source/#{path}") }
+        on("cd source && cargo build --release --locked && cp target/release/#{NAME} ..")
       end
     end
 
     # The path of the tool's own package, relative to the folder. Of several, the one for the box's distribution.
     def own_package
-      return unless @provisioner.packages_from_here?
+      return if builds?
 
-      found = @provisioner.packages.glob("#{@provisioner.release}/*/*/#{Provisioner::NAME}-[0-9]*.rpm")
-      file = found.find { |path| path.parent.parent.basename.to_s == @provisioner.settings.distro } || found.first
+      found = @provisioner.packages.glob("#{@provisioner.release}/*/*/#{NAME}-[0-9]*.rpm")
+      file = found.find { |path| path.parent.parent.basename.to_s == @settings.distro_of(@machine.provider_name) } || found.first
       "dist/#{file.relative_path_from(@provisioner.packages)}" if file
     end
 
     # The header digest distinguishes builds of the same version.
     def install(package)
       identity = "--queryformat '%{SHA256HEADER}'"
-      on("[ \"$(rpm -q #{identity} #{Provisioner::NAME})\" = \"$(rpm -qp #{identity} #{package.shellescape})\" ] || " \
+      on("[ \"$(rpm -q #{identity} #{NAME})\" = \"$(rpm -qp #{identity} #{package.shellescape})\" ] || " \
          "sudo rpm --upgrade --replacepkgs --oldpackage #{package.shellescape}")
     end
 

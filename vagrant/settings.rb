@@ -1,5 +1,6 @@
 require "did_you_mean"
 require "json"
+require_relative "computer"
 
 # The settings of the cluster. The environment takes precedence over the remembered settings,
 # and these over the Vagrantfile.
@@ -49,17 +50,60 @@ class Settings
     provider == :lxc ? [lxc_release, :lxc_release] : [release, :release]
   end
 
+  # The distribution profile of a provider's box, or nil if it is that of this computer.
+  def distro_of(provider)
+    return distro unless provider == :lxc
+
+    lxc_distro unless lxc_distro.empty?
+  end
+
+  # Whether the tool runs inside the first machine. It runs on Linux only.
+  def from_guest?
+    provision_from.empty? ? !Computer.linux? : provision_from == "guest"
+  end
+
+  # Where the packages are built: :host, :guest, or nil if they exist. The box of vagrant/lxc-box has no compiler.
+  def builder(provider)
+    return unless packages.empty?
+
+    from_guest? && distro_of(provider) ? :guest : :host
+  end
+
+  # The folder of the packages on this computer, existing or to be built.
+  def packages_folder
+    Pathname.new(packages.empty? ? "../dist" : packages).expand_path(__dir__)
+  end
+
+  # The path of the tool, if given.
+  def tool_file
+    File.expand_path(tool, __dir__) unless tool.empty?
+  end
+
+  # Refuses what cannot work on this computer. Machines can be destroyed nevertheless.
+  def check_computer
+    if Computer.arm?
+      raise Mistake, "this computer has an Arm processor, and the box and the cluster's programs exist for x86-64 only: " \
+                     "use an x86-64 computer"
+    end
+    refuse(:provision_from, "the tool runs on Linux only; give guest") unless Computer.linux? || from_guest?
+  end
+
   # Refuses settings that name missing files. Machines can be destroyed nevertheless.
   def check_files(provider)
     wanted, name = release_of(provider)
     if packages.empty?
       refuse(name, "give one of #{data('releases').join(', ')}") unless data("releases").include?(wanted)
-    elsif Pathname.new(packages).expand_path(__dir__).glob("#{wanted}/*/*/build.json").empty?
+    elsif packages_folder.glob("#{wanted}/*/*/build.json").empty?
       refuse(:packages, "no packages of release #{wanted} are there; " \
                         "`calico-mesos-install build --release #{wanted} --out #{packages}` puts them there")
     end
     refuse(:distro, "give one of #{data('distros').join(', ')}") unless data("distros").include?(distro)
     refuse(:tool, "there is no such program") unless tool.empty? || program?(tool)
+    refuse(:lxc_distro, "give one of #{data('distros').join(', ')}") unless ["", *data("distros")].include?(lxc_distro)
+    return if !from_guest? || tool_for_guest?(provider)
+
+    refuse(:tool, "this box cannot compile the tool; give a binary that runs on it, " \
+                  "or CLUSTER_PACKAGES with the package calico-mesos-install")
   end
 
   private
@@ -68,6 +112,13 @@ class Settings
 
   def file
     self.class.folder.join("settings.json")
+  end
+
+  # Whether the first machine gets the tool as a binary or a package, or has a Rust that can compile it.
+  def tool_for_guest?(provider)
+    return true if tool_file || builder(provider) == :host || ![nil, "debian12", "el7"].include?(distro_of(provider))
+
+    !packages.empty? && packages_folder.glob("#{release_of(provider).first}/*/*/calico-mesos-install-[0-9]*.rpm").any?
   end
 
   # An empty variable selects the default in the Vagrantfile.
@@ -102,11 +153,11 @@ class Settings
     refuse(:masters, "give an odd number, for example 1 or 3") unless masters.odd? && masters.positive?
     refuse(:agents, "give 0 or more") if agents.negative?
     raise Mistake, "#{masters + agents} machines: the subnet has room for 154" if masters + agents > 154
-    %i[master_memory agent_memory].each { |name| refuse(name, "give MB, at least 256") if public_send(name) < 256 }
+    %i[master_memory agent_memory build_memory].each { |name| refuse(name, "give MB, at least 256") if public_send(name) < 256 }
     refuse(:cpus, "give 1 or more") unless cpus.positive?
-    refuse(:subnet, "give the first three numbers of an address, for example 172.24.197") unless subnet?(subnet)
+    refuse(:subnet, "give the first three numbers of an address, for example 192.168.61") unless subnet.empty? || subnet?(subnet)
     refuse(:containerizers, "give mesos, docker or mesos,docker") unless containerizers?(containerizers)
-    refuse(:provision_from, "give host or guest") unless %w[host guest].include?(provision_from)
+    refuse(:provision_from, "give host or guest") unless ["", "host", "guest"].include?(provision_from)
   end
 
   def refuse(name, remedy)

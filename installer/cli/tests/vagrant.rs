@@ -4,12 +4,18 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+#[path = "vagrant/before_boot.rs"]
+mod before_boot;
 #[path = "vagrant/defaults.rs"]
 mod defaults;
+#[path = "vagrant/inside.rs"]
+mod inside;
 #[path = "common/packages.rs"]
 mod packages;
 #[path = "common/subnet.rs"]
 mod subnet;
+#[path = "common/upstream.rs"]
+mod upstream;
 
 use std::process::{Command, Output};
 
@@ -145,6 +151,8 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     let said = vagrant.ok(&["ssh", "master-1", "-c", status], &[]);
     assert!(said.contains("mesos-slave") && said.contains("services healthy, 0 unhealthy in"), "{said}");
 
+    inside::the_first_machine_builds(&vagrant, &subnet.address(101));
+
     vagrant.ok(&["destroy", "--force"], &[]);
     assert_eq!(traces(&subnet), before);
     assert!(!vagrant.inventory().exists());
@@ -239,7 +247,7 @@ fn virtualbox_gets_the_box_the_address_and_the_sizes_of_the_settings() {
     let said = text(&output);
     assert!(output.status.success(), "{said}");
     for wanted in
-        ["centos/7\n", "private_network 172.24.197.102\n", r#""--cpus", 2"#, r#""--memory", "4096""#]
+        ["centos/7\n", "private_network 192.168.61.102\n", r#""--cpus", 2"#, r#""--memory", "4096""#]
     {
         assert!(said.contains(wanted), "no {wanted:?} in\n{said}");
     }

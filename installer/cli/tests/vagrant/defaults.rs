@@ -17,12 +17,19 @@ const BOXES: [(&str, &str, u8); 2] = [("almalinux/8", "8.10", 1), ("almalinux/9"
 /// The networks that machines have besides the cluster's: VirtualBox's NAT, and that by which Vagrant manages those of libvirt.
 const NETWORKS: [&str; 2] = ["10.0.2.0/24", "192.168.121.0/24"];
 
-/// Prints the box, the profile and the inventory of the Vagrantfile.
+/// Prints the box, the profile and the inventory of the Vagrantfile. Fails if Vagrant's provider for VirtualBox would
+/// refuse an address by default, or VirtualBox's own DHCP server hand it out.
 const DEFAULTS: &str = r#"
 require "vagrant"
 env = Vagrant::Environment.new(cwd: ".", ui_class: Vagrant::UI::Silent)
 config = env.vagrantfile.machine_config(:"agent-2", :virtualbox, env.boxes, nil, false)[:config]
 cluster = config.vm.provisioners.last.config.cluster
+require Vagrant.source_root.join("plugins/providers/virtualbox/action/network").to_s
+network = VagrantPlugins::ProviderVirtualBox::Action::Network
+cluster.machines.map(&:address).each do |address|
+  abort "refused: #{address}" if network::HOSTONLY_DEFAULT_RANGE.none? { |range| range.include?(address) }
+  abort "leased: #{address}" if IPAddr.new(network::DEFAULT_DHCP_SERVER_FROM_VBOX_INSTALL[:ip]).mask(24).include?(address)
+end
 puts config.vm.box, cluster.settings.distro
 puts cluster.inventory(provider: :libvirt, packages: "dist", user: "vagrant") { "key" }
 "#;
@@ -57,23 +64,31 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
             "the check `ip-pool` refuses {network}"
         );
     }
+}
 
-    // What the first machine installs before it builds the packages itself.
-    fs_err::write(path("os-release"), os_release).unwrap();
-    fs_err::write(path("dnf"), "#!/bin/sh\necho \"$@\"\n").unwrap();
-    fs_err::set_permissions(path("dnf"), std::fs::Permissions::from_mode(0o755)).unwrap();
+#[test]
+fn the_first_machine_installs_what_fetching_and_building_need() {
+    let (data, folder) = (Data::built_in(), tempfile::tempdir().unwrap());
+    let path = |name: &str| folder.path().join(name);
     let script = include_str!("../../../../vagrant/guest-setup").replace("/etc/os-release", "./os-release");
-    let setup = Command::new("/bin/sh")
-        .args(["-c", &script])
-        .env("PATH", folder.path())
-        .current_dir(folder.path())
-        .output();
-    let installed = text(&setup.unwrap());
-    let release =
-        Release::load(&data, inventory["cluster"]["release"].as_str().unwrap()).unwrap().on(&distro);
-    let needed = release.packages.values().flat_map(|recipe| &recipe.build_requires).map(String::as_str);
-    for name in needed.chain(["rpmbuild", "createrepo_c", "tar", "cpio", "git"]) {
-        let package = &distro.build_requires[name].package;
-        assert!(installed.split_whitespace().any(|word| word == package), "no {package} in\n{installed}");
+    for (version, manager, purposes) in
+        [("7", "yum", "packages"), ("8.10", "dnf", "tool packages"), ("9.7", "dnf", "packages")]
+    {
+        let os_release = format!("ID=almalinux\nID_LIKE='rhel centos fedora'\nVERSION_ID={version}\n");
+        fs_err::write(path("os-release"), &os_release).unwrap();
+        fs_err::write(path(manager), "#!/bin/sh\necho \"$@\"\n").unwrap();
+        fs_err::set_permissions(path(manager), std::fs::Permissions::from_mode(0o755)).unwrap();
+        let mut setup = Command::new("/bin/sh");
+        setup.args(["-c", &script, "guest-setup"]).args(purposes.split(' '));
+        let installed = text(&setup.env("PATH", folder.path()).current_dir(&folder).output().unwrap());
+        assert_eq!(installed.contains("cargo"), purposes.contains("tool"), "{installed}");
+
+        let distro = Distro::recognise(&data, &os_release).unwrap();
+        let release = Release::load(&data, "0.28").unwrap().on(&distro);
+        let needed = release.packages.values().flat_map(|recipe| &recipe.build_requires).map(String::as_str);
+        let needed = needed.chain(["rpmbuild", "createrepo_c", "tar", "cpio", "git"]);
+        for package in needed.map(|name| distro.build_requires[name].package.as_str()).chain(["skopeo"]) {
+            assert!(installed.split_whitespace().any(|word| word == package), "no {package} in\n{installed}");
+        }
     }
 }
