@@ -34,7 +34,7 @@ pub struct DesiredHost {
     /// Units in start order.
     pub units: Vec<ManagedUnit>,
     /// Units of ensembles, and of services with tasks, that none of its roles has. If an earlier run left one here, it must stop in
-    /// the right order.
+    /// the right order. Once its receipt is known, the other units that it has lost are here too, and all have their cleanups.
     pub left: Vec<ManagedUnit>,
     /// The address that its services listen on.
     pub address: std::net::IpAddr,

@@ -77,6 +77,8 @@ pub struct MemoryHost {
     pub task_units: Option<[UnitName; 2]>,
     /// Tasks that a restart has ended.
     pub lost: Vec<String>,
+    /// The cleanups that it has run, each with its unit.
+    pub cleaned: Vec<(UnitName, String)>,
     /// Stored identities that were deleted, until their service starts again.
     pub forgotten: BTreeSet<HostPath>,
     /// Its state before changes that are not confirmed yet.

@@ -4,6 +4,7 @@
 //! A dry run shows the same plan that `apply` executes. A second plan after the execution must be empty.
 
 mod actions;
+mod cleanup;
 mod diff;
 mod drift;
 mod error;
@@ -44,7 +45,7 @@ pub use update::with_update;
 pub(crate) use {step::stops, tasks::restarts};
 
 use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, SettingFacts};
+use crate::facts::{Facts, SettingFacts, UnitFacts};
 use crate::receipt::Receipt;
 use crate::repository::PackageSet;
 use model::{Digest, HostPath, PackageName, UnitName};
@@ -228,6 +229,9 @@ pub fn after_execution(desired: &DesiredHost, facts: &Facts) -> Facts {
     let mut facts = facts.clone();
     if let Some(receipt) = &mut facts.receipt {
         receipt.unconfirmed = false;
+        // Stopped units are cleaned up.
+        let is_wanted = |name: &UnitName| desired.units.iter().any(|unit| unit.name == *name);
+        receipt.units.retain(|name| is_wanted(name) || facts.units.get(name).is_some_and(UnitFacts::may_run));
         let there = &facts.files;
         receipt.files.retain(|path, _| desired.files.contains_key(path) || there.contains_key(path));
     }

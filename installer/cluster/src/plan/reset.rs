@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use super::cleanup::stop_with_cleanup;
 use super::files::removal;
 use super::units::is_unit_file;
 use super::{
@@ -83,19 +84,14 @@ fn keeps_running(unit: &ManagedUnit, receipt: &Receipt) -> bool {
 /// The steps that stop and clean up the units besides the `kept` ones, in reverse start order.
 fn stops(desired: &DesiredHost, receipt: &Receipt, facts: &Facts, kept: &[&ManagedUnit]) -> Vec<Step> {
     let ours = receipt.units.iter().rev().filter(|unit| kept.iter().all(|kept| kept.name != **unit));
-    let is_found = |unit: &ManagedUnit| receipt.found_units.contains(&unit.name);
-    // Tasks from before the first run stay, and so does the network that they use.
-    let had_tasks = desired.units.iter().any(|unit| unit.tasks.is_some() && is_found(unit));
+    let reason = "an earlier run started it";
     let stop = |unit: &UnitName| {
-        let now = facts.units.get(unit)?;
-        let known = desired.units.iter().find(|known| known.name == *unit && !is_found(known) && !had_tasks);
-        let cleanup = known.and_then(|known| known.cleanup.clone()).filter(|_| now.load != "not-found");
-        let reason = match cleanup {
-            Some(_) => "an earlier run started it; its leftover processes, interfaces and rules are removed",
-            None if now.may_run() => "an earlier run started it",
-            None => return None,
-        };
-        Some(Step::new(Action::Stop(Stop { unit: unit.clone(), cleanup: Payload::new(cleanup) }), reason))
+        let plain = facts
+            .units
+            .get(unit)?
+            .may_run()
+            .then(|| Step::new(Action::Stop(Stop::new(unit.clone())), reason));
+        stop_with_cleanup(unit, desired, facts, reason).or(plain)
     };
     ours.filter_map(stop).collect()
 }

@@ -103,7 +103,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     }
 }
 
-/// Names the tasks that a start ends. They outlive their service, which cannot move them while it is stopped.
+/// Names the tasks that a start or a cleanup ends. They outlive their service, which cannot move them while it is stopped.
 fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut [Step]) {
     let has_tasks =
         facts.values.get(&tasks.listed_by).is_some_and(|list| list.split_whitespace().count() > 1);
@@ -112,6 +112,10 @@ fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut
         && changed(unit, tasks, facts, steps).is_some()
         && let Some(step) = steps.iter_mut().find(starts)
     {
+        name_lost(step, facts, &tasks.listed_by);
+    }
+    let cleans_up = |step: &&mut Step| matches!(&step.action, Action::Stop(stop) if stop.unit == unit.name && stop.cleans_up());
+    if has_tasks && let Some(step) = steps.iter_mut().find(cleans_up) {
         name_lost(step, facts, &tasks.listed_by);
     }
 }

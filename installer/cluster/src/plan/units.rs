@@ -1,5 +1,6 @@
 //! Plans the units to enable, start, restart and wait for.
 
+use super::cleanup::stop_with_cleanup;
 use super::{
     Action, AwaitHealthy, Enable, PackageChange, Payload, PlanError, ReloadSystemd, Restart, Set, Start,
     Step, Stop,
@@ -18,8 +19,14 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     let left_behind = facts.receipt.iter().flat_map(|receipt| receipt.units.iter().rev());
     let mut steps = Vec::new();
     for unit in left_behind.filter(|unit| !desired.units.iter().any(|wanted| wanted.name == **unit)) {
-        let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else { continue };
         let member = desired.left.iter().find(|left| left.name == *unit);
+        let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else {
+            // It may have been stopped by hand. A member of a quorum stays in the receipt, and would be cleaned up at each run.
+            if member.is_some_and(|left| !left.quorum) {
+                steps.extend(stop_with_cleanup(unit, desired, facts, "an earlier run started it"));
+            }
+            continue;
+        };
         for (kind, reason) in ensemble::departure(member, now.is_running()) {
             let unit = unit.clone();
             let action = match (kind, member) {
@@ -27,6 +34,10 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
                 (Move::HandOver, _) => Action::Restart(Restart { steps_down: true, ..Restart::new(unit) }),
                 (Move::AwaitHealthy, Some(member)) => {
                     Action::AwaitHealthy(AwaitHealthy { unit, managed: Payload::new(member.clone()) })
+                }
+                _ if let Some(step) = stop_with_cleanup(&unit, desired, facts, reason) => {
+                    steps.push(step);
+                    continue;
                 }
                 _ => Action::Stop(Stop::new(unit)),
             };

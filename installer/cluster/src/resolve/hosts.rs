@@ -86,6 +86,7 @@ impl Resolved {
             origin: crate::receipt::Origin::current(None),
             copies: Vec::new(),
             notes: Mistakes::new(),
+            former_roles: BTreeMap::new(),
         };
         if inventory.tls.has_host_rights() {
             let services = cluster.roles.clone();

@@ -9,6 +9,7 @@ mod credentials;
 mod ensemble;
 mod exports;
 mod external;
+mod former;
 mod hosts;
 mod mirrors;
 mod rights;
@@ -22,6 +23,7 @@ pub(crate) use ensemble::shape as shape_of_ensembles;
 pub use ensemble::{Ensemble, Ensembles, ListedMember, Member, majority};
 pub use exports::Exports;
 pub(crate) use exports::shape as shape_of_exports;
+pub use former::FormerRoles;
 pub use hosts::Resolved;
 pub use rights::Rights;
 pub use vars::HostVars;
@@ -101,6 +103,8 @@ pub struct Cluster {
     pub copies: Vec<String>,
     /// Settings of the inventory that work, and have a successor.
     pub notes: Mistakes,
+    /// The former roles of hosts; empty until a run has their receipts.
+    pub former_roles: FormerRoles,
 }
 
 /// A resolved host.

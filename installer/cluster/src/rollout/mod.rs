@@ -3,6 +3,7 @@
 //! `nodes` cuts the plans into nodes, and each of the `rules` adds gates or windows to them. The order within an ensemble comes
 //! from [`crate::ensemble`] as stages.
 
+mod clients;
 mod graph;
 mod nodes;
 mod parts;
@@ -21,6 +22,7 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     let mut work = nodes::Work::new(hosts);
     work.mirrors_first();
     work.dependencies_first();
+    work.clients_stop_first();
     work.windows(rollout);
     work.leader_last();
     work.stages();

@@ -127,10 +127,13 @@ impl<'a> Work<'a> {
             }
         }
         parts.sort_by_key(|(unit, ..)| (is_removed_first(unit), Reverse(self.order.level(&unit.role))));
-        // Units that rely on leaving members stop first.
+        // Units that rely on leaving members stop first. So do the clients of other hosts' services, which wait for that.
+        let is_stopped = |unit: &ManagedUnit| plan.steps.iter().any(|step| stops(step, &unit.name));
+        let has_clients = desired.left.iter().any(|unit| !unit.needs.is_empty() && is_stopped(unit));
+        let stops_first = has_clients || !parts.is_empty();
         let is_early = |index: &usize| match &plan.steps[*index].action {
-            Action::Stop(_) => !parts.is_empty(),
-            Action::Drain(drain) => !parts.is_empty() && is_left(&drain.unit),
+            Action::Stop(_) => stops_first,
+            Action::Drain(drain) => stops_first && is_left(&drain.unit),
             _ => false,
         };
         let is_other = |index: &usize| parts.iter().all(|(.., steps)| !steps.contains(index));

@@ -15,7 +15,7 @@ use cluster::desired::DesiredHost;
 use cluster::ensemble;
 use cluster::facts::{Facts, FactsQuery};
 use cluster::history::{RunRecord, Units};
-use cluster::resolve::ClusterHost;
+use cluster::resolve::{ClusterHost, FormerRoles};
 
 /// Selects the facts to ask a host for.
 pub(super) type Query = fn(&DesiredHost) -> FactsQuery;
@@ -117,15 +117,23 @@ impl Run<'_> {
         Ok(histories?.into_iter().flatten().collect())
     }
 
-    /// Decides the next round, renders the hosts with its members, and gathers the facts of
+    /// Decides the next round, renders the hosts with its members and with the units that they have lost, and gathers the facts of
     /// hosts whose desired state differs.
     pub(super) fn learn(&mut self) -> Result<(), RunError> {
-        let round = ensemble::decide(self.options.cluster, &self.all_facts());
-        if std::mem::replace(&mut self.round, round).ensembles == self.round.ensembles {
+        let cluster = self.options.cluster;
+        let round = ensemble::decide(cluster, &self.all_facts());
+        let former = |host: &HostRun<'_>| {
+            Some((host.name().clone(), host.resolved.former_roles(cluster, host.facts()?.receipt.as_ref()?)?))
+        };
+        let former_roles: FormerRoles = self.hosts.iter().filter_map(former).collect();
+        let is_rendered = round.ensembles == self.round.ensembles && former_roles == self.former_roles;
+        (self.round, self.former_roles) = (round, former_roles.clone());
+        if is_rendered {
             return Ok(());
         }
-        let rendered =
-            (self.options.render)(self.options.cluster, &self.round.ensembles).map_err(RunError::Render)?;
+        let with_former = (!former_roles.is_empty()).then(|| cluster.with_former_roles(former_roles));
+        let cluster = with_former.as_ref().unwrap_or(cluster);
+        let rendered = (self.options.render)(cluster, &self.round.ensembles).map_err(RunError::Render)?;
         let rendered: BTreeMap<&HostName, &Arc<DesiredHost>> =
             rendered.iter().map(|desired| (&desired.host, desired)).collect();
         let events = self.options.events.clone();

@@ -29,7 +29,7 @@ use cluster::desired::DesiredHost;
 use cluster::ensemble::{Peers, Round};
 use cluster::plan::{self, HostPlan, PlanError};
 use cluster::repository::VerifiedPackages;
-use cluster::resolve::{Cluster, Ensembles};
+use cluster::resolve::{Cluster, Ensembles, FormerRoles};
 use model::diagnostic::Mistakes;
 
 /// Renders hosts with the members of a round.
@@ -66,6 +66,8 @@ pub struct Run<'a> {
     pub hosts: Vec<HostRun<'a>>,
     /// The members of ensembles that the hosts are rendered with.
     round: Round,
+    /// The former roles that they are rendered with.
+    former_roles: FormerRoles,
     /// The number of rounds that may follow.
     rounds_left: usize,
     verified: VerifiedPackages,
@@ -80,7 +82,8 @@ impl<'a> Run<'a> {
     pub fn gather(options: RunOptions<'a>, hosts: &[Arc<DesiredHost>]) -> Result<Self, RunError> {
         let hosts = gather::gather(&options, hosts)?;
         let (round, verified) = (Round::of(options.cluster), VerifiedPackages::default());
-        let mut run = Self { options, hosts, round, rounds_left: 0, verified };
+        let mut run =
+            Self { options, hosts, round, former_roles: FormerRoles::new(), rounds_left: 0, verified };
         run.refuse_locked()?;
         run.learn()?;
         Ok(run)

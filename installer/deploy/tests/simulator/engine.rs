@@ -85,7 +85,12 @@ impl Inventory {
                     .map(|host| reduced(host, files))
                     .collect()
             };
-            Ok(known.lock().unwrap().entry(format!("{round:?}")).or_insert_with(render).clone())
+            Ok(known
+                .lock()
+                .unwrap()
+                .entry(format!("{round:?} {:?}", cluster.former_roles))
+                .or_insert_with(render)
+                .clone())
         });
         let names = checks::all(&cluster.roles).into_iter().map(|check| check.name);
         let skip = names.filter(|name| !CHECKS.contains(&name.as_str()) || skipped.contains(&name.as_str()));

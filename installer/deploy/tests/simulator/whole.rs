@@ -1,9 +1,9 @@
-//! Whole masters, with agents that run tasks and with all files. There are no faults here: such runs are too slow for hundreds of
-//! them, and only the ensembles have models.
+//! Whole masters, with agents that run tasks and with all files. Faults are not tried at each moment: such runs are too slow for
+//! that, and only the ensembles have models.
 
 use crate::engine::{Applied, Files, Inventory};
 use crate::site::Site;
-use crate::world::{Course, World};
+use crate::world::{Course, Fault, World};
 
 const MASTER: &[&str] = &["master"];
 const AGENT: &[&str] = &["agent"];
@@ -74,4 +74,43 @@ fn masters_that_are_agents_too_grow_and_shrink() {
     life.apply(&[BOTH; 5]);
     life.apply(&[BOTH, BOTH, BOTH, AGENT, NONE]);
     life.apply(&[BOTH, NONE, AGENT, AGENT]);
+}
+
+/// The units that a host has cleaned up, in order.
+fn cleaned(life: &mut Life, at: usize) -> Vec<&str> {
+    life.world.host(at).cleaned.iter().map(|(unit, _)| unit.as_str()).collect()
+}
+
+#[test]
+fn a_removed_agent_is_drained_and_cleaned_up_before_it_loses_its_user() {
+    let mut life = Life::new(&[MASTER, AGENT, AGENT, AGENT]);
+    let begun = life.apply(&[MASTER, AGENT, AGENT, NONE]);
+    let stop = "m4: stop and disable docker";
+    assert_order(
+        &begun,
+        &["m4: move the tasks", "m4: stop and disable mesos-slave", stop, "m1: set etcd-users"],
+    );
+    assert_order(&begun, &[stop, "m4: remove /"]);
+    let all = ["mesos-slave.service", "calico.service", "docker.service"];
+    assert_eq!(cleaned(&mut life, 3), all);
+
+    // This one keeps Docker, and its node was switched off by hand.
+    let node = life.world.host(2).units.get_mut("calico.service").unwrap();
+    (node.active, node.enabled) = ("inactive".to_owned(), "disabled".to_owned());
+    life.apply(&[MASTER, AGENT, &["docker"]]);
+    assert_eq!(cleaned(&mut life, 2), all[..2]);
+
+    // Only its receipt says that the last agent ran its node in Docker.
+    life.apply(&[MASTER, NONE, NONE]);
+    assert_eq!(cleaned(&mut life, 1), all);
+    assert!(life.world.host(1).cleaned[1].1.contains("docker exec"));
+}
+
+#[test]
+fn an_agent_whose_tasks_were_not_moved_keeps_its_user() {
+    let life = Life::new(&[MASTER, AGENT, AGENT]);
+    let inventory = Inventory::new(life.site.cluster(&[(1, MASTER), (2, AGENT), (3, NONE)]), &[], Files::All);
+    let Applied { errors, begun, .. } = inventory.apply(Course::new(life.world, Some((1, Fault::Lost(2)))));
+    assert!(errors[0].starts_with("m1: a host that loses its roles could not stop"), "{errors:?}");
+    assert!(begun.iter().all(|step| !step.contains("etcd-users")), "{begun:?}");
 }

@@ -31,6 +31,11 @@ impl Stop {
         Self { unit, cleanup: Payload::new(None) }
     }
 
+    /// Whether it has a cleanup.
+    pub(crate) fn cleans_up(&self) -> bool {
+        self.cleanup().is_ok_and(|script| !script.is_empty())
+    }
+
     fn cleanup(&self) -> Result<&str, NoPayload> {
         Ok(self.cleanup.get()?.as_deref().unwrap_or_default())
     }
@@ -61,6 +66,9 @@ impl ActionKind for Stop {
     #[cfg(feature = "test-support")]
     fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
         host.stop(&self.unit);
+        if self.cleans_up() {
+            host.cleaned.push((self.unit.clone(), self.cleanup()?.to_owned()));
+        }
         Ok(())
     }
 }

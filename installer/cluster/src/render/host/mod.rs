@@ -2,6 +2,7 @@
 
 mod files;
 mod kind;
+mod lost;
 mod texts;
 mod units;
 
@@ -42,8 +43,7 @@ const TELLING: usize = 16;
 /// # Errors
 /// All mistakes on all hosts.
 pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHost>, Mistakes> {
-    let has_former_names = templates.has_former_names();
-    let of_cluster = match has_former_names {
+    let of_cluster = match templates.has_former_names() {
         true => Shared::new("cluster", &former_names::cluster(cluster)),
         false => Shared::new("cluster", &ClusterContext::new(cluster)),
     };
@@ -57,13 +57,7 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
         let mut mistakes = Mistakes::new();
         let mut rendered = Vec::with_capacity(hosts.len());
         for host in hosts {
-            let of_host = [
-                Shared::new("exports", &exported(cluster, host)),
-                match has_former_names {
-                    true => Shared::new("host", &former_names::host(cluster, host)),
-                    false => Shared::new("host", &HostContext::new(host)),
-                },
-            ];
+            let of_host = context_of_host(cluster, templates, host);
             let work = Work {
                 cluster,
                 context: context.iter().chain(&of_host).collect(),
@@ -94,7 +88,21 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
         mirrors::distribute(mirrors, &mut hosts);
     }
     units::add_left(cluster, &mut hosts);
+    for (host, desired) in cluster.hosts.iter().zip(&mut hosts) {
+        lost::add(cluster, templates, &context, host, desired);
+    }
     mistakes.or(hosts)
+}
+
+/// The parts of the context that all templates of a host share.
+fn context_of_host(cluster: &Cluster, templates: &Templates, host: &ClusterHost) -> [Shared; 2] {
+    [
+        Shared::new("exports", &exported(cluster, host)),
+        match templates.has_former_names() {
+            true => Shared::new("host", &former_names::host(cluster, host)),
+            false => Shared::new("host", &HostContext::new(host)),
+        },
+    ]
 }
 
 /// Renders all hosts with the members of one round of a change.

@@ -31,6 +31,7 @@ pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
         settings: Vec::new(),
         first_start: None,
         rejoined: None,
+        cleanup: None,
         ..unit.clone()
     };
     let known: Vec<(ManagedUnit, Option<HostFact>)> =

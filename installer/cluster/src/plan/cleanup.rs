@@ -1,0 +1,28 @@
+//! Decides whether the stop of a unit removes what its service leaves behind.
+
+use super::{Action, Payload, Step, Stop};
+use crate::desired::{DesiredHost, ManagedUnit};
+use crate::facts::Facts;
+use model::UnitName;
+
+/// The step that stops a unit for a `reason` and cleans up after it; `None` if there is nothing that the tool may remove.
+pub(super) fn stop_with_cleanup(
+    unit: &UnitName,
+    desired: &DesiredHost,
+    facts: &Facts,
+    reason: &str,
+) -> Option<Step> {
+    let receipt = facts.receipt.as_ref()?;
+    facts.units.get(unit).filter(|now| now.load != "not-found")?;
+    let known = || desired.units.iter().chain(&desired.left);
+    let is_found = |unit: &ManagedUnit| receipt.found_units.contains(&unit.name);
+    // Tasks from before the first run stay, and so does the network that they use.
+    let had_tasks = known().any(|unit| unit.tasks.is_some() && is_found(unit));
+    let script =
+        known().find(|known| known.name == *unit && !is_found(known) && !had_tasks)?.cleanup.clone()?;
+    let stop = Stop { unit: unit.clone(), cleanup: Payload::new(Some(script)) };
+    Some(Step::new(
+        Action::Stop(stop),
+        format!("{reason}; its leftover processes, interfaces and rules are removed"),
+    ))
+}

@@ -1,0 +1,56 @@
+//! The units that hosts have lost since their last run.
+
+use std::collections::BTreeMap;
+
+use super::{Texts, Work, context_of_host};
+use crate::desired::{DesiredHost, ManagedUnit, Protocol};
+use crate::render::Templates;
+use crate::resolve::{Cluster, ClusterHost};
+use crate::roles::Role;
+use crate::template::Shared;
+use model::diagnostic::{Mistakes, Spanned};
+
+/// Adds the lost units of a host to `left`, with their needs and their cleanups. They are rendered with the host's former roles,
+/// because what a service leaves behind depends on the others that it ran with.
+pub(super) fn add(
+    cluster: &Cluster,
+    templates: &Templates,
+    of_cluster: &[Shared],
+    host: &ClusterHost,
+    desired: &mut DesiredHost,
+) {
+    let Some(roles) = cluster.former_roles.get(&host.name) else { return };
+    let roles = roles.iter().map(|role| Spanned::new(role.clone(), host.place.clone())).collect();
+    let former = ClusterHost { roles, ..host.clone() };
+    let of_host = context_of_host(cluster, templates, &former);
+    let mut work = Work {
+        cluster,
+        context: of_cluster.iter().chain(&of_host).collect(),
+        first: &BTreeMap::new(),
+        host: &former,
+        templates,
+        files: BTreeMap::new(),
+        units: Vec::new(),
+        blocks: BTreeMap::new(),
+        // The roles are the host's own claim, which must not end the run. A template that needs more than the inventory still
+        // says, such as a member's number, is left out.
+        mistakes: &mut Mistakes::new(),
+        texts: &mut Texts::default(),
+        own: Vec::new(),
+    };
+    let roles: Vec<&Role> = cluster.roles_of(&former).collect();
+    for role in &roles {
+        for unit in role.units.iter().filter(|unit| !host.runs(role, unit)) {
+            work.unit(role, unit, &roles, &[]);
+        }
+    }
+    for (unit, _) in work.units {
+        match desired.left.iter_mut().find(|left| left.name == unit.name) {
+            Some(left) => (left.needs, left.cleanup) = (unit.needs, unit.cleanup),
+            // The ensemble does not count it among its members.
+            None if unit.quorum && cluster.has(unit.role.as_str()) => {}
+            // It has no remaining members to wait for.
+            None => desired.left.push(ManagedUnit { quorum: false, protocol: Protocol::default(), ..unit }),
+        }
+    }
+}

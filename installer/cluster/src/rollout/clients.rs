@@ -1,0 +1,51 @@
+//! The order between hosts that stop using a service and the settings that it stores, such as its users.
+
+use super::graph::{Node, NodeId, Opens};
+use super::nodes::Work;
+use crate::desired::ManagedUnit;
+use crate::ensemble::Move::{Configure, Prepare, Start};
+use crate::plan::{Action, Step, stops};
+
+const STILL_USED: &str =
+    "a host that loses its roles could not stop its services, so it keeps its access to this one's";
+
+impl Work<'_> {
+    /// A host keeps its access to a service until its tasks are moved and its clients have stopped.
+    pub(super) fn clients_stop_first(&mut self) {
+        for service in self.units.values() {
+            let mut settings = self.of(service, &[Prepare, Configure]);
+            settings.retain(|id| self.stores_setting(&self.graph.nodes[*id]));
+            // New clients need the same settings for their start, and the tasks may have no other place to go.
+            let is_client = |unit: &ManagedUnit| unit.needs.contains(&service.role);
+            let has_new_clients =
+                || self.units.values().any(|unit| is_client(unit) && !self.of(unit, &[Start]).is_empty());
+            if settings.is_empty() || has_new_clients() {
+                continue;
+            }
+            // These nodes are the first of their hosts and wait for nothing.
+            let stops_client = |id: &NodeId| {
+                let node = &self.graph.nodes[*id];
+                let mut lost =
+                    self.hosts[node.host].desired.left.iter().filter(|unit| !unit.quorum && is_client(unit));
+                lost.any(|unit| self.steps(node).any(|step| stops(step, &unit.name)))
+            };
+            let stopping: Vec<NodeId> = (0..self.graph.nodes.len()).filter(stops_client).collect();
+            let gate = (!stopping.is_empty()).then(|| self.graph.gate(stopping, Opens::Done(STILL_USED)));
+            self.graph.hold(&settings, gate);
+        }
+    }
+
+    fn steps(&self, node: &Node) -> impl Iterator<Item = &Step> {
+        let plan = self.hosts[node.host].plan;
+        node.steps.iter().filter_map(move |index| plan?.steps.get(*index))
+    }
+
+    /// Whether a node applies a setting that a unit of its host stores itself.
+    fn stores_setting(&self, node: &Node) -> bool {
+        let settings = self.hosts[node.host].desired.units.iter().flat_map(|unit| &unit.settings);
+        settings.filter(|setting| setting.stored_by_unit).any(|setting| {
+            self.steps(node)
+                .any(|step| matches!(&step.action, Action::Set(set) if set.setting == setting.name))
+        })
+    }
+}
