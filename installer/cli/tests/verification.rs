@@ -184,6 +184,7 @@ fn a_healthy_cluster_passes_every_check() {
     assert_eq!(world.broken(), Vec::<String>::new());
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for check in world.checks() {
+        assert!(!check.seen.contains('\n'), "{check:?}");
         *counts.entry(check.name).or_default() += 1;
     }
     let expected = [

@@ -97,7 +97,7 @@ pub struct HostStatus {
 
 /// A table of hosts with their services, followed by the problems of unhealthy ones.
 pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_of: AddressOf<'_>) -> String {
-    let mut table = table(["host", "service", "version", "state", "health", "drift"]);
+    let mut table = table(["host", "service", "version", "state", "health", "drift of host"]);
     let rows = hosts.iter().map(|(host, status)| (host.as_str(), status, rows_of_services(status).concat()));
     for (names, status) in rows_of(rows, hosts.len(), address_of) {
         for row in rows_of_services(status) {
@@ -125,10 +125,15 @@ fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
             service.version.clone().unwrap_or_else(|| "-".to_owned()),
             service.state.clone(),
             if service.healthy { "healthy".green() } else { "unhealthy".red() },
-            drift(changes),
         ]
     };
-    services.iter().map(row).collect()
+    let mut rows: Vec<Vec<String>> = services.iter().map(row).collect();
+    if rows.is_empty() {
+        rows.push(vec!["-".to_owned(); 4]);
+    }
+    // The drift is that of the whole host.
+    rows[0].push(drift(changes));
+    rows
 }
 
 fn problems_of(status: &Result<HostStatus, String>) -> Vec<String> {
@@ -307,5 +312,26 @@ impl Grid {
 impl fmt::Display for Grid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&own(&self.0.to_string()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_drift_of_a_host_is_shown_once() {
+        let service = |name: &&str| Service {
+            name: name.parse().unwrap(),
+            state: "active".to_owned(),
+            version: None,
+            healthy: true,
+            problem: None,
+        };
+        for names in [&["a.service", "b.service"][..], &[]] {
+            let status = HostStatus { services: names.iter().map(service).collect(), drift: Ok(1) };
+            let cells = rows_of_services(&Ok(status)).concat();
+            assert_eq!(cells.iter().filter(|cell| cell.contains("1 change")).count(), 1, "{cells:?}");
+        }
     }
 }

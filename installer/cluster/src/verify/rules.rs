@@ -262,7 +262,9 @@ fn holds(
         return verdict(holds, &seen, || format!("{seen}, and not {}", words.join(" or ")));
     }
     if let Some(pattern) = &expected.matches {
-        return verdict(pattern.is_match(&said), &seen, || {
+        // The other lines of an answer are for other rules.
+        let line = said.lines().find(|line| pattern.is_match(line)).unwrap_or(&said);
+        return verdict(pattern.is_match(&said), &format!("{name}{line}"), || {
             format!("{seen}, which does not match `{}`", pattern.as_str())
         });
     }

@@ -1,5 +1,6 @@
 //! Errors of operations on a host.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use cluster::facts::ParseFactsError;
@@ -8,6 +9,9 @@ use transport::{Output, TransportError};
 
 /// The number of last lines of a command's output that are shown.
 const TAIL: usize = 12;
+
+/// The number of last lines of a journal that these are chosen from.
+pub(super) const JOURNAL: usize = 200;
 
 /// The maximum length of each of these lines.
 const WIDTH: usize = 400;
@@ -137,6 +141,25 @@ impl HostError {
 pub struct Tail(String);
 
 impl Tail {
+    /// The end of a journal. Of lines that differ only in numbers, such as their times, it has the last one: a service may log
+    /// each health check, which would hide the cause of its failure.
+    pub fn of_journal(text: &str) -> Self {
+        let mut alike: BTreeMap<String, (usize, usize, &str)> = BTreeMap::new();
+        for (age, line) in text.lines().rev().filter(|line| !line.trim().is_empty()).take(JOURNAL).enumerate()
+        {
+            let (_, count, _) =
+                alike.entry(line.replace(|c: char| c.is_ascii_digit(), "")).or_insert((age, 0, line));
+            *count += 1;
+        }
+        let mut lines: Vec<_> = alike.into_values().collect();
+        lines.sort_unstable();
+        let lines = lines.into_iter().rev().map(|(_, count, line)| match count {
+            1 => line.to_owned(),
+            count => format!("({count} lines like this) {line}"),
+        });
+        Self::of("its journal ends", lines.collect::<Vec<_>>().join("\n"))
+    }
+
     /// The last lines of `bytes`, under the title `what`.
     pub fn of(what: &str, bytes: impl AsRef<[u8]>) -> Self {
         let text = String::from_utf8_lossy(bytes.as_ref());
@@ -154,5 +177,19 @@ impl Tail {
 impl fmt::Display for Tail {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeated_lines_do_not_hide_the_cause_in_a_journal() {
+        let repeated: Vec<String> = (0..30).map(|second| format!("[10:00:{second}] no leader\n")).collect();
+        assert_eq!(
+            Tail::of_journal(&format!("the connection was dropped\n{}", repeated.concat())).to_string(),
+            "; its journal ends:\n    the connection was dropped\n    (30 lines like this) [10:00:29] no leader"
+        );
     }
 }

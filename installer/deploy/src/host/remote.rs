@@ -371,7 +371,7 @@ impl Host for RemoteHost<'_> {
             "--no-pager",
             "-q",
             "-n",
-            "20",
+            &super::error::JOURNAL.to_string(),
             "-o",
             "cat",
             "-u",

@@ -63,7 +63,7 @@ pub fn await_healthy(
             // The next member of a quorum may not restart while one is away for any reason.
             let is_displaced = other.is_some() && !unit.quorum;
             let what = format!("is not healthy after {seconds} s: {what}{}", other.unwrap_or_default());
-            let journal = Tail::of("its journal ends", host.journal(&unit.name).unwrap_or_default());
+            let journal = Tail::of_journal(&host.journal(&unit.name).unwrap_or_default());
             return Err(HostError::Unhealthy { unit: unit.name.clone(), what, journal, is_displaced });
         }
         progress(Progress::Waits(unit.name.as_str(), &what));

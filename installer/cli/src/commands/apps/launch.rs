@@ -12,7 +12,7 @@ use crate::commands::host_args::HostArgs;
 use crate::commands::hosts::Prepared;
 use crate::commands::{Common, Exit, Failure, finish};
 use crate::line::{AppOutcome, Summary};
-use crate::report::show_summary;
+use crate::report::show_summary_as;
 use cluster::apps::api::{AppState, Call};
 use cluster::apps::{AppDefinition, Catalogue, definitions};
 use deploy::event::Totals;
@@ -115,7 +115,7 @@ fn with_marathon(
     let summary = Summary::new(command, totals, changes, begun);
     reporter.record(&summary);
     let format = reporter.finish();
-    show_summary(format, &summary);
+    show_summary_as(format, &summary, &show::count(&outcomes));
     Ok(finish::exit(&prepared, failures == 0))
 }
 

@@ -1,8 +1,11 @@
 //! The output of the `apps` commands.
 
+use std::collections::BTreeMap;
+
 use crate::line::{Answer, AppOutcome};
 use crate::report::{indented, json_line, print, println, show_apps};
 use cluster::apps::api::AppState;
+use model::diagnostic::{commas, quantity};
 
 /// The result for one app.
 pub(super) struct Outcome {
@@ -41,6 +44,16 @@ pub(super) fn outcomes(json: bool, outcomes: &[Outcome]) {
     }
 }
 
+/// The number of apps with each result, for the last line.
+pub(super) fn count(outcomes: &[Outcome]) -> String {
+    if outcomes.is_empty() {
+        return "done".to_owned();
+    }
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    outcomes.iter().for_each(|outcome| *counts.entry(outcome.word.to_string()).or_default() += 1);
+    commas(counts.into_iter().map(|(word, count)| format!("{} {word}", quantity(count, "app"))))
+}
+
 fn answer<'a>(
     id: &'a str,
     state: Option<&'a AppState>,
@@ -67,5 +80,18 @@ pub(super) fn list(json: bool, apps: &[AppState]) {
         apps.iter().for_each(|app| json_line(answer(&app.id, Some(app), None)));
     } else {
         print!("{}", show_apps(apps));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_line_counts_apps() {
+        let outcome =
+            |word| Outcome { word, id: "/web".to_owned(), state: None, text: String::new(), ok: true };
+        let outcomes = [AppOutcome::Running, AppOutcome::Failed, AppOutcome::Running].map(outcome);
+        assert_eq!(count(&outcomes), "1 app failed, 2 apps running");
     }
 }
