@@ -9,7 +9,6 @@
 
 mod backend;
 mod budget;
-mod compatibility;
 mod definition;
 mod diagnosis;
 mod distro;
@@ -49,7 +48,7 @@ mod versions;
 mod watch;
 
 pub use backend::Backend;
-pub use compatibility::Compatibility;
+pub use cluster::compatibility::Compatibility;
 pub use distro::{BuildRequire, Container, Distro, HostVersions, PackageManager, Requires};
 pub use error::{BuildError, FailedPackage};
 pub use event::{BuildEvent, Reason, Summary};

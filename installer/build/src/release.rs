@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::compatibility::{Compatibility, Incompatibility, Table};
 use super::{BuildError, Distro, definition};
 use crate::sources::{Source, is_file_name};
+use cluster::compatibility::{self, Compatibility};
 use cluster::data::Data;
 use model::PackageName;
 use model::diagnostic::{Document, Mistake, Mistakes, list, suggestion};
@@ -144,15 +144,7 @@ impl Release {
         let (mut release, mut document) = definition::read::<Self>(data, "releases", "release", name)?;
         release.take_former_names(data, &document);
         let mut mistakes = release.mistakes(&document);
-        if release.compatibility == Compatibility::Checked {
-            let versions =
-                release.packages.iter().map(|(name, recipe)| (name, recipe.version.as_str())).collect();
-            for Incompatibility { package, problem, help } in Table::load(data)?.incompatibilities(&versions)
-            {
-                let place = document.place(&["packages", package.as_str(), "version"]);
-                mistakes.push(Mistake::new(place, problem).help(help));
-            }
-        }
+        mistakes.extend(compatibility::check(data, &document)?);
         mistakes.into_iter().for_each(|mistake| document.push(mistake));
         Ok(document.finish(Self { name: name.to_owned(), ..release })?)
     }

@@ -14,6 +14,7 @@
 
 pub mod apps;
 pub mod checks;
+pub mod compatibility;
 pub mod components;
 pub mod data;
 pub mod desired;

@@ -11,12 +11,14 @@ use crate::line::Summary;
 use crate::report::{
     Format, Paint as _, eprintln, json_line, print, println, show_findings, show_paragraphs, show_summary,
 };
+use cluster::compatibility;
 use cluster::finding::Level;
-use cluster::resolve::Cluster;
+use cluster::repository::Repository;
+use cluster::resolve::{Cluster, unchecked_settings};
 use deploy::event::{Event, HostReport};
 use deploy::run::{Ask, HostRun, Run};
 use model::HostName;
-use model::diagnostic::quantity;
+use model::diagnostic::{Document, Mistakes, quantity};
 
 /// Arguments of `validate`.
 #[derive(Debug, clap::Args)]
@@ -33,7 +35,7 @@ pub struct Args {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let started = Instant::now();
-    let checked = load::check(common, &args.hosts.inventory).inspect_err(|failure| {
+    let checked = check(common, args).inspect_err(|failure| {
         if common.json {
             failure.json_lines();
             json_line(&summary(started, 0));
@@ -45,7 +47,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         if let Some(found) = found {
             mistakes::print_json(found);
         }
-        let count = found.map_or(0, model::diagnostic::Mistakes::len);
+        let count = found.map_or(0, Mistakes::len);
         if count > 0 || !args.on_hosts {
             json_line(&summary(started, count));
             return Ok(if count > 0 { Exit::Usage } else { Exit::Done });
@@ -60,6 +62,30 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let path = &args.hosts.inventory;
     println!("{path}: no mistakes; release {}, {hosts}, {files}", loaded.inventory.release.value);
     Ok(Exit::Done)
+}
+
+/// Loads the inventory, checks the versions of its release, and notes what cannot be checked.
+fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Mistakes>, Failure> {
+    let checked = load::check(common, &args.hosts.inventory)?;
+    let Ok(load::Loaded { cluster, hosts, .. }) = &checked else { return Ok(checked) };
+    let (data, mut notes) = (common.data()?, unchecked_settings(cluster));
+    let release = data.text(format!("specs/releases/{}.toml", cluster.release)).map_err(Failure::usage)?;
+    // `build` refuses such a release. A cluster that has its packages all the same may well work.
+    let needs_build = || {
+        let mut packages = hosts.iter().flat_map(|host| &host.packages);
+        packages.any(|package| !package.provided && !package.optional)
+            && Repository::open(&cluster.repo, &cluster.release).is_err()
+    };
+    match compatibility::check(&data, &Document::parse(&release)) {
+        Ok(found) if !found.is_empty() && needs_build() => return Ok(Err(found)),
+        Ok(found) => notes.extend(found),
+        Err(of_table) => notes.extend(of_table.into_iter().take(1).map(|mistake| {
+            mistake
+                .help("the versions of the release are not checked until this table is corrected or deleted")
+        })),
+    }
+    notes.iter().for_each(|note| eprintln!("{} {note}", "note:".cyan()));
+    Ok(checked)
 }
 
 /// Warns of the operator's certificates that end soon. On hosts, the check `tls-expiry` does.

@@ -189,3 +189,42 @@ fn a_copy_of_the_second_release_works_or_is_named() {
     assert!(said.contains("no mistakes"), "{said}");
     assert_eq!(said.matches("roles/mesos-dns.toml:1:1: this is an unchanged copy").count(), 1, "{said}");
 }
+
+#[test]
+fn versions_outside_of_the_table_are_a_mistake_only_if_they_have_to_be_built() {
+    let folder = Folder::new();
+    let release = cluster::data::Data::built_in().text("specs/releases/0.28.toml").unwrap();
+    let release = release.text().replace("version = \"0.28.2\"", "version = \"1.11.0\"");
+    folder.write("site/specs/releases/mine.toml", &release);
+    let inventory = include_str!("../../../../inventory.example.toml")
+        .replace("\"0.28\"", "\"mine\"")
+        .replace("\n[vars]", "\n[vars]\nmesos_agent_flags = { new_flag = 1 }");
+    let validate = |status, inventory: &str| {
+        folder.write("inventory.toml", inventory);
+        folder.run(status, &["validate", "inventory.toml", "--data", "site"])
+    };
+    let unknown = "mesos 1.11.0 is in no known combination";
+    assert!(validate(2, &inventory).contains(unknown));
+    assert!(folder.run(2, &["sources", "list", "--release", "mine", "--data", "site"]).contains(unknown));
+    let built = r#"{"release": "mine", "distro": "any", "arch": "x86_64", "packages": []}"#;
+    folder.write("dist/mine/any/x86_64/build.json", built);
+    assert!(validate(0, &inventory).contains(unknown));
+
+    folder.write("site/specs/releases/mine.toml", &format!("compatibility = \"unchecked\"\n{release}"));
+    let said = validate(0, &inventory);
+    assert!(said.contains("the names in `mesos_agent_flags` are not checked"), "{said}");
+    assert!(!said.contains(unknown) && !said.contains("marathon_options"), "{said}");
+}
+
+#[test]
+fn a_password_that_zookeeper_would_decode_differently_is_refused() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let folder = Folder::new();
+    folder.write("inventory.toml", include_str!("../../../../inventory.example.toml"));
+    for (password, status) in [("a:$\"\\~!", 0), ("geheimnisträger", 2), ("a/b", 2), ("a@b", 2)] {
+        folder.write("secrets.toml", &format!("mesos_zookeeper_secret = '{password}'\n"));
+        fs_err::set_permissions(folder.path("secrets.toml"), std::fs::Permissions::from_mode(0o600)).unwrap();
+        let said = folder.run(status, &["validate", "inventory.toml"]);
+        assert!(said.contains("ASCII") == (status == 2) && !said.contains(password), "{said}");
+    }
+}

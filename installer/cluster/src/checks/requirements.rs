@@ -39,6 +39,9 @@ fn required<'a>(
                 subject.version_of(when).is_some_and(|(_, version)| violation(when, &version).is_none())
             })
             && requirement.unless_file.as_ref().is_none_or(|path| !subject.desired.files.contains_key(path))
+            && requirement.unless_package.as_ref().is_none_or(|name| {
+                subject.plan.is_ok() && subject.changes().all(|change| change.name() != name)
+            })
     })
 }
 

@@ -26,6 +26,7 @@ pub(crate) use exports::shape as shape_of_exports;
 pub use former::FormerRoles;
 pub use hosts::Resolved;
 pub use rights::Rights;
+pub use settings::unchecked_settings;
 pub use vars::HostVars;
 
 use std::collections::{BTreeMap, BTreeSet};

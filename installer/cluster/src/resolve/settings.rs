@@ -131,7 +131,7 @@ impl Given<'_> {
                 format!("`{program}` gets the flag `{written}` from the role `{}` already", other.name);
             return wrong(message, "remove the flag here".to_owned());
         }
-        let is_known_release = self.is_known_release();
+        let is_known_release = is_known_release(self.cluster, self.role, self.accepts);
         // Programs ignore unknown variables of their environment.
         let ignores = variable.kind == VarKind::Environment || !accepts.is_complete_for(name);
         let then = if ignores { "ignore it" } else { "not start" };
@@ -205,17 +205,43 @@ impl Given<'_> {
         let releases = accepts.only_in.get(name).filter(|releases| !releases.contains(&cluster.release));
         versions.map(ToString::to_string).or(releases.map(|releases| format!("release {}", list(releases))))
     }
+}
 
-    /// Whether the program is one that `accepts` describes, and not from the host's own repositories.
-    fn is_known_release(&self) -> bool {
-        let Self { cluster, role, accepts, .. } = self;
-        let of_units = role.units.iter().filter_map(|unit| unit.packages.as_ref()).flatten();
-        let mut packages = of_units.chain(&role.packages);
-        (accepts.releases.is_empty() && accepts.when.is_none())
-            || ((accepts.releases.contains(&cluster.release)
-                || accepts.when.as_ref().is_some_and(|when| when.holds(&cluster.packages)))
-                && !packages.any(|package| cluster.provided.contains(cluster.in_place_of(&package.value))))
+/// Whether `accepts` describes the version of the role's program that the hosts get.
+fn is_known_release(cluster: &Cluster, role: &Role, accepts: &Accepts) -> bool {
+    let of_units = role.units.iter().filter_map(|unit| unit.packages.as_ref()).flatten();
+    let mut packages = of_units.chain(&role.packages);
+    (accepts.releases.is_empty() && accepts.when.is_none())
+        || ((accepts.releases.contains(&cluster.release)
+            || accepts.when.as_ref().is_some_and(|when| when.holds(&cluster.packages)))
+            && !packages.any(|package| cluster.provided.contains(cluster.in_place_of(&package.value))))
+}
+
+/// A note for each variable of the inventory with settings whose names cannot be checked.
+pub fn unchecked_settings(cluster: &Cluster) -> Mistakes {
+    let mut notes = Mistakes::new();
+    for (role, (var, variable)) in
+        cluster.roles.iter().flat_map(|role| role.vars.iter().map(move |var| (role, var)))
+    {
+        let accepts = &variable.accepts;
+        if accepts.names.is_empty() || is_known_release(cluster, role, accepts) {
+            continue;
+        }
+        let Some(written) = cluster.with_role(role.name.as_str()).find_map(|host| host.written(cluster, var))
+        else {
+            continue;
+        };
+        let known = accepts
+            .when
+            .as_ref()
+            .map_or_else(|| format!("release {}", list(&accepts.releases)), ToString::to_string);
+        let message = format!(
+            "the names in `{var}` are not checked: they are known only for {known}, and not for packages in `[packages] provided`"
+        );
+        notes
+            .push(Mistake::new(&written.place, message).help("compare them with the manual of your version"));
     }
+    notes.sorted()
 }
 
 /// The entry of `given` for a setting. A name wins over a pattern.

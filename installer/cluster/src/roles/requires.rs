@@ -41,6 +41,8 @@ pub struct Requirement {
     pub when: Option<VersionBounds>,
     /// Only if the run does not write this file.
     pub unless_file: Option<HostPath>,
+    /// Only if the run does not install this package.
+    pub unless_package: Option<PackageName>,
     /// The version must be within these bounds. Software that is not installed fulfils the requirement.
     pub version: Option<VersionBounds>,
     /// The fact must have this value.

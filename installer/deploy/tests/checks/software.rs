@@ -84,3 +84,42 @@ fn modules_must_fit_and_be_there() {
     bench.set.manifest.packages.iter_mut().for_each(|package| package.programs.clear());
     assert!(bench.findings().starts_with("warn module-files a1"), "{}", bench.findings());
 }
+
+#[test]
+fn hosts_with_a_later_mesos_are_told_what_does_not_work() {
+    let mut bench =
+        Bench::with(&INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"mesos\"]"));
+    for (version, is_told) in [("0.28.2", false), ("1.0.0", true)] {
+        for host in ["m1", "a1"] {
+            bench
+                .facts(host)
+                .packages
+                .insert("mesos".parse().unwrap(), installed(&format!("mesos-{version}-1.x86_64")));
+        }
+        let findings = bench.findings();
+        for (host, what) in
+            [("m1", "redirect"), ("m1", "without credentials"), ("a1", "no address of Calico")]
+        {
+            let tells =
+                |line: &str| line.starts_with(&format!("warn versions {host}")) && line.contains(what);
+            assert_eq!(findings.lines().any(tells), is_told, "{findings}");
+        }
+    }
+}
+
+#[test]
+fn an_agent_without_docker_needs_the_image_of_its_node() {
+    const FACT: &str = "calico_node_has_archive";
+    let is_asked = |bench: &Bench| bench.desired[1].facts.iter().any(|fact| fact.name.as_str() == FACT);
+    let mut bench = Bench::with(&INVENTORY.replace(", \"docker\"]", "]"));
+    assert!(is_asked(&bench) && !is_asked(&Bench::new()));
+    bench.fact("a1", FACT, "no");
+    bench.fact("a2", FACT, "yes");
+    assert_eq!(bench.findings(), "");
+    bench.set.manifest.packages.retain(|package| package.nevra.name.as_str() != "calico-node-image");
+    let findings = bench.findings();
+    assert!(
+        findings.contains("node-image a1: it lacks the archive") && !findings.contains("a2"),
+        "{findings}"
+    );
+}

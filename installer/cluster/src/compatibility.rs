@@ -6,10 +6,9 @@ use std::fmt::Write as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::BuildError;
-use cluster::data::Data;
+use crate::data::Data;
 use model::PackageName;
-use model::diagnostic::Document;
+use model::diagnostic::{Document, Mistake, Mistakes};
 
 const FILE: &str = "specs/compatibility.toml";
 
@@ -27,7 +26,7 @@ pub enum Compatibility {
 /// The table of known combinations.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Table {
+struct Table {
     /// The package that determines the versions of the others.
     package: PackageName,
     rows: Vec<Row>,
@@ -46,26 +45,47 @@ struct Row {
 
 /// A version that is incompatible with the rest of its release, with the known alternatives.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Incompatibility {
+struct Incompatibility {
     /// The package.
-    pub(super) package: PackageName,
+    package: PackageName,
     /// The incompatibility.
-    pub(super) problem: String,
+    problem: String,
     /// The rows that include the package.
-    pub(super) help: String,
+    help: String,
+}
+
+/// The versions in the file of a release that are not known to go together. Other mistakes of that file are left to its readers.
+///
+/// # Errors
+/// The table is missing or invalid.
+pub fn check(data: &Data, release: &Document) -> Result<Mistakes, Mistakes> {
+    #[derive(Deserialize)]
+    struct Versions {
+        #[serde(default)]
+        compatibility: Compatibility,
+        packages: BTreeMap<PackageName, crate::release::Package>,
+    }
+    let mut mistakes = Mistakes::new();
+    let Ok(Versions { compatibility: Compatibility::Checked, packages }) =
+        toml::from_str(release.source().text())
+    else {
+        return Ok(mistakes);
+    };
+    let text =
+        data.text(FILE).map_err(|error| Mistake::new(release.place(&["packages"]), error.to_string()))?;
+    let table: Table = Document::read_whole(&text)?;
+    let versions = packages.iter().map(|(name, package)| (name, package.version.as_str())).collect();
+    for Incompatibility { package, problem, help } in table.incompatibilities(&versions) {
+        mistakes.push(
+            Mistake::new(release.place(&["packages", package.as_str(), "version"]), problem).help(help),
+        );
+    }
+    Ok(mistakes)
 }
 
 impl Table {
-    /// Loads the table.
-    ///
-    /// # Errors
-    /// The table is missing or invalid.
-    pub(super) fn load(data: &Data) -> Result<Self, BuildError> {
-        Ok(Document::read_whole(&data.text(FILE)?)?)
-    }
-
     /// The incompatible ones among the `versions` of packages; none if the determining package is not among them.
-    pub(super) fn incompatibilities(&self, versions: &BTreeMap<&PackageName, &str>) -> Vec<Incompatibility> {
+    fn incompatibilities(&self, versions: &BTreeMap<&PackageName, &str>) -> Vec<Incompatibility> {
         let Some(version) = versions.get(&self.package) else { return Vec::new() };
         let of = format!("{} {version}", self.package);
         let rows: Vec<_> = self.rows.iter().filter(|row| among(version, &row.versions)).collect();
@@ -121,16 +141,16 @@ fn among(version: &str, known: &[String]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Release;
+    use model::diagnostic::Source;
 
-    fn release(versions: &[(&str, &str)], more: &str) -> Result<Release, BuildError> {
-        let mut data = Data::built_in();
+    fn release(versions: &[(&str, &str)], more: &str) -> Result<(), Mistakes> {
         let mut text = format!("description = \"d\"\nsource_date_epoch = 1\n{more}\n");
         for (name, version) in versions {
             text.push_str(&format!("[packages.{name}]\nversion = \"{version}\"\n"));
         }
-        data.insert("specs/releases/t.toml", text);
-        Release::load(&data, "t")
+        check(&Data::built_in(), &Document::parse(&Source::new("specs/releases/t.toml", text)))
+            .unwrap()
+            .or(())
     }
 
     #[test]
@@ -154,7 +174,7 @@ mod tests {
     fn an_author_can_answer_for_a_release() {
         let versions = [("mesos", "1.11.0"), ("net-modules", "9")];
         release(&versions, "compatibility = \"unchecked\"").unwrap();
-        assert!(release(&versions, "compatibility = \"never\"").is_err());
+        assert!(release(&versions, "").is_err());
     }
 
     /// 0.28.10 is not a point release of 0.28.1.
