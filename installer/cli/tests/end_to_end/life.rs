@@ -9,6 +9,7 @@ const RECEIPT: &str = "/var/lib/calico-mesos-install/receipt.json";
 
 #[test]
 fn a_cluster_is_installed_left_alone_repaired_and_changed() {
+    // The inventory of `lab up`, which users have too. `ensemble` and `acceptance` restart services with `init`'s, under tasks.
     let mut lab = Lab::up("life", 1, 2);
     // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
     lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
@@ -51,7 +52,7 @@ fn second_apply(lab: &Lab) {
     assert_eq!(lab.started("agent-1", AGENT), before);
 
     let status = lab.run("status", &[]).exit(0);
-    for (host, count) in [("master-1", 5), ("agent-1", 3), ("agent-2", 3)] {
+    for (host, count) in [("master-1", 6), ("agent-1", 3), ("agent-2", 3)] {
         let services = status.host(host)["services"].as_array().unwrap();
         assert_eq!(services.len(), count, "{status}");
         for service in services {
@@ -60,8 +61,10 @@ fn second_apply(lab: &Lab) {
                 (&true.into(), &"active".into()),
                 "{status}"
             );
-            // The relay is a file of its role, and in no package.
-            assert_eq!(service["version"].is_string(), service["name"] != "etcd-relay.service", "{status}");
+            // These are files of their roles, and in no package.
+            let is_file =
+                ["etcd-relay.service", "marathon-watchdog.service"].iter().any(|it| service["name"] == *it);
+            assert_eq!(service["version"].is_string(), !is_file, "{status}");
         }
     }
 }

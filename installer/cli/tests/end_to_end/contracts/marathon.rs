@@ -24,6 +24,7 @@ fn marathon() {
     tasks_of_an_agent_that_left_stay_listed(&lab);
     a_follower_passes_requests_on_with_the_callers_password(&lab);
     the_password_is_replaced_in_one_run(&lab);
+    a_leader_that_loses_zookeeper_blocks_the_election(&lab);
     the_master_connects_back_to_the_scheduler(&lab);
     without_a_leader_nothing_is_answered(&lab);
 }
@@ -136,6 +137,30 @@ fn the_password_is_replaced_in_one_run(lab: &Lab) {
     assert_eq!(lab.apply().exit(0).totals(), [2, 0, 0, 0, 0]);
     assert_ne!(lab.on("master-1", &format!("cat {CREDENTIALS}")), before);
     lab.run("verify", &[]).exit(0);
+}
+
+/// The watchdog knows it by the scheduler's port, which only an instance that has led has open.
+fn a_leader_that_loses_zookeeper_blocks_the_election(lab: &Lab) {
+    let [leader, follower] = leader_and_follower(lab);
+    let has_port = |host: &str| !lab.on(host, "ss -Hltn sport = 5055").is_empty();
+    lab.on(leader, "systemctl stop marathon-watchdog");
+    lab.on("master-1", "systemctl restart zookeeper");
+    lab.eventually_on(
+        "master-1",
+        "ZooKeeper",
+        "exec 3<>/dev/tcp/master-1/2181; echo srvr >&3; grep Mode: <&3",
+    );
+    eventually("two refusals", LIMIT, || {
+        let statuses = HOSTS.map(|host| ask(lab, host, "/ping", "").0);
+        so(statuses == [503, 503], statuses)
+    });
+    assert_eq!([leader, follower].map(has_port), [true, false]);
+    let status = lab.run("status", &[]).exit(1);
+    for host in HOSTS {
+        assert!(status.host(host).to_string().contains("it has no leader"), "{status}");
+    }
+    lab.apply().exit(0);
+    assert_eq!(ask(lab, follower, "/ping", "").0, 200);
 }
 
 /// A Marathon that the master cannot reach answers every request, and gets no offers.
