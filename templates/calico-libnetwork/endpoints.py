@@ -1,0 +1,129 @@
+#!/usr/bin/python3 -IS
+# Written by calico-mesos-install: change the inventory, not this file.
+"""Compares Calico's endpoints of this host with Docker's containers. Runs with Python 3.6 and later.
+
+usage: docker-endpoints containers          prints the ids of the running containers on Calico's networks
+       docker-endpoints leaked ETCD HOST    prints the addresses of endpoints whose containers have ended
+       docker-endpoints release ETCD HOST   deletes these endpoints, and releases their addresses
+
+ETCD is ADDRESS:PORT of the relay to etcd, and HOST is this host's name in Calico.
+"""
+
+import fcntl
+import json
+import os
+import socket
+import sys
+from typing import Any, Dict, Iterator, List, Set, Tuple
+
+DOCKER = "/var/run/docker.sock"
+DRIVER = "/run/docker/plugins/calico.sock"
+TIMEOUT = 8
+
+# The addresses of each endpoint, by its key in etcd.
+Endpoints = Dict[str, List[str]]
+
+
+class Failure(Exception):
+    """A server gave no usable answer. Nothing may be concluded from that."""
+
+
+def ask(server: str, path: str, body: Any = None, may_be_missing: bool = False) -> Any:
+    """Returns the JSON answer of a Unix socket or of ADDRESS:PORT; None for what may be missing, and is."""
+    method, content = ("GET", "") if body is None else ("POST", json.dumps(body))
+    request = f"{method} {path} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {len(content)}\r\n\r\n{content}"
+    address, _, port = server.partition(":")
+    try:
+        # Every run of the tool starts this program, and importing http.client would double its cost.
+        with socket.socket(socket.AF_INET if port else socket.AF_UNIX) as connection:
+            connection.settimeout(TIMEOUT)
+            connection.connect((address, int(port)) if port else address)
+            connection.sendall(request.encode())
+            head, _, answer = connection.makefile("rb").read().decode().partition("\r\n\r\n")
+        status = head.partition(" ")[2][:3]
+        if status == "200":
+            return json.loads(answer)
+    except (OSError, ValueError) as error:
+        raise Failure(f"no answer from {server} to {path}: {error}") from error
+    if status == "404" and may_be_missing:
+        return None
+    raise Failure(f"{server} answers {path} with status {status or 'none'}: {answer.strip()[:200]}")
+
+
+def values(node: Dict[str, Any]) -> Iterator[Tuple[str, str]]:
+    """Yields the keys and values in a tree of etcd."""
+    if "value" in node:
+        yield node["key"], node["value"]
+    for child in node.get("nodes", []):
+        yield from values(child)
+
+
+def endpoints(etcd: str, folder: str) -> Endpoints:
+    answer = ask(etcd, f"/v2/keys{folder}?recursive=true&quorum=true", may_be_missing=True)
+    found = {}
+    for key, value in values(answer["node"] if answer else {}):
+        if "/workload/" in key and "/endpoint/" in key:
+            endpoint = json.loads(value)
+            networks = endpoint.get("ipv4_nets", []) + endpoint.get("ipv6_nets", [])
+            found[key] = [network.partition("/")[0] for network in networks]
+    return found
+
+
+def endpoint_ids(containers: List[Dict[str, Any]]) -> Set[str]:
+    networks = [(container.get("NetworkSettings") or {}).get("Networks") or {} for container in containers]
+    return {network["EndpointID"] for own in networks for network in own.values() if network.get("EndpointID")}
+
+
+def running_containers() -> List[Dict[str, Any]]:
+    """Inspects each container. Unlike the list, that waits for one which is just starting or ending."""
+    listed = ask(DOCKER, "/containers/json?all=1")
+    inspected = [ask(DOCKER, f"/containers/{container['Id']}/json", may_be_missing=True) for container in listed]
+    return [container for container in inspected if container and container["State"]["Running"]]
+
+
+def leaked(etcd: str, host: str) -> Endpoints:
+    """Returns the endpoints that exist both before and after Docker says that no container has them."""
+    folder = f"/calico/v1/host/{host}/workload/libnetwork"
+    suspects = {os.path.basename(key) for key in endpoints(etcd, folder)}
+    if suspects:
+        suspects -= endpoint_ids(ask(DOCKER, "/containers/json"))
+    if not suspects:
+        return {}
+    suspects -= endpoint_ids(running_containers())
+    return {key: addresses for key, addresses in endpoints(etcd, folder).items() if os.path.basename(key) in suspects}
+
+
+def release(etcd: str, host: str) -> None:
+    """Makes the calls to the driver that Docker has missed. The endpoint goes last, so that a repetition finds it."""
+    for key, addresses in leaked(etcd, host).items():
+        # Docker or an operator may have released an address already, and a task on any host may have it by now.
+        taken = {address for other, own in endpoints(etcd, "/calico/v1/host").items() if other != key for address in own}
+        endpoint = {"EndpointID": os.path.basename(key), "NetworkID": ""}
+        ask(DRIVER, "/NetworkDriver.Leave", endpoint)
+        for address in sorted(set(addresses) - taken):
+            ask(DRIVER, "/IpamDriver.ReleaseAddress", {"Address": address})
+            print(f"released {address}")
+        ask(DRIVER, "/NetworkDriver.DeleteEndpoint", endpoint)
+
+
+def main(verb: str = "", *arguments: str) -> None:
+    if verb == "containers" and not arguments:
+        for container in running_containers():
+            # The interface tells even while etcd, which has Docker's networks, is down.
+            if any(os.path.exists(f"/sys/class/net/cali{own[:11]}") for own in endpoint_ids([container])):
+                print(container["Id"])
+    elif verb == "leaked" and len(arguments) == 2:
+        print(*sorted(address for addresses in leaked(*arguments).values() for address in addresses))
+    elif verb == "release" and len(arguments) == 2:
+        # The driver's start and an `apply` must not both release one address. Only root can open this folder.
+        fcntl.flock(os.open(os.path.dirname(DRIVER), os.O_RDONLY), fcntl.LOCK_EX)
+        release(*arguments)
+    else:
+        sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    try:
+        main(*sys.argv[1:])
+    except Failure as failure:
+        sys.exit(f"docker-endpoints: {failure}")
