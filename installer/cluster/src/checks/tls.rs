@@ -1,8 +1,9 @@
 //! Checks that services will trust each other's certificates, during the run and after it.
 
 use super::{Input, Problem, Subject};
+use crate::finding::Level;
 use crate::resolve::Certificate;
-use crate::tls;
+use crate::tls::{self, Revocation};
 use model::HostPath;
 use model::diagnostic::few;
 
@@ -72,30 +73,58 @@ pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
 /// Names the certificates that the run revokes, and says if others become valid again.
 pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
     let Some(list) = &input.cluster.revoked else { return Vec::new() };
-    let owners = &input.cluster.revoked_hosts;
     let mut problems = Vec::new();
     for subject in &input.hosts {
-        let Some(there) = replaced(subject, list).find_map(|(_, there)| tls::serials(there)) else {
+        let change = replaced(subject, list).find_map(|(_, there)| Revocation::since(there, input.cluster));
+        let Some(change) = change else { continue };
+        // One needs the new list before the restarts, and the other after them.
+        if !change.restored.is_empty() && !change.replaced.is_empty() {
+            let (restored, replaced) = (few(&change.restored), few(&change.replaced));
+            problems.push(subject.problem(
+                Level::Failed,
+                format!(
+                    "the certificate of {restored} would stay revoked until that of {replaced} is replaced"
+                ),
+                format!(
+                    "Delete `HOST.pem` of {restored} in the folder of `[tls]`: the run then issues a new one."
+                ),
+            ));
             continue;
-        };
-        let new: Vec<&String> =
-            owners.iter().filter(|(serial, _)| !there.contains(*serial)).map(|(_, name)| name).collect();
-        if !new.is_empty() {
+        }
+        let revoked = [change.replaced, change.removed].concat();
+        if !revoked.is_empty() {
             problems.push(subject.warn(
-                format!("the run revokes the certificate of {}", few(&new)),
-                "Services that still use it are refused from then on. A host of the inventory gets its new one only if it \
+                format!("the run revokes the certificate of {}", few(&revoked)),
+                "Services that still use it after the run are refused. A host of the inventory gets its new one only if it \
                  takes part in the run.",
             ));
         }
-        if there.iter().any(|serial| !owners.contains_key(serial)) {
+        if change.restored.iter().filter(|host| returns(input, host)).count() < change.dropped {
             problems.push(subject.warn(
                 "the run takes certificates off the list of revoked ones",
-                "That is right if they have expired, or their host has returned. Otherwise the folder of `[tls]` is an old or \
-                 incomplete copy: get the current one.",
+                "That is right if they have expired. Otherwise the folder of `[tls]` is an old or incomplete copy: get the \
+                 current one.",
+            ));
+        } else if change.dropped > 0 {
+            problems.push(subject.warn(
+                format!("the certificate of {} becomes valid again, with its host", few(&change.restored)),
+                "Nothing, unless the host was compromised: then delete its `HOST.pem` in the folder of `[tls]` first.",
             ));
         }
     }
     problems
+}
+
+/// Whether a host whose certificate becomes valid again is back in the inventory. If it has another certificate, the operator's
+/// folder is older than the host's files instead.
+fn returns(input: &Input<'_>, host: &str) -> bool {
+    input.hosts.iter().filter(|subject| subject.host.name.as_str() == host).any(|subject| {
+        let own = subject.host.credentials.as_ref();
+        own.is_some_and(|own| {
+            replaced(subject, &own.certificate)
+                .all(|(_, there)| there.trim_ascii() == own.certificate.pem.trim().as_bytes())
+        })
+    })
 }
 
 /// The managed files that the plan replaces with this certificate, with their current content.

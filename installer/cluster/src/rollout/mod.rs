@@ -26,5 +26,6 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     work.windows(rollout);
     work.leader_last();
     work.stages();
+    work.revocation_last();
     work.graph
 }

@@ -30,6 +30,8 @@ pub(super) struct Work<'a> {
     pub(super) mirrors: Option<&'a RoleName>,
     /// For each host: the last node before those of its units.
     pub(super) prepared: BTreeMap<usize, NodeId>,
+    /// The nodes that write a list of revoked certificates, after all others.
+    pub(super) revoking: Vec<NodeId>,
     moves: BTreeMap<(&'a UnitName, &'a RoleName, Move), Vec<NodeId>>,
 }
 
@@ -60,9 +62,18 @@ impl<'a> Work<'a> {
         let units = units_of(hosts.iter().map(|host| host.desired));
         let voters = units.iter().map(|(name, unit)| (*name, voters(hosts, unit))).collect();
         let mirrors = hosts.iter().find_map(|host| host.desired.mirrors.as_ref()).map(|it| &it.role);
-        let (graph, prepared, moves) = Default::default();
-        let mut work =
-            Self { graph, hosts, order: Order::new(&units), units, voters, mirrors, prepared, moves };
+        let (graph, prepared, revoking, moves) = Default::default();
+        let mut work = Self {
+            graph,
+            hosts,
+            order: Order::new(&units),
+            units,
+            voters,
+            mirrors,
+            prepared,
+            revoking,
+            moves,
+        };
         for (host, PlannedHost { desired, plan }) in hosts.iter().enumerate() {
             plan.iter().for_each(|plan| work.cut(host, desired, plan));
         }
@@ -86,6 +97,7 @@ impl<'a> Work<'a> {
 
     fn cut(&mut self, host: usize, desired: &'a DesiredHost, plan: &HostPlan) {
         let rest = self.cut_leaving(host, desired, plan);
+        let (last, rest): (Vec<_>, Vec<_>) = rest.into_iter().partition(|index| is_last(&plan.steps[*index]));
         let first = first_of_units(plan);
         let is_later = |unit: &&UnitName| plan.steps[first..].iter().any(|step| restarts(step, unit));
         let held_by = |index: &usize| plan.steps[*index].action.held_by().filter(is_later);
@@ -110,6 +122,9 @@ impl<'a> Work<'a> {
                 let kind = if heals { Move::Heal } else { part.kind };
                 self.moves.entry((name, role, kind)).or_default().push(id);
             }
+        }
+        if !last.is_empty() {
+            self.revoking.push(self.graph.push(host, last));
         }
     }
 
@@ -153,6 +168,10 @@ impl<'a> Work<'a> {
 /// The place from which all steps are those of units. Restarts of units that connections to the host depend on come earlier.
 fn first_of_units(plan: &HostPlan) -> usize {
     plan.steps.iter().rposition(|step| step.action.starts_unit().is_none()).map_or(0, |last| last + 1)
+}
+
+fn is_last(step: &Step) -> bool {
+    matches!(&step.action, Action::WriteFile(write) if write.is_last.get().is_ok_and(|is| *is))
 }
 
 /// The move of a leaving member that a step belongs to.

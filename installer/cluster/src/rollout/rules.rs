@@ -15,6 +15,9 @@ use model::RoleName;
 /// The moves after which a unit is healthy.
 const SETTLING: &[Move] = &[AwaitHealthy, Join, Heal, Restart];
 
+const NOT_REVOKED: &str = "the replaced certificates are not revoked yet, because a host that was not completed may still use \
+                           its old one. Run again; to revoke them in any case, leave that host out with `--limit`";
+
 impl Work<'_> {
     /// The last of these nodes on each host.
     fn by_host(&self, mut nodes: Vec<NodeId>) -> BTreeMap<usize, NodeId> {
@@ -121,6 +124,16 @@ impl Work<'_> {
                 .filter_map(|host| back.get(host).copied())
                 .collect(),
         }
+    }
+
+    /// Replaced certificates are revoked once every host has restarted its services with the new ones.
+    pub(super) fn revocation_last(&mut self) {
+        if self.revoking.is_empty() {
+            return;
+        }
+        let others = (0..self.graph.nodes.len()).filter(|id| !self.revoking.contains(id)).collect();
+        let gate = self.graph.gate(self.by_host(others).into_values().collect(), Opens::Done(NOT_REVOKED));
+        self.graph.hold(&self.revoking, [gate]);
     }
 
     /// The leader restarts after the other members, so that there is a single election.

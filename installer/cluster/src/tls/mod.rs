@@ -10,11 +10,12 @@ mod error;
 mod issued;
 mod pem;
 mod provided;
+mod revocation;
 mod revoked;
 
 pub use certificate::{end_of, is_other_authority, trusts};
 pub use error::TlsError;
-pub use revoked::serials;
+pub use revocation::Revocation;
 
 use jiff::Timestamp;
 

@@ -92,14 +92,14 @@ impl Copies {
 }
 
 /// The serial numbers in a list of revoked certificates; `None` if the file is no such list.
-pub fn serials(file: &[u8]) -> Option<BTreeSet<String>> {
+pub(super) fn serials(file: &[u8]) -> Option<BTreeSet<String>> {
     let is_plain = !String::from_utf8_lossy(file).contains("ENCRYPTED");
     let list = is_plain.then(|| X509Crl::from_pem(file).ok())??;
     let numbers = list.get_revoked().into_iter().flatten().map(|entry| entry.serial_number().to_bn());
     numbers.map(|number| Some(number.ok()?.to_hex_str().ok()?.to_string())).collect()
 }
 
-fn serial(certificate: &X509Ref) -> Result<String, TlsError> {
+pub(super) fn serial(certificate: &X509Ref) -> Result<String, TlsError> {
     let text = certificate.serial_number().to_bn().and_then(|number| number.to_hex_str());
     Ok(text.map_err(TlsError::library("reading a certificate"))?.to_string())
 }

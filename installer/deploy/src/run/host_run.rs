@@ -227,7 +227,8 @@ impl HostRun<'_> {
                         plan = plan::with_drain(plan, cluster, &target.desired, facts);
                     }
                     plan = plan::with_guard(plan, cluster.rollout.confirm_within.into(), &target.desired);
-                    Ok(plan::with_peers(plan, &target.desired, peers))
+                    plan = plan::with_peers(plan, &target.desired, peers);
+                    Ok(plan::with_revocation(plan, cluster, facts))
                 })
             }
         };

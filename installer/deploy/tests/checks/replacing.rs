@@ -212,3 +212,53 @@ fn changes_of_the_revoked_certificates_are_named() {
     fs_err::remove_dir_all(operator.0.path().join("tls/issued")).unwrap();
     assert!(operator.run(0, "").after(&replaced).of_check("tls-revocation", "m1").contains("off the list"));
 }
+
+#[test]
+fn replaced_certificates_are_revoked_after_all_restarts() {
+    let operator = Operator::new();
+    let installed = operator.saved(0, "");
+    fs_err::remove_file(operator.0.path().join("tls/a2.pem")).unwrap();
+    let run = operator.saved(0, "").after(&installed);
+    let deferred = |plan: plan::HostPlan| {
+        let facts = &run.facts[plan.host.as_str()];
+        plan::with_revocation(plan, &run.cluster, facts)
+    };
+    let plans: Vec<_> = run.plans().into_iter().map(Result::unwrap).map(deferred).collect();
+    let hosts =
+        run.desired.iter().zip(&plans).map(|(desired, plan)| PlannedHost { desired, plan: Some(plan) });
+    let graph = rollout::graph(&hosts.collect::<Vec<_>>(), run.cluster.rollout);
+
+    let last_of_agent = graph.nodes.iter().rposition(|node| plans[node.host].host.as_str() == "a2").unwrap();
+    let revoking = graph.nodes.iter().filter(|node| {
+        node.steps
+            .iter()
+            .any(|step| plans[node.host].steps[*step].action.to_string().ends_with("revoked.pem"))
+    });
+    let waits = revoking.map(|node| {
+        let mut gates = node.gates.iter().map(|gate| &graph.gates[*gate]);
+        gates.any(|gate| matches!(gate.opens, Opens::Done(_)) && gate.nodes.contains(&last_of_agent))
+    });
+    assert_eq!(waits.collect::<Vec<_>>(), [true; 3]);
+}
+
+#[test]
+fn a_host_that_returns_is_told_from_an_old_copy_of_the_folder() {
+    let operator = Operator::new();
+    let file = |name: &str| operator.0.path().join("tls").join(name);
+    operator.saved(0, "");
+    let old = ["a2.pem", "a2.key"].map(|name| (file(name), fs_err::read(file(name)).unwrap()));
+    fs_err::remove_file(file("a2.pem")).unwrap();
+    // The hosts get this run, and the operator's folder does not.
+    let revoked = operator.run(0, "");
+    old.iter().for_each(|(path, content)| fs_err::write(path, content).unwrap());
+
+    let mut run = operator.run(0, "").after(&revoked);
+    assert!(run.of_check("tls-revocation", "m1").contains("off the list"));
+    run.facts("a2").files.clear();
+    assert!(run.of_check("tls-revocation", "m1").contains("of a2 becomes valid again"));
+    fs_err::remove_file(file("a1.pem")).unwrap();
+    assert_eq!(
+        operator.run(0, "").after(&revoked).of_check("tls-revocation", "m1"),
+        "fail tls-revocation m1: the certificate of a2 would stay revoked until that of a1 is replaced"
+    );
+}

@@ -41,6 +41,9 @@ pub struct WriteFile {
     /// The unit whose restart the write is deferred to.
     #[serde(skip)]
     pub held_by: Payload<UnitName>,
+    /// Whether the write is deferred until all other steps of the run have succeeded.
+    #[serde(skip)]
+    pub is_last: Payload<bool>,
     /// With `held_by`: the unit with the health checks of the other members of its quorum, which must pass before.
     #[serde(skip)]
     pub others: Payload<Option<ManagedUnit>>,

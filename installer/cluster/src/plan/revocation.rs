@@ -1,0 +1,26 @@
+//! Plans when a new list of revoked certificates takes effect.
+
+use super::{Action, HostPlan, Payload};
+use crate::facts::Facts;
+use crate::resolve::Cluster;
+use crate::tls::Revocation;
+
+/// Defers the list to the end of the run if it revokes certificates of hosts that stay. Their services use the old ones until
+/// they restart, and agents that were cut off could not take each other's tasks.
+#[must_use]
+pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> HostPlan {
+    let Some(list) = &cluster.revoked else { return plan };
+    for step in &mut plan.steps {
+        if let Action::WriteFile(write) = &mut step.action
+            && write.file.get().is_ok_and(|file| file.content.trim() == list.pem.trim())
+            && let Some(there) = facts.files.get(&write.path).and_then(|now| now.content.as_deref())
+            && Revocation::since(there, cluster).is_some_and(|change| !change.replaced.is_empty())
+        {
+            write.is_last = Payload::new(true);
+            // The restarts are over by then, and must not be marked as pending again.
+            write.restarts = Payload::new([]);
+            step.reason += "; it is written last, when the hosts use their new certificates";
+        }
+    }
+    plan
+}

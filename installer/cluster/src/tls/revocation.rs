@@ -1,0 +1,40 @@
+//! What a run changes in a host's list of revoked certificates.
+
+use openssl::x509::X509;
+
+use super::revoked::{serial, serials};
+use crate::resolve::{Cluster, ClusterHost};
+
+/// The differences between the list on a host and that of the run, each with the names of the certificates' hosts.
+#[derive(Debug)]
+pub struct Revocation<'a> {
+    /// Hosts of the inventory whose old certificates are revoked.
+    pub replaced: Vec<&'a str>,
+    /// Hosts that the inventory lacks, whose certificates are revoked.
+    pub removed: Vec<&'a str>,
+    /// Hosts of the inventory whose certificates are revoked so far, and become valid again.
+    pub restored: Vec<&'a str>,
+    /// The number of all certificates that leave the list, expired ones too.
+    pub dropped: usize,
+}
+
+impl<'a> Revocation<'a> {
+    /// Compares the cluster's list with the file `there`; `None` if that is no such list.
+    pub fn since(there: &[u8], cluster: &'a Cluster) -> Option<Self> {
+        let (mut before, owners) = (serials(there)?, &cluster.revoked_hosts);
+        let added = owners.iter().filter(|(serial, _)| !before.contains(*serial));
+        let stays = |name: &&str| cluster.hosts.iter().any(|host| host.name.as_str() == *name);
+        let (replaced, removed) = added.map(|(_, name)| name.as_str()).partition(stays);
+        before.retain(|serial| !owners.contains_key(serial));
+        let is_restored = |host: &&ClusterHost| {
+            !before.is_empty() && serial_of(host).is_some_and(|own| before.contains(&own))
+        };
+        let restored = cluster.hosts.iter().filter(is_restored).map(|host| host.name.as_str()).collect();
+        Some(Self { replaced, removed, restored, dropped: before.len() })
+    }
+}
+
+fn serial_of(host: &ClusterHost) -> Option<String> {
+    let certificate = X509::from_pem(host.credentials.as_ref()?.certificate.pem.as_bytes()).ok()?;
+    serial(&certificate).ok()
+}
