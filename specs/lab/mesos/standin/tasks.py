@@ -23,6 +23,9 @@ RESOURCES = ("cpus", "mem", "disk")
 WAIT_FOR_GO = 'until [ -e "$0" ]; do sleep 0.05; done; cd "$1" && shift && exec "$@"'
 # The properties of a unit. ExecMainCode is 1 for a process that exited, and another number after a signal.
 UNIT = "SubState,MainPID,ExecMainStatus,ExecMainCode"
+SLICE = "mesos_executors.slice"
+# The real agent moves executors into the slice only in the hierarchy `name=systemd`. On such a host systemd does not see them there.
+IS_HYBRID = os.path.exists("/sys/fs/cgroup/unified/cgroup.procs")
 
 
 def ports_of(text):
@@ -183,8 +186,11 @@ class Tasks(dict):
             started = run(*self.unit_line(task))
             if started.returncode != 0:
                 raise Failure(started.stderr.strip())
+            pid = int(run("systemctl", "show", "--value", "-p", "MainPID", task.unit).stdout)
+            if IS_HYBRID and pid:
+                with open(f"/sys/fs/cgroup/systemd/{SLICE}/cgroup.procs", "w", encoding="utf-8") as processes:
+                    processes.write(str(pid))
             if own:
-                pid = int(run("systemctl", "show", "--value", "-p", "MainPID", task.unit).stdout)
                 self.network.isolate(*task.network, pid, task.record["addresses"])
             with open(f"{task.folder}/go", "w", encoding="utf-8"):
                 pass
@@ -196,7 +202,8 @@ class Tasks(dict):
         """Returns the `systemd-run` command for a task."""
         record, app, sandbox = task.record, task.app, task.record["sandbox"]
         line = ["systemd-run", f"--unit={task.unit}", "--service-type=exec", "--remain-after-exit"]
-        line += ["--slice=mesos_executors.slice", f"--description={task.id}"]
+        line += [f"--property=Wants={SLICE}", f"--property=After={SLICE}"] if IS_HYBRID else [f"--slice={SLICE}"]
+        line += [f"--description={task.id}"]
         line += [f"--property=TimeoutStopSec={self.flags.seconds('executor_shutdown_grace_period')}"]
         line += [f"--property=StandardOutput=append:{record['sandbox']}/stdout"]
         line += [f"--property=StandardError=append:{record['sandbox']}/stderr"]
