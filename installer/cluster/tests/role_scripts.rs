@@ -5,6 +5,8 @@
 
 #[path = "role_scripts/boot.rs"]
 mod boot;
+#[path = "role_scripts/calico.rs"]
+mod calico;
 mod common;
 #[path = "role_scripts/distributions.rs"]
 mod distributions;

@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use crate::harness::Lab;
+use crate::network::PRELUDE;
 
 /// Debian's firewalld and NetworkManager with those dependencies that lab hosts lack, except polkit, which only desktops need.
 const PACKAGES: [&str; 21] = [
@@ -53,6 +54,7 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
     assert_eq!(lab.apply().exit(0).outcome("agent-1"), "changed");
     // firewalld lets the host forward the packets of tasks.
     lab.run("verify", &["--tasks"]).exit(0);
+    a_task_reaches_its_agent_from_another_zone(&lab);
     // This machine is not a host of the cluster.
     assert_reached(&lab, false);
 
@@ -93,6 +95,20 @@ fn firewalld_and_network_manager_are_told_what_roles_need() {
         assert_eq!(left, "", "{host}");
     }
     assert_eq!(open(&lab, "agent-1", ""), ["9/tcp"]);
+}
+
+/// The interfaces of tasks are in the default zone, and that of the host's address may be in another one.
+fn a_task_reaches_its_agent_from_another_zone(lab: &Lab) {
+    lab.on(
+        "agent-1",
+        &format!("{PRELUDE}\ntask zoned '[]'; firewall-cmd -q --zone=work --add-interface=cali+"),
+    );
+    let ask = format!(
+        "nsenter -t $(cat /run/tasks/zoned) -n curl -sSf -m 2 http://{}:5051/health",
+        lab.address(102)
+    );
+    lab.eventually_on("agent-1", "the agent's answer to a task", &ask);
+    lab.on("agent-1", "firewall-cmd -q --zone=work --remove-interface=cali+");
 }
 
 /// Whether this machine reaches the cluster's internal ports. It always reaches sshd.

@@ -92,11 +92,12 @@ fn the_module_forgets_containers_when_the_agent_restarts(lab: &Lab) {
     assert_eq!(calls[4]["args"], json!({"ips": [address]}));
 }
 
-/// The names are those that Mesos gives its log files.
+/// The names are those that Mesos gives its log files. It links to those that it has open.
 fn only_old_logs_of_mesos_are_deleted(lab: &Lab) {
     let script = "cd /var/log/mesos && name=mesos-slave.agent-1.root.log.INFO &&
         touch -d '15 days ago' $name.20160101-000000.1 other.log && touch -d '13 days ago' $name.20160102-000000.2 &&
-        systemctl start systemd-tmpfiles-clean.service && echo $name.2016* other*";
+        touch -d '15 days ago' mesos-quiet.log.1 && ln -s mesos-quiet.log.1 mesos-quiet.WARNING &&
+        systemctl start systemd-tmpfiles-clean.service && test -e mesos-quiet.log.1 && echo $name.2016* other*";
     assert_eq!(lab.on("agent-1", script), "mesos-slave.agent-1.root.log.INFO.20160102-000000.2 other.log");
 }
 
