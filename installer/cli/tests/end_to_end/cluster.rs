@@ -15,6 +15,13 @@ impl Lab {
         self.on(host, &format!("curl -sS -m 10 http://{address}{path}"))
     }
 
+    /// Asks a host's member of etcd, over TLS.
+    #[track_caller]
+    pub(crate) fn etcd(&self, host: &str, path: &str) -> Value {
+        let ask = "cd /etc/etcd/tls && curl -sS -m 10 --cacert ca.pem --cert cert.pem --key key.pem";
+        serde_json::from_str(&self.on(host, &format!("{ask} https://127.0.0.1:2379{path}"))).unwrap()
+    }
+
     /// The hosts that have registered with the elected master, by name.
     #[track_caller]
     pub(crate) fn registered_agents(&self, masters: usize) -> Vec<String> {

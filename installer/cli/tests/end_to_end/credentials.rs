@@ -6,16 +6,14 @@ use cluster::roles::{Catalogue, VarKind};
 
 use crate::harness::{Lab, text};
 
-/// The process of the sample `host`.
-const PROCESS: &str = "pgrep -xf 'sleep 360000'";
-
 #[test]
 fn callers_without_credentials_are_refused() {
-    let mut lab = Lab::up("credentials", 1, 1);
+    let mut lab = Lab::with_defaults("credentials", 1, 1);
+    // The test begins with switching them on in a running cluster.
+    lab.unset("access", "secrets");
     lab.install_zookeeper_client("master-1");
     lab.apply().exit(0);
-    lab.apps("launch", &["host"]).exit(0);
-    let task = lab.on("agent-1", PROCESS);
+    let tasks = lab.launch_workload();
     assert_eq!(asked(&lab), ["405", "200", "written"], "without credentials everyone may do everything");
 
     // If the masters required credentials at once, they would reject the agent, which
@@ -28,7 +26,7 @@ fn callers_without_credentials_are_refused() {
     let mut said = format!("{:?}", lab.apply().exit(0));
     lab.unset("vars", "mesos_authentication");
     said += &format!("{:?}", lab.apply().exit(0));
-    assert_eq!(lab.on("agent-1", PROCESS), task, "the task went on");
+    assert_eq!(lab.tasks(), tasks, "the tasks went on");
 
     assert_eq!(asked(&lab), ["403", "401", "NoAuthError"]);
     // The masters' parent node is older than the credentials.
@@ -43,9 +41,9 @@ fn callers_without_credentials_are_refused() {
 
     a_lost_file_is_not_made_anew(&mut lab);
     said += &every_secret_is_replaced(&lab);
-    assert_eq!(lab.on("agent-1", PROCESS), task, "the task went on");
-    lab.apps("remove", &["host"]).exit(0);
-    lab.eventually_on("agent-1", "the end of the task", &format!("! {PROCESS}"));
+    assert_eq!(lab.tasks(), tasks, "the tasks went on");
+    lab.apps("remove", &["address-mesos", "address-docker"]).exit(0);
+    lab.await_tasks(0);
     lab.on("agent-1", "rm /etc/mesos-slave/credential && systemctl restart mesos-slave");
     lab.apply().exit(0).assert_check("credentials", "agent-1", &["without a credential"]);
 

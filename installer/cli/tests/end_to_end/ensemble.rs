@@ -9,7 +9,7 @@ const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 
 #[test]
 fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
-    let mut lab = Lab::up("ensemble", 3, 1);
+    let mut lab = Lab::with_defaults("ensemble", 3, 1);
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [4, 0, 0, 0, 0], "{run}");
     for master in MASTERS {
@@ -17,6 +17,7 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     }
     assert_eq!(lab.registered_agents(3), ["agent-1"]);
     assert_quorums(&lab);
+    let tasks = lab.launch_workload();
 
     // What a full disk leaves.
     lab.on("master-2", "runuser -u zookeeper -- touch /var/lib/zookeeper/version-2/log.1ffffffff");
@@ -52,6 +53,7 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     }
     assert_quorums(&lab);
     lab.run("verify", &[]).exit(0);
+    assert_eq!(lab.await_tasks(2), tasks);
 }
 
 /// The restart of a unit on one host, with the positions of its events in the run.
@@ -81,8 +83,8 @@ fn assert_quorums(lab: &Lab) {
     states.sort();
     assert_eq!(states, ["follower", "follower", "leader"]);
     for master in MASTERS {
-        assert!(lab.http(master, 2379, "/health").contains(r#""health":"true""#), "etcd on {master}");
-        let members: Value = serde_json::from_str(&lab.http(master, 2379, "/v2/members")).unwrap();
+        assert_eq!(lab.etcd(master, "/health")["health"], "true", "etcd on {master}");
+        let members = lab.etcd(master, "/v2/members");
         assert_eq!(members["members"].as_array().unwrap().len(), 3, "{members}");
     }
 }

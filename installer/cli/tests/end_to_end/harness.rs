@@ -29,7 +29,7 @@ const SSH_OPTIONS: [&str; 11] = [
     "ControlPersist=1h",
 ];
 
-/// A lab with its inventory, deleted at the end of the test in any case.
+/// A lab with its inventory, deleted at the end of the test. `CALICO_MESOS_INSTALL_TEST_KEEP` keeps that of a failed one.
 pub(crate) struct Lab {
     root: Utf8PathBuf,
     subnet: Subnet,
@@ -40,7 +40,20 @@ pub(crate) struct Lab {
 }
 
 impl Lab {
-    /// Boots masters and agents. `name` tells the folders of tests apart.
+    /// Boots masters and agents, and gives them the inventory that `init` prints: with secrets, TLS and both containerizers.
+    pub(crate) fn with_defaults(name: &str, masters: usize, agents: usize) -> Self {
+        let mut lab = Self::up(name, masters, agents);
+        let printed = Command::new(TOOL).arg("init").output().unwrap();
+        let mut own = std::mem::replace(&mut lab.inventory, text(&printed.stdout).parse().unwrap());
+        lab.inventory
+            .extend(["hosts", "ssh", "packages"].map(|key| (key.to_owned(), own.remove(key).unwrap())));
+        lab.inventory["vars"].as_table_mut().unwrap().extend(own["vars"].as_table().unwrap().clone());
+        lab.set("cluster", "release", release());
+        lab
+    }
+
+    /// Boots masters and agents, with the inventory of `lab up`: no secrets, no TLS, no Docker. That is for tests whose subject
+    /// does not depend on these. `name` tells the folders of tests apart.
     pub(crate) fn up(name: &str, masters: usize, agents: usize) -> Self {
         let dist = packages();
         let root = shared().join(name);
@@ -140,6 +153,13 @@ impl Lab {
         self.write();
     }
 
+    /// Deletes hosts from the inventory.
+    pub(crate) fn remove_hosts(&mut self, names: &[&str]) {
+        let hosts = self.inventory["hosts"].as_array_mut().unwrap();
+        hosts.retain(|host| !names.contains(&host["name"].as_str().unwrap()));
+        self.write();
+    }
+
     fn write(&self) {
         fs_err::write(self.file(), self.inventory.to_string()).unwrap();
     }
@@ -163,6 +183,12 @@ impl Lab {
         ssh.current_dir(self.dir()).stdin(Stdio::null()).args(["-F", "none", "-E", "../ssh.log"]);
         ssh.args(SSH_OPTIONS.map(|option| format!("-o{option}")));
         ssh
+    }
+
+    /// Closes the shared connection to a host.
+    pub(crate) fn disconnect(&self, host: &str) {
+        // Fails where no script has opened one.
+        let _ = self.ssh().args(["-O", "exit", &self.addresses[host]]).output();
     }
 
     /// Runs a shell script on a host by plain ssh, and returns its status and what it printed.
@@ -227,9 +253,9 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        for address in self.addresses.values() {
-            // Fails where no script has opened a connection.
-            let _ = self.ssh().args(["-O", "exit", address]).output();
+        self.addresses.keys().for_each(|host| self.disconnect(host));
+        if std::thread::panicking() && std::env::var_os("CALICO_MESOS_INSTALL_TEST_KEEP").is_some() {
+            return;
         }
         let output = self.lab(&["down"]);
         if std::thread::panicking() {

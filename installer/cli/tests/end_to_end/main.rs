@@ -11,6 +11,7 @@
     reason = "tests stop at the first surprise"
 )]
 
+mod acceptance;
 mod balancer;
 mod checks;
 mod cluster;
@@ -51,3 +52,4 @@ mod tasks;
 mod tls;
 mod trespass;
 mod unreachable;
+mod workload;

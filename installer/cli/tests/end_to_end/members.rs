@@ -1,12 +1,12 @@
 //! Masters are added, replaced and removed without loss of data.
 
-use serde_json::Value;
-
 use crate::harness::Lab;
 
 const MASTERS: [&str; 5] = ["master-1", "master-2", "master-3", "master-4", "master-5"];
-/// Sets the address of a host, and the client of its etcd.
-const HERE: &str = "a=$(hostname -I | cut -d ' ' -f 1); ctl=\"etcdctl --endpoints=http://$a:2379\"";
+/// Sets `$a` to the address of the host, and defines clients of the etcd at `$a` for both versions of its API.
+const HERE: &str = r#"a=$(hostname -I | cut -d ' ' -f 1); cd /etc/etcd/tls
+v2() { ETCDCTL_API=2 etcdctl --no-sync --endpoints=https://$a:2379 --ca-file=ca.pem --cert-file=cert.pem --key-file=key.pem "$@"; }
+v3() { ETCDCTL_API=3 etcdctl --endpoints=https://$a:2379 --cacert=ca.pem --cert=cert.pem --key=key.pem "$@"; }"#;
 /// Prints the content of znodes, and writes them first if told to.
 const ZNODES: &str = r#"import sys
 from kazoo.client import KazooClient
@@ -18,7 +18,9 @@ client.stop()"#;
 
 #[test]
 fn members_come_and_go_and_all_data_stays() {
-    let mut lab = Lab::up("members", 5, 1);
+    let mut lab = Lab::with_defaults("members", 5, 1);
+    // Docker restarts when it gets another member of etcd, and no other agent could take its task.
+    lab.set("rollout", "drain", "never");
     // Marathon and Mesos-DNS come, go and move with the third master.
     for master in ["master-2", "master-4", "master-5"] {
         lab.set_roles(master, &["zookeeper", "etcd", "mesos-master"]);
@@ -29,17 +31,19 @@ fn members_come_and_go_and_all_data_stays() {
     lab.keep_masters(&all, 1);
     lab.apply().exit(0);
     lab.write_data("before");
+    let tasks = lab.launch_workload();
 
     // The registry has nothing that a new one would lose, so the operator need not agree to that.
     lab.keep_masters(&all, 3);
     let run = lab.apply().exit(0);
     let sets = run.planned("master-1").iter().filter(|step| step.starts_with("set")).count();
-    assert_eq!(sets, 3, "two backups and the old registry: {run}");
+    assert_eq!(sets, 4, "two backups, the users of etcd and the old registry: {run}");
     let backup = "/var/lib/calico-mesos-install/backup";
     lab.on("master-1", &format!("ls {backup}/{{etcd,zookeeper,registry}}-with-master-2-with-master-3"));
     lab.assert_data(&["before"], &MASTERS[..3]);
     assert_eq!(lab.apply().exit(0).totals(), [0, 4, 0, 0, 0]);
 
+    assert_eq!(lab.await_tasks(2), tasks);
     lab.write_data("with-three");
     a_new_host_takes_the_place_of_a_dead_one(&mut lab, &all);
 
@@ -101,8 +105,8 @@ fn members_come_and_go_and_all_data_stays() {
     // The former members have outdated data.
     lab.write_data("alone");
     // A member whose data was restored is listed like this.
-    let update = "$ctl member update $($ctl member list | cut -d , -f 1) --peer-urls=http://localhost:2380";
-    lab.on("master-1", &format!("export ETCDCTL_API=3; {HERE}; {update}"));
+    let update = "v3 member update $(v3 member list | cut -d , -f 1) --peer-urls=http://localhost:2380";
+    lab.on("master-1", &format!("{HERE}; {update}"));
     lab.keep_masters(&all, 3);
     lab.apply().exit(0);
     lab.assert_data(&["before", "with-three", "with-five", "alone"], &MASTERS[..3]);
@@ -114,12 +118,13 @@ fn members_come_and_go_and_all_data_stays() {
     lab.apply().exit(0);
     lab.on("master-2", &format!("ls {backup}/registry-with-master-1-with-master-3/replicated_log"));
     a_member_moves_with_its_data(&mut lab);
+    lab.await_tasks(2);
 }
 
 /// The third master gets another address, and starts again as after a boot.
 fn a_member_moves_with_its_data(lab: &mut Lab) {
     let (old, new) = (lab.address(103), lab.address(203));
-    let members = format!("{HERE}; ETCDCTL_API=3 $ctl member list; grep ^server /etc/zookeeper/zoo.cfg");
+    let members = format!("{HERE}; v3 member list; grep ^server /etc/zookeeper/zoo.cfg");
     let before = lab.on("master-1", &members);
     let units = "mesos-dns marathon mesos-master etcd zookeeper";
     let change = format!(
@@ -144,7 +149,7 @@ fn a_new_host_takes_the_place_of_a_dead_one(lab: &mut Lab, all: &toml::Value) {
     let stay = ["master-1", "master-3"];
     let ids = |lab: &Lab| {
         stay.map(|master| {
-            let member: Value = serde_json::from_str(&lab.http(master, 2379, "/v2/stats/self")).unwrap();
+            let member = lab.etcd(master, "/v2/stats/self");
             (member["id"].to_string(), lab.on(master, "cat /var/lib/zookeeper/myid"))
         })
     };
@@ -189,28 +194,21 @@ impl Lab {
     /// Writes a key of both versions of etcd's API, and a znode.
     fn write_data(&self, name: &str) {
         let write = format!("python3 -c '{ZNODES}' $a:2181 write /{name}");
-        self.on(
-            "master-1",
-            &format!(
-                "{HERE}; ETCDCTL_API=3 $ctl put {name} v && ETCDCTL_API=2 $ctl set /{name} v && {write}"
-            ),
-        );
+        self.on("master-1", &format!("{HERE}; v3 put {name} v && v2 set /{name} v && {write}"));
     }
 
     /// Checks that each of these masters has the written data, and that they are the members of etcd.
     fn assert_data(&self, names: &[&str], masters: &[&str]) {
-        let get = |name: &&str| format!("ETCDCTL_API=3 $ctl get {name}; ETCDCTL_API=2 $ctl get /{name}; ");
+        let get = |name: &&str| format!("v3 get {name}; v2 get /{name}; ");
         let keys: String = names.iter().map(get).collect();
         let paths: String = names.iter().map(|name| format!(" /{name}")).collect();
-        let script = format!(
-            "{keys} python3 -c '{ZNODES}' $a:2181 read{paths} 2>/dev/null; ETCDCTL_API=3 $ctl member list | wc -l"
-        );
+        let script =
+            format!("{keys} python3 -c '{ZNODES}' $a:2181 read{paths} 2>/dev/null; v3 member list | wc -l");
         let count = masters.len().to_string();
         let expected = names.iter().flat_map(|name| [name, "v", "v"]).chain(names.iter().map(|_| "v"));
         let expected: Vec<&str> = expected.chain([count.as_str()]).collect();
         for master in masters {
-            let said = self
-                .on("master-1", &format!("a={master}; ctl=\"etcdctl --endpoints=http://$a:2379\"; {script}"));
+            let said = self.on("master-1", &format!("{HERE}; a={master}; {script}"));
             assert_eq!(said.split_whitespace().collect::<Vec<_>>(), expected, "{master}");
         }
     }

@@ -5,7 +5,8 @@ use crate::network::PRELUDE;
 
 #[test]
 fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
-    let mut lab = Lab::up("rights", 3, 2);
+    // No task stays: an agent is cut off and the last one restarts Docker. `acceptance` replaces certificates under tasks.
+    let mut lab = Lab::with_defaults("rights", 3, 2);
     ["master-2", "master-3"].iter().for_each(|member| lab.set_roles(member, &["etcd"]));
     let all = lab.inventory["hosts"].as_array().unwrap().clone();
     let with = |names: &[&str]| {
@@ -13,8 +14,6 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
         all.iter().filter(is_named).cloned().collect::<Vec<_>>()
     };
     lab.set_hosts(with(&["master-1", "agent-1", "agent-2"]));
-    lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);
-    lab.set("tls", "mode", "generate");
     lab.apply().exit(0);
 
     for (request, expected) in [

@@ -16,8 +16,7 @@ const HOSTS: [&str; 2] = ["master-1", "agent-1"];
 
 #[test]
 fn what_is_there_is_adopted_changes_are_taken_back_and_all_of_it_goes_again() {
-    let mut lab = Lab::up("taking-back", 1, 1);
-    lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
+    let mut lab = Lab::with_defaults("taking-back", 1, 1);
     lab.install_by_hand("agent-1", &["mesos-0."]);
     lab.on("agent-1", "iptables -A FORWARD -s 198.51.100.1 -o docker0 -j DROP");
     lab.on("agent-1", &format!("echo by-hand >{BY_HAND}; chmod 0640 {BY_HAND}; echo mine >/etc/mesos/note"));
@@ -25,7 +24,9 @@ fn what_is_there_is_adopted_changes_are_taken_back_and_all_of_it_goes_again() {
     assert!(listings[1].contains("198.51.100.1"), "filter rules are listed: {}", listings[1]);
     let packages = HOSTS.map(|host| lab.on(host, "rpm -qa | sort"));
     a_host_with_mesos(&lab);
+    let tasks = lab.launch_workload();
     there_and_back(&mut lab);
+    assert_eq!(lab.tasks(), tasks);
     all_of_it_goes(&lab, &packages);
     for (host, before) in HOSTS.iter().zip(listings) {
         let after = lab.on(host, LISTING);
@@ -78,6 +79,7 @@ fn all_of_it_goes(lab: &Lab, before: &[String; 2]) {
     assert!(refused.stderr.contains("--yes"), "{refused}");
     let run = lab.run("reset", &["--yes"]).exit(0);
     assert_eq!(run.totals(), [2, 0, 0, 0, 0], "{run}");
+    assert_eq!(Vec::from_iter(lab.tasks()), [""; 0]);
     let stopped =
         |host: &str, unit: &str| run.position("step-finished", host, &format!("stop and disable {unit}"));
     assert!(stopped("agent-1", "mesos-slave.service") < stopped("master-1", "mesos-master.service"), "{run}");
@@ -97,15 +99,18 @@ fn all_of_it_goes(lab: &Lab, before: &[String; 2]) {
     let again = lab.apply().exit(0);
     assert_eq!(again.totals(), [2, 0, 0, 0, 0], "{again}");
     lab.run("verify", &[]).exit(0);
-    // It has a unit, an interface, a route and filter rules, which all outlive the agent.
-    lab.apps("launch", &["address-mesos"]).exit(0);
+    // They have processes, interfaces, routes and filter rules, which all outlive the agent.
+    lab.apps("launch", &["address-mesos", "address-docker"]).exit(0);
+    lab.await_tasks(2);
     lab.run("reset", &["--yes", "--purge-data"]).exit(0);
+    assert_eq!(Vec::from_iter(lab.tasks()), [""; 0]);
     lab.on("agent-1", "! test -e /var/lib/mesos");
     lab.on("master-1", "! test -e /var/lib/zookeeper && ! test -e /var/lib/etcd/default.etcd");
 }
 
 #[test]
 fn requirements_go_with_their_packages_unless_others_need_them() {
+    // Only packages are installed, so there is nothing to secure, and no agent.
     let mut lab = Lab::up("requirements", 1, 0);
     for (name, requires) in [
         ("top", "ring-a, shared, earlier"),

@@ -1,0 +1,41 @@
+//! Certificates and the CA are replaced as docs/tls.md says. That restarts Docker, whose tasks move between the agents.
+
+use super::assert_recovers;
+use crate::harness::Lab;
+
+pub(super) fn replace_two(lab: &mut Lab) {
+    replace(lab, &["master-1", "agent-1"]);
+}
+
+pub(super) fn replace_all(lab: &mut Lab) {
+    replace(lab, &["master-1", "master-2", "master-3", "agent-1", "agent-2"]);
+}
+
+fn replace(lab: &Lab, hosts: &[&str]) {
+    keep_certificate(lab);
+    hosts.iter().for_each(|host| fs_err::remove_file(lab.path(&format!("tls/{host}.pem"))).unwrap());
+    lab.apply().exit(0);
+    assert!(!etcd_accepts_the_kept_certificate(lab));
+    assert_recovers(lab);
+}
+
+pub(super) fn replace_ca(lab: &mut Lab) {
+    keep_certificate(lab);
+    for authorities in [vec!["ca", "ca_2"], vec!["ca_2", "ca"], vec!["ca_2"]] {
+        lab.set("tls", "authorities", authorities);
+        lab.apply().exit(0);
+    }
+    assert!(!etcd_accepts_the_kept_certificate(lab));
+    assert_recovers(lab);
+}
+
+fn keep_certificate(lab: &Lab) {
+    lab.on("agent-1", "cp /etc/calico/tls/{cert,key}.pem /root/");
+    assert!(etcd_accepts_the_kept_certificate(lab));
+}
+
+fn etcd_accepts_the_kept_certificate(lab: &Lab) -> bool {
+    let ask = "curl -sSf --cacert /etc/calico/tls/ca.pem --cert /root/cert.pem --key /root/key.pem \
+               https://master-1:2379/v2/keys/calico/v1";
+    lab.try_on("agent-1", ask).0 == 0
+}

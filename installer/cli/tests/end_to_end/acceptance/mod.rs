@@ -1,0 +1,77 @@
+//! The acceptance run: the cluster of `init`'s inventory meets ordinary events, with tasks in both containerizers.
+//!
+//! `scripts/test-real` runs it with the real programs, and shows the row that it prints for each step.
+
+mod certificates;
+mod failures;
+mod hosts;
+mod samples;
+mod secrets;
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::time::Instant;
+
+use crate::harness::Lab;
+
+/// The number of tasks that run from the samples on.
+const TASKS: usize = 11;
+
+type Step = (&'static str, fn(&mut Lab));
+
+/// Each step begins with the cluster that the one before has left.
+const STEPS: &[Step] = &[
+    ("first apply, 1 master and 2 agents", hosts::first_apply),
+    ("second apply", hosts::second_apply),
+    ("verify --tasks", samples::verify_tasks),
+    ("ten samples, both stars policies, marathon-lb", samples::launch),
+    ("secrets in three runs, 1 master", secrets::replace_in_turn),
+    ("reboot of the master", failures::reboot_master),
+    ("reboot of an agent", failures::reboot_agent),
+    ("restart of Docker", failures::restart_docker),
+    ("crash of Docker, and a leaked address", failures::crash_docker),
+    ("certificates of the master and an agent", certificates::replace_two),
+    ("1 to 3 masters", hosts::add_masters),
+    ("all secrets at once, and their rollback", secrets::replace_all_and_roll_back),
+    ("all certificates", certificates::replace_all),
+    ("dead Felix", failures::stop_felix),
+    ("restart of ZooKeeper's leader", failures::restart_zookeeper_leader),
+    ("a new CA, in three runs", certificates::replace_ca),
+    ("3 to 1 masters", hosts::remove_masters),
+    ("removing an agent", hosts::remove_agent),
+    ("reset --purge-data", hosts::reset),
+];
+
+#[test]
+fn the_default_cluster_survives_ordinary_events() {
+    let mut lab = Lab::with_defaults("acceptance", 3, 2);
+    for (index, (name, step)) in STEPS.iter().enumerate() {
+        let begun = Instant::now();
+        let result = catch_unwind(AssertUnwindSafe(|| step(&mut lab)));
+        row(name, if result.is_ok() { "pass" } else { "FAIL" }, begun.elapsed().as_secs());
+        if let Err(panic) = result {
+            STEPS[index + 1..].iter().for_each(|(name, _)| row(name, "not run", 0));
+            resume_unwind(panic);
+        }
+    }
+}
+
+#[allow(clippy::print_stdout, reason = "scripts/test-real shows these lines")]
+fn row(step: &str, result: &str, seconds: u64) {
+    println!("\n| {step:<48} | {result:<7} | {seconds:>7} |");
+}
+
+/// Makes a change that no task may notice, and verifies the cluster.
+#[track_caller]
+fn keeping_tasks(lab: &Lab, change: impl FnOnce()) {
+    let before = lab.tasks();
+    change();
+    lab.run("verify", &[]).exit(0);
+    assert_eq!(lab.await_tasks(TASKS), before, "the same tasks run");
+}
+
+/// Checks that all tasks run again, and that the cluster works and has leaked no address.
+#[track_caller]
+fn assert_recovers(lab: &Lab) {
+    lab.await_tasks(TASKS);
+    lab.run("verify", &[]).exit(0);
+}
