@@ -523,3 +523,10 @@ fn a_run_is_confirmed_without_the_facts_that_only_checks_read() {
     assert_eq!(asks(FactsQuery::about(&master)), [true, true]);
     assert_eq!(asks(FactsQuery::confirming(&master)), [true, false]);
 }
+
+#[test]
+fn the_clean_up_of_logs_restarts_no_service() {
+    let host = host("m1", "", |_| ());
+    let file = host.files.keys().find(|path| path.as_str().ends_with("mesos-logs.conf")).unwrap();
+    assert!(host.units.iter().all(|unit| !unit.reads.contains(file)));
+}

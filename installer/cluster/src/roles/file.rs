@@ -45,6 +45,9 @@ pub struct RoleFile {
     /// itself must not get it too soon. For lists of members.
     #[serde(default)]
     pub waits_for_restart: bool,
+    /// Whether it is for another program than the role's units, so that a change restarts none of them. Its path must be fixed.
+    #[serde(default)]
+    pub restarts_nothing: bool,
     /// With `each`: the text before the key of entries that are `true`, for programs that take options without a
     /// value. Entries that are `false` are left out.
     #[schemars(extend("examples" = ["?"]))]
@@ -193,6 +196,10 @@ impl RoleFile {
             }
         }
         let (path, key) = (&self.path, PathPattern::KEY);
+        if self.restarts_nothing && (path.has_key() || path.fixed().is_none()) {
+            let mistake = Mistake::new(&path.place, "`restarts_nothing` needs a fixed path");
+            document.push(mistake.help("remove it, and move the file to a role without units"));
+        }
         match (path.has_key(), &self.each) {
             (true, None) if !document.is_incomplete() => document.push(
                 Mistake::new(&path.place, format!("`{key}` stands for nothing")).help(

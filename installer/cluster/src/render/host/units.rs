@@ -70,8 +70,10 @@ impl<'a> Work<'_, 'a> {
             .collect();
         let is_read =
             |file: &ManagedFile| file.roles.iter().any(|name| read.iter().any(|role| role.name == *name));
-        let reads =
-            self.files.iter().filter(|(_, (file, _))| is_read(file)).map(|(path, _)| path.clone()).collect();
+        let of_others = read.iter().flat_map(|role| &role.files).filter(|file| file.restarts_nothing);
+        let of_others: Vec<_> = of_others.filter_map(|file| file.path.fixed()).collect();
+        let reads = self.files.iter().filter(|(path, (file, _))| is_read(file) && !of_others.contains(path));
+        let reads = reads.map(|(path, _)| path.clone()).collect();
         let own_first =
             std::iter::once(role).chain(read.iter().copied().filter(|other| other.name != role.name));
         let packages: Vec<&Spanned<PackageName>> = match &unit.packages {
