@@ -18,7 +18,8 @@ from typing import Any, Dict, Iterator, List, Set, Tuple
 
 DOCKER = "/var/run/docker.sock"
 DRIVER = "/run/docker/plugins/calico.sock"
-TIMEOUT = 8
+# In seconds. Docker answers about a starting container only when it has found the driver, for which it tries for 30 s.
+TIMEOUT = 40
 
 # The addresses of each endpoint, by its key in etcd.
 Endpoints = Dict[str, List[str]]

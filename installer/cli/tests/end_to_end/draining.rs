@@ -55,6 +55,7 @@ fn an_agent_without_the_role_leaves_its_tasks_to_others(lab: &mut Lab, five: &st
     );
     lab.on("agent-1", five);
     lab.on("agent-2", "! systemctl is-active mesos-slave && ! pgrep -xf 'sleep 360001'");
+    crate::acceptance::hosts::assert_nothing_runs(lab, "agent-2");
     lab.run("plan", &["--detailed-exitcode"]).exit(0);
 }
 

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::acceptance::failures;
 use crate::cluster::MASTER_UNITS;
 use crate::harness::{Lab, Run};
 
@@ -54,6 +55,7 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     assert_quorums(&lab);
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.await_tasks(2), tasks);
+    failures::restart_zookeeper_leader(&mut lab);
 }
 
 /// The restart of a unit on one host, with the positions of its events in the run.

@@ -9,7 +9,7 @@ const RECEIPT: &str = "/var/lib/calico-mesos-install/receipt.json";
 
 #[test]
 fn a_cluster_is_installed_left_alone_repaired_and_changed() {
-    // The inventory of `lab up`, which users have too. `ensemble` and `acceptance` restart services with `init`'s, under tasks.
+    // The inventory of `lab up`, which users have too. `ensemble` and `rights` restart services with `init`'s, under tasks.
     let mut lab = Lab::up("life", 1, 2);
     // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
     lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });

@@ -1,11 +1,11 @@
 //! What the certificate of a host allows in etcd: the host's own part of the data, and nothing once the host left.
 
+use crate::acceptance::{certificates, failures};
 use crate::harness::Lab;
 use crate::network::PRELUDE;
 
 #[test]
 fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
-    // No task stays: an agent is cut off and the last one restarts Docker. `acceptance` replaces certificates under tasks.
     let mut lab = Lab::with_defaults("rights", 3, 2);
     ["master-2", "master-3"].iter().for_each(|member| lab.set_roles(member, &["etcd"]));
     let all = lab.inventory["hosts"].as_array().unwrap().clone();
@@ -47,6 +47,7 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     assert!(lab.on("agent-1", "docker network ls").contains("databases"));
     lab.run("verify", &["--tasks"]).exit(0);
     only_root_may_use_the_relay(&lab);
+    tasks_get_their_addresses_again(&mut lab);
 
     // One host leaves, and members come: they need rights before they can join.
     lab.on("agent-2", "systemctl stop calico mesos-slave");
@@ -84,6 +85,18 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     assert_eq!(lab.asked("agent-1", 2379, "-X GET /v2/keys/calico/v1"), "000");
     lab.apply().exit(0);
     lab.run("verify", &[]).exit(0);
+}
+
+/// An agent's rights suffice to release addresses, and last while its certificate is replaced.
+fn tasks_get_their_addresses_again(lab: &mut Lab) {
+    lab.launch_workload();
+    failures::crash_docker(lab);
+    failures::restart_docker(lab);
+    failures::reboot_agent(lab);
+    certificates::replace_with_one_master(lab);
+    // The rest of the test cuts one agent off and restarts Docker on the other, so tasks would have no place.
+    lab.apps("remove", &["address-mesos", "address-docker"]).exit(0);
+    lab.await_tasks(0);
 }
 
 /// The relay adds the host's certificate to requests, and with it the host's rights and no more.

@@ -13,7 +13,7 @@ const PROCESS: &str = "pgrep -xf 'sleep 360000'";
 
 #[test]
 fn tasks_run_on_agents_until_they_are_removed_or_drained() {
-    // An agent without Docker, secrets or TLS. `acceptance` restarts and drains agents that have all three.
+    // An agent without Docker, secrets or TLS. `rights` restarts and drains agents that have all three.
     let lab = Lab::up("tasks", 1, 2);
     lab.apply().exit(0);
 

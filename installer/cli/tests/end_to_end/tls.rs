@@ -13,7 +13,7 @@ fn shown(lab: &Lab, host: &str, port: u16) -> String {
 
 #[test]
 fn a_cluster_speaks_tls_and_renews_its_certificates() {
-    // It begins without TLS, to switch it on. `acceptance` has the defaults, and replaces certificates under tasks.
+    // It begins without TLS, to switch it on. `rights` has the defaults, and replaces certificates under tasks.
     let mut lab = Lab::up("tls", 1, 1);
     lab.on("agent-1", "echo '10.9.8.7 printer' >>/etc/hosts");
     // TLS is enabled in a running cluster, which keeps its data.

@@ -35,11 +35,13 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
                 (Move::AwaitHealthy, Some(member)) => {
                     Action::AwaitHealthy(AwaitHealthy { unit, managed: Payload::new(member.clone()) })
                 }
-                _ if let Some(step) = stop_with_cleanup(&unit, desired, facts, reason) => {
-                    steps.push(step);
-                    continue;
-                }
-                _ => Action::Stop(Stop::new(unit)),
+                _ => match stop_with_cleanup(&unit, desired, facts, reason) {
+                    Some(step) => {
+                        steps.push(step);
+                        continue;
+                    }
+                    None => Action::Stop(Stop::new(unit)),
+                },
             };
             steps.push(Step::new(action, *reason));
         }

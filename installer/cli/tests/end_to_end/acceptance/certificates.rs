@@ -1,32 +1,30 @@
 //! Certificates and the CA are replaced as docs/tls.md says. That restarts Docker, whose tasks move between the agents.
 
-use super::assert_recovers;
+use super::replacing_tasks;
 use crate::harness::Lab;
 
-pub(super) fn replace_two(lab: &mut Lab) {
-    replace(lab, &["master-1", "agent-1"]);
+pub(crate) fn replace_with_one_master(lab: &mut Lab) {
+    replace(lab, &["master-1", "agent-1", "agent-2"]);
 }
 
-pub(super) fn replace_all(lab: &mut Lab) {
+pub(super) fn replace_with_three_masters(lab: &mut Lab) {
     replace(lab, &["master-1", "master-2", "master-3", "agent-1", "agent-2"]);
 }
 
 fn replace(lab: &Lab, hosts: &[&str]) {
     keep_certificate(lab);
     hosts.iter().for_each(|host| fs_err::remove_file(lab.path(&format!("tls/{host}.pem"))).unwrap());
-    lab.apply().exit(0);
+    replacing_tasks(lab, || drop(lab.apply().exit(0)));
     assert!(!etcd_accepts_the_kept_certificate(lab));
-    assert_recovers(lab);
 }
 
 pub(super) fn replace_ca(lab: &mut Lab) {
     keep_certificate(lab);
     for authorities in [vec!["ca", "ca_2"], vec!["ca_2", "ca"], vec!["ca_2"]] {
         lab.set("tls", "authorities", authorities);
-        lab.apply().exit(0);
+        replacing_tasks(lab, || drop(lab.apply().exit(0)));
     }
     assert!(!etcd_accepts_the_kept_certificate(lab));
-    assert_recovers(lab);
 }
 
 fn keep_certificate(lab: &Lab) {

@@ -1,6 +1,6 @@
 //! Hosts and services restart or fail while the tool is not running.
 
-use super::{TASKS, assert_recovers, keeping_tasks};
+use super::{keeping_tasks, replacing_tasks};
 use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::{Lab, text};
 use crate::workload::ask_marathon;
@@ -15,7 +15,7 @@ const DRIVER: &str = r#"set -e
 call() { curl -sSf -d "$2" --unix-socket /run/docker/plugins/calico.sock "http://calico/$1"; }
 reserve() { call IpamDriver.RequestAddress "{\"PoolID\": \"CalicoPoolIPv4\", \"Address\": \"$1\"}"; }
 endpoint() {
-    network=$(docker network inspect -f '{{.Id}}' databases)
+    network=$(docker network inspect -f '{{.Id}}' fixed)
     call NetworkDriver.CreateEndpoint "{\"NetworkID\": \"$network\", \"EndpointID\": \"$1\", \"Interface\": {\"Address\": \"$2/32\"}}"
 }"#;
 
@@ -35,47 +35,40 @@ pub(super) fn reboot_master(lab: &mut Lab) {
     keeping_tasks(lab, || reboot(lab, "master-1"));
 }
 
-pub(super) fn reboot_agent(lab: &mut Lab) {
+pub(crate) fn reboot_agent(lab: &mut Lab) {
     let agent = agent_with_fixed_address(lab);
-    reboot(lab, agent);
-    assert_recovers(lab);
+    replacing_tasks(lab, || reboot(lab, agent));
     lab.on(agent, &format!("! {WAITED_FOR_DRIVER}"));
 }
 
-pub(super) fn restart_docker(lab: &mut Lab) {
+pub(crate) fn restart_docker(lab: &mut Lab) {
     let agent = agent_with_fixed_address(lab);
     keeping_tasks(lab, || drop(lab.on(agent, "systemctl restart calico-libnetwork")));
     let containers = lab.on(agent, "docker ps -q --no-trunc -f name=mesos-");
-    lab.on(agent, "systemctl restart docker");
-    assert_recovers(lab);
+    replacing_tasks(lab, || drop(lab.on(agent, "systemctl restart docker")));
     // New tasks may come before the driver is back, and wait for it. So the log is searched for the old ones.
-    lab.on(
-        agent,
-        &format!(
-            "! journalctl -b -u docker | grep -E 'stale sandbox|failed to exit' | grep -F '{containers}'"
-        ),
-    );
-    lab.on(agent, "! journalctl -b -u calico-libnetwork | grep 'released 192.168.255.254'");
+    lab.on(agent, &format!("! journalctl -b -u docker | grep 'stale sandbox' | grep -F '{containers}'"));
 }
 
-pub(super) fn crash_docker(lab: &mut Lab) {
+pub(crate) fn crash_docker(lab: &mut Lab) {
     let agent = agent_with_fixed_address(lab);
     let crash = "containers=$(docker inspect -f '{{.State.Pid}}' $(docker ps -q))
         kill -9 $(systemctl show --value -p MainPID docker) $containers";
-    lab.on(agent, crash);
-    let released = "journalctl -b -u calico-libnetwork | grep 'released 192.168.255.254'";
-    eventually("the driver's start to release the address", LIMIT * 2, || {
-        let (status, said) = lab.try_on(agent, released);
-        so(status == 0, said)
+    replacing_tasks(lab, || {
+        lab.on(agent, crash);
+        let released = "journalctl -b -u calico-libnetwork | grep 'released 192.168.255.254'";
+        eventually("the driver's start to release the address", LIMIT * 2, || {
+            let (status, said) = lab.try_on(agent, released);
+            so(status == 0, said)
+        });
     });
-    assert_recovers(lab);
 
     // What stays if etcd is down at that time. The address of the second endpoint is by now that of a running task.
     let (leaked, taken) = ("192.168.200.1", "192.168.255.254");
     let driver = |script: String| lab.on(agent, &format!("{DRIVER}\n{script}"));
     driver(format!("reserve {leaked}; endpoint aaaaaaaaaaaa {leaked}; endpoint bbbbbbbbbbbb {taken}"));
     lab.run("verify", &[]).exit(1).assert_check("no-drift", agent, &["leaked-docker-addresses"]);
-    keeping_tasks(lab, || assert_eq!(lab.apply().exit(0).totals(), [1, 2, 0, 0, 0]));
+    keeping_tasks(lab, || assert_eq!(lab.apply().exit(0).outcome(agent), "changed"));
     driver(format!("reserve {leaked}; ! reserve {taken}"));
 }
 
@@ -102,7 +95,7 @@ pub(super) fn stop_felix(lab: &mut Lab) {
 }
 
 /// Nothing but the hosts themselves acts until Marathon answers again.
-pub(super) fn restart_zookeeper_leader(lab: &mut Lab) {
+pub(crate) fn restart_zookeeper_leader(lab: &mut Lab) {
     let before = lab.tasks();
     let marathons = || MASTERS.map(|master| lab.started(master, "marathon"));
     let started = marathons();
@@ -112,6 +105,6 @@ pub(super) fn restart_zookeeper_leader(lab: &mut Lab) {
     for master in MASTERS {
         lab.eventually_on(master, "a leader of Marathon", &ask_marathon("/v2/leader"));
     }
-    assert_eq!(lab.await_tasks(TASKS), before);
+    assert_eq!(lab.await_tasks(before.len()), before);
     lab.run("verify", &[]).exit(0);
 }

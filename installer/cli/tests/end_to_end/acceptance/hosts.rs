@@ -1,6 +1,6 @@
 //! Hosts are installed, added, removed and reset.
 
-use super::{assert_recovers, keeping_tasks};
+use super::keeping_tasks;
 use crate::harness::Lab;
 
 const FURTHER_MASTERS: [&str; 2] = ["master-2", "master-3"];
@@ -27,6 +27,7 @@ pub(super) fn add_masters(lab: &mut Lab) {
         hosts.push(toml::toml! { name = name address = address roles = ["master"] }.into());
     }
     lab.set_hosts(hosts);
+    lab.set_roles("agent-1", &["agent"]);
     keeping_tasks(lab, || drop(lab.apply().exit(0)));
 }
 
@@ -39,13 +40,15 @@ pub(super) fn remove_masters(lab: &mut Lab) {
 /// The three steps of docs/members.md, for the agent with more tasks.
 pub(super) fn remove_agent(lab: &mut Lab) {
     let agent = ["agent-1", "agent-2"].into_iter().max_by_key(|agent| lab.tasks_on(agent).len()).unwrap();
+    let tasks = lab.tasks().len();
     lab.set_roles(agent, &[]);
     lab.apply().exit(0);
     assert_nothing_runs(lab, agent);
     lab.remove_hosts(&[agent]);
     lab.apply().exit(0);
     lab.on("master-1", &format!("/usr/local/libexec/calico-mesos-install/forget-host {agent}"));
-    assert_recovers(lab);
+    lab.await_tasks(tasks);
+    lab.run("verify", &[]).exit(0);
 }
 
 pub(super) fn reset(lab: &mut Lab) {
@@ -57,7 +60,7 @@ pub(super) fn reset(lab: &mut Lab) {
 }
 
 #[track_caller]
-fn assert_nothing_runs(lab: &Lab, agent: &str) {
+pub(crate) fn assert_nothing_runs(lab: &Lab, agent: &str) {
     assert_eq!(Vec::from_iter(lab.tasks_on(agent)), [""; 0]);
     lab.on(agent, "! pgrep -l 'mesos|docker|containerd|bird'");
     lab.assert_nothing_of_calico(agent);

@@ -1,10 +1,11 @@
 //! The acceptance run: the cluster of `init`'s inventory meets ordinary events, with tasks in both containerizers.
 //!
-//! `scripts/test-real` runs it with the real programs, and shows the row that it prints for each step.
+//! `scripts/test-real` runs it with the real programs, and shows the row that it prints for each step. Other tests share the steps
+//! that are visible to the crate, which need only the tasks of `launch_workload`.
 
-mod certificates;
-mod failures;
-mod hosts;
+pub(crate) mod certificates;
+pub(crate) mod failures;
+pub(crate) mod hosts;
 mod samples;
 mod secrets;
 
@@ -12,9 +13,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Instant;
 
 use crate::harness::Lab;
-
-/// The number of tasks that run from the samples on.
-const TASKS: usize = 11;
 
 type Step = (&'static str, fn(&mut Lab));
 
@@ -29,10 +27,10 @@ const STEPS: &[Step] = &[
     ("reboot of an agent", failures::reboot_agent),
     ("restart of Docker", failures::restart_docker),
     ("crash of Docker, and a leaked address", failures::crash_docker),
-    ("certificates of the master and an agent", certificates::replace_two),
+    ("all certificates, 1 master", certificates::replace_with_one_master),
     ("1 to 3 masters", hosts::add_masters),
     ("all secrets at once, and their rollback", secrets::replace_all_and_roll_back),
-    ("all certificates", certificates::replace_all),
+    ("all certificates, 3 masters", certificates::replace_with_three_masters),
     ("dead Felix", failures::stop_felix),
     ("restart of ZooKeeper's leader", failures::restart_zookeeper_leader),
     ("a new CA, in three runs", certificates::replace_ca),
@@ -42,6 +40,7 @@ const STEPS: &[Step] = &[
 ];
 
 #[test]
+#[ignore = "it is for the real programs: scripts/test-real runs it"]
 fn the_default_cluster_survives_ordinary_events() {
     let mut lab = Lab::with_defaults("acceptance", 3, 2);
     for (index, (name, step)) in STEPS.iter().enumerate() {
@@ -66,12 +65,14 @@ fn keeping_tasks(lab: &Lab, change: impl FnOnce()) {
     let before = lab.tasks();
     change();
     lab.run("verify", &[]).exit(0);
-    assert_eq!(lab.await_tasks(TASKS), before, "the same tasks run");
+    assert_eq!(lab.await_tasks(before.len()), before, "the same tasks run");
 }
 
-/// Checks that all tasks run again, and that the cluster works and has leaked no address.
+/// Makes a change that ends tasks. As many must run again, in a cluster that works and has leaked no address.
 #[track_caller]
-fn assert_recovers(lab: &Lab) {
-    lab.await_tasks(TASKS);
+fn replacing_tasks(lab: &Lab, change: impl FnOnce()) {
+    let before = lab.tasks();
+    change();
+    assert_ne!(lab.await_tasks(before.len()), before, "the change has met tasks");
     lab.run("verify", &[]).exit(0);
 }

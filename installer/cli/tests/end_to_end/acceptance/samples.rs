@@ -1,6 +1,5 @@
 //! The samples run, and their policies hold.
 
-use super::TASKS;
 use crate::harness::Lab;
 
 const OF_MESOS: [&str; 5] = ["host", "address-mesos", "group-mesos", "groups-mesos", "public-mesos"];
@@ -36,8 +35,8 @@ pub(super) fn launch(lab: &mut Lab) {
     lab.eventually_on("master-1", "an answer through marathon-lb", balanced);
 
     // The later steps move all tasks several times, and more of the same kinds would show nothing more.
-    lab.apps("remove", &STARS).exit(0);
-    lab.await_tasks(TASKS);
+    lab.apps("remove", &[&STARS[..], &OF_MESOS[2..]].concat()).exit(0);
+    lab.await_tasks(6);
 }
 
 /// The agent of one star, and a script that connects from its network to another star.
