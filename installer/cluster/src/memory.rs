@@ -55,6 +55,8 @@ pub struct MemoryHost {
     pub settings: BTreeMap<SettingName, String>,
     /// The values of the facts that roles define.
     pub values: BTreeMap<FactName, String>,
+    /// The facts whose scripts do not end in time.
+    pub unanswered: BTreeSet<FactName>,
     /// The answers of services to lines of text, besides health checks, and the output of scripts.
     pub lines: BTreeMap<String, String>,
     /// The receipt.
@@ -232,6 +234,7 @@ impl MemoryHost {
             environment: self.environment.clone(),
             answers: self.answers(&query.probes),
             values: self.values.clone(),
+            unanswered: self.unanswered.clone(),
             ..Facts::of_bare_host()
         }
         .with_keys(&self.keys)

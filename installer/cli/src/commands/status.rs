@@ -64,6 +64,7 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
     });
     let services = services.collect();
     let drift = match host.drift() {
+        Some(Ok(plan)) if plan.changes() == 0 => host.unknown_drift().map_or(Ok(0), Err),
         Some(Ok(plan)) => Ok(plan.changes()),
         Some(Err(error)) => Err(with_causes(error)),
         None => Err("it was not planned".to_owned()),

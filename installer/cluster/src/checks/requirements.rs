@@ -6,7 +6,8 @@ use crate::facts::Network;
 use crate::plan::{Action, PackageChange};
 use crate::resolve::ClusterHost;
 use crate::roles::requires::{
-    BuiltFor, FactBounds, LastingFile, Majority, OwnNetwork, Requirement, Subject as About, VersionBounds,
+    BuiltFor, FactBounds, LastingFile, Majority, OwnNetwork, Requirement, Severity, Subject as About,
+    VersionBounds,
 };
 use crate::roles::{Role, applies};
 use ipnet::IpNet;
@@ -51,7 +52,7 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
         let seen = format!("{seen}: {}", requirement.reason);
         subject.problem(requirement.level.into(), seen, &requirement.remedy)
     };
-    let mut problems = Vec::new();
+    let mut problems = Vec::from_iter(unanswered(subject, requirement));
     for about in requirement.subjects() {
         match about {
             About::Version(bounds) => problems.extend(version(subject, bounds).map(problem)),
@@ -77,6 +78,16 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
         }
     }
     problems
+}
+
+/// The problem of a requirement whose fact is unknown. One that protects other hosts refuses changes, except on a host with
+/// unhealthy services: they may be the cause, and need the run.
+fn unanswered(subject: &Subject<'_>, requirement: &Requirement) -> Option<Problem> {
+    let unknown = requirement.facts().find_map(|fact| subject.facts.unknown(&fact.value))?;
+    let refuses = requirement.level == Severity::Refuse
+        && subject.plan.is_ok_and(|plan| plan.changes() > 0 && plan.unhealthy.is_empty());
+    let level = if refuses { Severity::Refuse } else { Severity::Warn };
+    Some(subject.problem(level.into(), unknown, "Look at the load of the host, and run again."))
 }
 
 /// The violated bound of a version.

@@ -117,7 +117,8 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Option<String> {
     let HealthCheck { address, port, probe } = check;
     let seen = match (probe, answer) {
         (Probe::Tcp, Answer::Bytes(_)) => Ok(String::new()),
-        (_, Answer::Nothing | Answer::Failed { .. }) => Err("no answer".to_owned()),
+        (Probe::Script { .. }, Answer::Failed { .. }) => Err(answer.absence_of_script()),
+        (_, Answer::Nothing | Answer::Failed { .. }) => Err(answer.absence()),
         (Probe::Http { .. } | Probe::Https { .. }, answer) => answer.body(),
         (Probe::Line { .. } | Probe::Script { .. }, answer) => Ok(answer.text().unwrap_or_default()),
     };

@@ -31,6 +31,7 @@ mod records;
 mod state;
 mod system;
 mod trial;
+mod unknown;
 
 pub use environment::{Environment, Listener, ModuleState, Network, Process};
 pub use health::{leads, problems};

@@ -174,6 +174,10 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                     facts.values.insert(fact.name.clone(), value);
                 }
             }
+            "unanswered" => {
+                let name = record.parsed()?;
+                facts.unanswered.extend(query.facts.iter().any(|fact| fact.name == name).then_some(name));
+            }
             "requires" => {
                 let (package, other, version) = (record.text()?, record.text()?, record.text()?);
                 let asked = |name: &str| query.packages.iter().find(|asked| asked.as_str() == name).cloned();
@@ -278,7 +282,7 @@ mod tests {
     use base64::engine::general_purpose::STANDARD as BASE64;
 
     use super::*;
-    use crate::desired::{HealthCheck, Probe, Setting};
+    use crate::desired::{FactKind, HealthCheck, HostFact, Probe, Setting};
     use model::OsRelease;
 
     #[test]
@@ -295,6 +299,20 @@ mod tests {
     fn read(query: &FactsQuery, records: &str) -> Result<Facts, ParseFactsError> {
         let nonce = Nonce::new(1);
         parse(query, &nonce, &format!("begin\t{nonce}\n{records}end\t{nonce}\t0\n"))
+    }
+
+    fn ask_this_machine(query: &FactsQuery) -> Facts {
+        let nonce = Nonce::new(1);
+        let command = query.command(&nonce);
+        let mut child = Command::new(&command.words()[0])
+            .args(&command.words()[1..])
+            .stdin(std::process::Stdio::piped())
+            .stdout(std::process::Stdio::piped())
+            .spawn()
+            .unwrap();
+        std::io::Write::write_all(&mut child.stdin.take().unwrap(), command.input()).unwrap();
+        let output = child.wait_with_output().unwrap();
+        parse(query, &nonce, &String::from_utf8(output.stdout).unwrap()).unwrap()
     }
 
     fn setting(name: &str, read: &str) -> Setting {
@@ -356,17 +374,7 @@ mod tests {
             with_receipt: true,
             ..FactsQuery::default()
         };
-        let nonce = Nonce::new(1);
-        let command = query.command(&nonce);
-        let mut child = Command::new(&command.words()[0])
-            .args(&command.words()[1..])
-            .stdin(std::process::Stdio::piped())
-            .stdout(std::process::Stdio::piped())
-            .spawn()
-            .unwrap();
-        std::io::Write::write_all(&mut child.stdin.take().unwrap(), command.input()).unwrap();
-        let output = child.wait_with_output().unwrap();
-        let facts = parse(&query, &nonce, &String::from_utf8(output.stdout).unwrap()).unwrap();
+        let facts = ask_this_machine(&query);
 
         assert!(!facts.kernel.is_empty() && !facts.arch.is_empty() && !facts.os_id.is_empty());
         assert!(facts.memory > 0 && facts.file_system_of("/etc/passwd").is_some_and(|(_, free)| free > 0));
@@ -379,6 +387,29 @@ mod tests {
         assert_eq!(facts.settings["silent"], SettingFacts::Unreadable(7));
         assert!(matches!(facts.answers[0], Answer::Failed { .. }), "{:?}", facts.answers[0]);
         assert_eq!(facts.answers[1].body().as_deref(), Ok("fine"));
+    }
+
+    #[test]
+    fn what_a_script_prints_before_its_time_is_up_is_no_answer() {
+        let hangs = "printf none; exec tail -f /dev/null";
+        let fact = |(name, script): (&str, &str)| HostFact {
+            name: name.parse().unwrap(),
+            script: script.into(),
+            kind: FactKind::Text,
+        };
+        let probe = Probe::Script { script: hangs.into(), contains: "none".to_owned() };
+        let query = FactsQuery {
+            facts: [("hangs", hangs), ("absent", "exit 1"), ("there", "echo yes")].map(fact).into(),
+            settings: vec![setting("hangs", hangs)],
+            probes: vec![HealthCheck { address: [127, 0, 0, 1].into(), port: 0, probe }],
+            ..FactsQuery::default()
+        };
+        let facts = ask_this_machine(&query);
+        let unknown: Vec<String> = query.facts.iter().filter_map(|fact| facts.unknown(&fact.name)).collect();
+        assert_eq!(unknown, ["the fact `hangs` is unknown: no answer within 10 s"]);
+        assert_eq!(facts.values.values().collect::<Vec<_>>(), ["yes"]);
+        assert_eq!(facts.why_unread(&query.settings[0].name).unwrap(), "no answer within 10 s");
+        assert!(facts.answers[0].absence().starts_with("no answer within"), "{:?}", facts.answers);
     }
 
     #[test]

@@ -31,7 +31,7 @@ const SYSTEM_UNITS: &[&str] = &["firewalld.service", "NetworkManager.service"];
 const LIMIT: Duration = Duration::from_secs(3 * 60);
 
 /// The time limit of the script of a setting or a fact.
-const SCRIPT_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const SCRIPT_LIMIT: Duration = Duration::from_secs(10);
 
 /// The query for one host, answered in one round trip.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -27,6 +27,13 @@ const ASK_ONLY: &str = "[ \"$2\" = 0 ] || sleep \"$2\"\nbegin\nask_all \"$1\"\ne
 /// The kind of the records with answers.
 pub(super) const ANSWER: &str = "answer";
 
+/// The status of a question that its time limit has ended, by SIGTERM.
+pub(super) const TIMED_OUT: u8 = 143;
+
+pub(super) fn no_answer_within(limit: Duration) -> String {
+    format!("no answer within {} s", limit.as_secs())
+}
+
 /// One question.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Question {
@@ -244,6 +251,10 @@ impl Question {
         };
         *answer = match (question.is_told_by_status(), status) {
             (true, 0) => Answer::Bytes(bytes),
+            // What a script has printed until then may be a part of a list.
+            (false, TIMED_OUT) if bytes.is_empty() || matches!(question, Self::Script(_)) => {
+                Answer::Failed { status, said: no_answer_within(question.patience()) }
+            }
             (false, _) if !bytes.is_empty() => Answer::Bytes(bytes),
             (false, 0) => Answer::Nothing,
             _ => {
@@ -286,13 +297,31 @@ pub fn http_answer(text: &str) -> Option<(u16, &str)> {
 }
 
 impl Answer {
+    /// What there is in place of an answer, with the time limit if that has ended the question.
+    pub fn absence(&self) -> String {
+        match self {
+            Self::Failed { status: TIMED_OUT, said } if !said.is_empty() => said.clone(),
+            _ => "no answer".to_owned(),
+        }
+    }
+
+    /// The same for a script, whose exit status says more.
+    pub fn absence_of_script(&self) -> String {
+        match self {
+            Self::Failed { status, .. } if *status != TIMED_OUT => {
+                format!("no answer, and the exit status {status}")
+            }
+            _ => self.absence(),
+        }
+    }
+
     /// The body of an HTTP answer with status 200.
     ///
     /// # Errors
     /// The answer has another status or is not HTTP; the text describes it.
     pub fn body(&self) -> Result<String, String> {
         let Some(text) = self.text().filter(|text| !text.is_empty()) else {
-            return Err("no answer".to_owned());
+            return Err(self.absence());
         };
         match http_answer(&text) {
             Some((200, body)) => Ok(body.to_owned()),
@@ -338,7 +367,7 @@ impl Answer {
             return Reached::Not("the network is unreachable".to_owned());
         }
         // The script ends what is asked by SIGTERM when the time is up.
-        if has(&["timed out"]) || status == 143 {
+        if has(&["timed out"]) || status == TIMED_OUT {
             return Reached::Not("no answer within 3 s".to_owned());
         }
         Reached::Unknown(if said.is_empty() { format!("status {status}") } else { said.clone() })

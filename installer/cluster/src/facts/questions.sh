@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # records.sh sets $tab, $newline and $records
 # ask_all LENGTH: reads questions of this length in bytes from standard input, asks them all at once, and prints a record for each:
-# `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT` or `value NAME LINE`. A question whose time is up has the status 143. The
-# installer interprets the answers.
+# `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT` or `value NAME LINE`. A question whose time is up has the status 143, and
+# such a value the record `unanswered NAME`. The installer interprets the answers.
 #   connect ID SECONDS ADDRESS PORT                        whether a TCP port is reachable
 #   http | https ID SECONDS ADDRESS PORT REQUEST PATH TLS  a request; over TLS, GET of PATH with ca.pem, cert.pem and
 #                                                          key.pem in the folder TLS
@@ -92,8 +92,11 @@ answer() {
     trap '' TERM
     case $kind in
     value)
+        is_late=''
+        trap 'is_late=yes' TERM
         IFS= read -r -n 1024 said < <(heed_limit; ask value "$@" </dev/null 2>/dev/null)
-        record value "$id" "$said"
+        trap '' TERM
+        if [ -n "$is_late" ]; then record unanswered "$id"; else record value "$id" "$said"; fi
         ;;
     setting)
         said=$(heed_limit; ask setting "$@" </dev/null 2>/dev/null)

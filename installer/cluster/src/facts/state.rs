@@ -90,6 +90,8 @@ pub struct Facts {
     pub environment: Environment,
     /// The values of the roles' facts; invalid values are left out.
     pub values: BTreeMap<FactName, String>,
+    /// The facts whose scripts did not end in time.
+    pub unanswered: BTreeSet<FactName>,
     /// The exact versions that installed packages require of other requested packages.
     pub exact_requires: BTreeMap<PackageName, BTreeMap<PackageName, String>>,
     /// The answers to the health checks, in the order of `FactsQuery::probes`.

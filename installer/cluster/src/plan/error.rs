@@ -79,6 +79,9 @@ pub enum PlanError {
         /// The kind of the existing object.
         kind: String,
     },
+    /// The host has not answered a question that the plan depends on.
+    #[error("{0}\nLook at the load and the disks of the host, and run again.")]
+    Unknown(String),
     /// A unit is masked.
     #[error(
         "{unit} is masked, so it cannot be started\nRun `systemctl unmask {unit}` on the host and run again."

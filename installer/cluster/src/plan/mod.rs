@@ -21,6 +21,7 @@ mod step;
 mod system;
 mod tasks;
 mod units;
+mod unknown;
 mod update;
 
 pub use actions::{
@@ -42,6 +43,7 @@ pub use revocation::with_revocation;
 pub use step::{HostPlan, Step};
 pub use tasks::with_drain;
 pub use units::unhealthy;
+pub use unknown::take_unknown;
 pub use update::with_update;
 
 pub(crate) use {step::stops, tasks::restarts};

@@ -101,7 +101,9 @@ fn of_unit(
             Some(SettingFacts::Value(value)) if value == wanted => continue,
             Some(SettingFacts::Value(value)) if value.is_empty() => "it is not set".to_owned(),
             Some(SettingFacts::Value(value)) => format!("it is `{value}`"),
-            Some(SettingFacts::Unreadable(status)) => format!("it cannot be read yet (status {status})"),
+            Some(SettingFacts::Unreadable(_)) => {
+                format!("it cannot be read yet: {}", facts.why_unread(name).unwrap_or_default())
+            }
             None => "it is not known".to_owned(),
         };
         let before = facts.receipt.as_ref().and_then(|receipt| receipt.settings.get(name));

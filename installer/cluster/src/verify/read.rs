@@ -55,7 +55,10 @@ pub(super) fn read_answer(rule: &VerifyRule, answer: &Answer) -> Result<Json, St
             let found = dns::addresses(bytes)?;
             return Ok(found.into_iter().map(|address| address.to_string()).collect());
         }
-        Ask::Line { .. } => answer.text().ok_or("no answer")?,
+        Ask::Line { .. } => answer.text().ok_or_else(|| answer.absence())?,
+        Ask::Script { .. } if matches!(answer, Answer::Failed { .. }) => {
+            return Err(answer.absence_of_script());
+        }
         Ask::Script { .. } => answer.text().ok_or("it prints nothing")?,
     };
     let Read { json, host, line, split } = &rule.read;

@@ -80,8 +80,8 @@ fn not_rejoined(host: &mut dyn Host, unit: &ManagedUnit) -> Result<Option<String
     Ok(match host.ask(&[Question::Script(script.to_string())], Duration::ZERO)?.pop() {
         None | Some(Answer::Nothing) => None,
         Some(Answer::Bytes(why)) => Some(String::from_utf8_lossy(&why).trim().chars().take(200).collect()),
-        Some(Answer::Failed { status, .. }) => {
-            Some(format!("its script `rejoined` ends with status {status}"))
+        Some(failed @ Answer::Failed { .. }) => {
+            Some(format!("its script `rejoined` gives {}", failed.absence_of_script()))
         }
     })
 }

@@ -35,12 +35,12 @@ impl Run<'_> {
         if checks::asks(&self.options.skip) {
             self.ask(ask)?;
         }
-        Ok(checks::run(&self.input(), &self.options.skip))
+        Ok(checks::run(&self.input(), &self.options.skip).into_iter().chain(self.unknown()).collect())
     }
 
     /// The problems that the cluster has without any run.
     pub fn standing(&self) -> Vec<Finding> {
-        checks::run_standing(&self.input())
+        checks::run_standing(&self.input()).into_iter().chain(self.unknown()).collect()
     }
 
     /// Refuses to continue if the cluster has a problem, and excludes hosts with problems. Shows these and warnings to the

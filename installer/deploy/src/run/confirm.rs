@@ -8,13 +8,13 @@ use model::diagnostic::with_causes;
 use model::{Digest, RoleName};
 
 use super::gather::Query;
-use super::host_run::{outcome_of, with_help};
+use super::host_run::{UNKNOWN_REMEDY, outcome_of, with_help};
 use super::{ConnectedHost, HostRun, Run, RunError};
 use crate::event::{Event, Events, Outcome, Phase};
 use crate::execute::Executed;
 use crate::host::HostError;
 use crate::mission::{Mission, Target};
-use cluster::facts::{FactsQuery, Question};
+use cluster::facts::{Facts, FactsQuery, Question};
 use cluster::history::{StoredRecord, digest_of_members};
 use cluster::plan::{self, HostPlan};
 use cluster::receipt::Receipt;
@@ -110,7 +110,7 @@ impl Confirm<'_> {
             };
             looks += 1;
             let settling = plan.settling(&facts).filter(|_| is_affected && looks < LOOKS);
-            let Some(settling) = settling else { return Ok(Some(differs(&plan))) };
+            let Some(settling) = settling else { return Ok(Some(differs(&plan, &facts))) };
             if settling.is_empty() {
                 connected.host.ask(&[Question::Script(":".to_owned())], ELECTION)?;
             }
@@ -155,7 +155,11 @@ impl Confirm<'_> {
     }
 }
 
-fn differs(plan: &HostPlan) -> String {
+fn differs(plan: &HostPlan, facts: &Facts) -> String {
+    if let Some(unknown) = plan.steps.iter().map(|step| step.unknown(facts)).collect::<Option<Vec<String>>>()
+    {
+        return format!("{}\n{UNKNOWN_REMEDY}", unknown.join("; "));
+    }
     let left: String =
         plan.steps.iter().map(|step| format!("\n    {} ({})", step.action, step.reason)).collect();
     format!(

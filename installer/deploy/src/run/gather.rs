@@ -44,6 +44,7 @@ pub(super) fn gather<'a>(
             executed: Executed::default(),
             earlier: 0,
             deferred: None,
+            unknown: Vec::new(),
             stops_early: None,
         });
         hosts.collect()

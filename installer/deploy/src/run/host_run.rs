@@ -23,6 +23,10 @@ use cluster::rollout::PlannedHost;
 /// The maximum length of a reported error, in characters.
 const ERROR_LIMIT: usize = 8000;
 
+/// The remedy for questions without an answer.
+pub(super) const UNKNOWN_REMEDY: &str =
+    "Look at the load of the host and at the services that it asks, and run again.";
+
 /// A host of a run, with everything learned about it.
 pub struct HostRun<'a> {
     /// The host in the resolved cluster.
@@ -47,6 +51,8 @@ pub struct HostRun<'a> {
     pub(super) earlier: usize,
     /// Its steps, if they wait for the next plan of the run.
     pub(super) deferred: Option<HostPlan>,
+    /// The settings that could not be read and that its plan leaves alone, each with the cause.
+    pub(super) unknown: Vec<String>,
     /// Why its plan will not be completed, even if no step fails.
     pub(super) stops_early: Option<String>,
 }
@@ -122,6 +128,11 @@ impl HostRun<'_> {
         Some(self.plan.as_ref()?.as_ref().map(|plan| self.deferred.as_ref().unwrap_or(plan)))
     }
 
+    /// Why the host may lack more than the steps of its plan.
+    pub fn unknown_drift(&self) -> Option<String> {
+        (!self.unknown.is_empty()).then(|| self.unknown.join("; "))
+    }
+
     /// The plan and the package set, if there are both.
     pub(super) fn plan_with_packages(&mut self) -> Option<(&mut HostPlan, &PackageSet)> {
         Some((self.plan.as_mut()?.as_mut().ok()?, self.target.as_ref()?.packages.as_deref()?))
@@ -134,8 +145,12 @@ impl HostRun<'_> {
 
     /// The roles whose services were started or restarted, if the execution changed the host.
     pub(super) fn started_roles(&self) -> impl Iterator<Item = &RoleName> {
-        let plan = self.steps().filter(|_| self.executed.changes > 0);
-        let started: Vec<&UnitName> = plan.into_iter().flat_map(HostPlan::starts).collect();
+        self.starting_roles().filter(|_| self.executed.changes > 0)
+    }
+
+    /// The roles whose services its plan starts or restarts.
+    pub(super) fn starting_roles(&self) -> impl Iterator<Item = &RoleName> {
+        let started: Vec<&UnitName> = self.steps().into_iter().flat_map(HostPlan::starts).collect();
         self.desired().units.iter().filter(move |unit| started.contains(&&unit.name)).map(|unit| &unit.role)
     }
 
@@ -160,9 +175,9 @@ impl HostRun<'_> {
     }
 
     /// Whether its services may need a moment: after the plan's steps, or because services that they need were started on
-    /// other hosts.
+    /// other hosts, or have not answered.
     pub(super) fn is_affected(&self, started: &BTreeSet<RoleName>) -> bool {
-        self.is_busy() || self.steps().is_some() && self.needs(started)
+        self.is_busy() || self.steps().is_some() && (self.needs(started) || !self.unknown.is_empty())
     }
 
     /// Whether a service of the host needs one of these roles.
@@ -218,6 +233,9 @@ impl HostRun<'_> {
                     }
                     if !adopt {
                         plan::check_ownership(&target.desired, facts, &cluster.name)?;
+                    }
+                    if let Some(unknown) = facts.unknown_of_tool(&target.desired) {
+                        return Err(PlanError::Unknown(unknown).into());
                     }
                     let mut plan = mission.plan(target, facts)?;
                     if mission.checked() == Checked::All {

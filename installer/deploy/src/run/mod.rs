@@ -9,6 +9,7 @@ mod gather;
 mod host_run;
 mod later;
 mod order;
+mod unknown;
 mod verify;
 
 pub use agree::{Operator, Stopped};
@@ -171,6 +172,7 @@ impl<'a> Run<'a> {
         let mut peers = Peers::default();
         self.hosts.iter().for_each(|host| host.add_to(&mut peers, mission));
         self.hosts.iter_mut().for_each(|host| host.plan(mission, cluster, &peers, adopt));
+        self.set_unknown_aside();
         if mission.checked() == Checked::All {
             self.defer_leaving();
         }
@@ -241,6 +243,9 @@ impl<'a> Run<'a> {
             let changes = host.drift().and_then(Result::ok).map_or(0, HostPlan::changes);
             match host.stops_early.take() {
                 Some(why) => host.report(Outcome::Skipped, changes, Some(why)),
+                None if !host.unknown.is_empty() => {
+                    host.report(Outcome::Failed, changes, host.unknown_drift())
+                }
                 None if changes > 0 => host.report(Outcome::Changed, changes, None),
                 None => host.report(Outcome::Unchanged, 0, None),
             }

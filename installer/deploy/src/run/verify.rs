@@ -11,9 +11,9 @@ use super::{HostRun, Run, RunError};
 use crate::event::Event;
 use crate::mission::Mission;
 use cluster::desired::ManagedUnit;
-use cluster::facts::{Facts, FactsQuery, SettingFacts, problems};
+use cluster::facts::{FactsQuery, problems};
 use cluster::finding::Finding;
-use cluster::plan::{Action, AwaitHealthy, HostPlan, Payload, Step};
+use cluster::plan::{AwaitHealthy, HostPlan, Payload};
 use cluster::verify::{self, Asked, Proof};
 
 /// The time within which services may need others that were just started to be ready.
@@ -33,12 +33,6 @@ const PAUSE: Duration = Duration::from_secs(1);
 fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     let brief = ManagedUnit { patience: unit.patience.min(limit), ..unit.clone() };
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
-}
-
-/// Whether the step is planned because the current value of its setting is unknown.
-fn is_unread(step: &Step, facts: &Facts) -> bool {
-    let Action::Set(set) = &step.action else { return false };
-    !matches!(facts.settings.get(&set.setting), Some(SettingFacts::Value(_)))
 }
 
 impl Run<'_> {
@@ -100,15 +94,14 @@ impl Run<'_> {
             let waits = plan.waits_for_running();
             waits.filter_map(|(wait, reason)| Some((allowed(wait)?, reason.to_owned()))).collect()
         })?;
-        self.read_settings_again(mission)
+        self.ask_unknown_again(mission)
     }
 
-    /// Gathers facts once more from hosts that differ only in settings that could not be read. Their service, often on
-    /// another host, may have been busy or in an election.
-    fn read_settings_again(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
+    /// Gathers facts once more from hosts with unknown settings or facts. Their service, often on another host, may have been busy
+    /// or in an election.
+    fn ask_unknown_again(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let is_in_doubt = |host: &HostRun<'_>| {
-            let Some((plan, facts)) = host.steps().zip(host.facts()) else { return false };
-            host.is_busy() && plan.steps.iter().all(|step| is_unread(step, facts))
+            !host.unknown.is_empty() || host.facts().is_some_and(|facts| !facts.unanswered.is_empty())
         };
         if self.options.cancel.is_cancelled() || !self.hosts.iter().any(is_in_doubt) {
             return Ok(());
@@ -215,11 +208,12 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
     let seen = if healthy { commas(units.iter().map(|(unit, _)| &unit.name)) } else { sick.join("; ") };
     let drift = match host.drift() {
         None => (false, "it was not planned".to_owned()),
-        Some(Ok(plan)) if plan.steps.is_empty() => {
-            (true, "packages, files and units match the inventory".to_owned())
-        }
+        Some(Ok(plan)) if plan.steps.is_empty() => match host.unknown_drift() {
+            Some(unknown) => (false, unknown),
+            None => (true, "packages, files and units match the inventory".to_owned()),
+        },
         Some(Ok(plan)) => {
-            let steps = plan.steps.iter().map(|step| match is_unread(step, &connected.facts) {
+            let steps = plan.steps.iter().map(|step| match step.unknown(&connected.facts).is_some() {
                 true => format!("{} because {}", step.action, step.reason),
                 false => step.action.to_string(),
             });

@@ -123,3 +123,19 @@ fn an_agent_without_docker_needs_the_image_of_its_node() {
         "{findings}"
     );
 }
+
+#[test]
+fn a_requirement_whose_fact_is_unknown_does_not_pass() {
+    let mut bench = Bench::new();
+    bench.facts("m1").unanswered.insert("etcd_left_harm".parse().unwrap());
+    let unknown = "left-hosts m1: the fact `etcd_left_harm` is unknown: no answer within 10 s";
+    assert!(bench.findings().starts_with(&format!("warn {unknown}")), "{}", bench.findings());
+
+    // With healthy services, nothing excuses a change without the check.
+    let desired = bench.desired[0].clone();
+    let healthy =
+        super::MemoryHost::settled(&desired, "t", desired.address).facts(&super::FactsQuery::about(&desired));
+    (bench.facts("m1").units, bench.facts("m1").answers) = (healthy.units, healthy.answers);
+    let findings = bench.findings();
+    assert!(findings.lines().any(|line| line.contains(unknown) && !line.starts_with("warn")), "{findings}");
+}

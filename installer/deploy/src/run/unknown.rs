@@ -1,0 +1,37 @@
+//! What hosts have not answered.
+
+use std::collections::BTreeSet;
+
+use model::RoleName;
+
+use super::host_run::UNKNOWN_REMEDY;
+use super::{HostRun, Run};
+use cluster::finding::{Finding, Level};
+use cluster::plan;
+
+impl Run<'_> {
+    /// Takes the settings out of the plans that are only there because they could not be read.
+    pub(super) fn set_unknown_aside(&mut self) {
+        let starting: BTreeSet<RoleName> =
+            self.hosts.iter().flat_map(HostRun::starting_roles).cloned().collect();
+        for host in &mut self.hosts {
+            host.unknown = match (&mut host.plan, &host.target, &host.connection) {
+                (Some(Ok(plan)), Some(target), Ok(connected)) => {
+                    plan::take_unknown(plan, &target.desired, &connected.facts, &starting)
+                }
+                _ => Vec::new(),
+            };
+        }
+    }
+
+    /// A warning for each host with unknown settings or facts.
+    pub(super) fn unknown(&self) -> impl Iterator<Item = Finding> {
+        self.hosts.iter().filter_map(|host| {
+            let facts = host.facts()?;
+            let of_facts = facts.unanswered.iter().filter_map(|name| facts.unknown(name));
+            let all: Vec<String> = host.unknown.iter().cloned().chain(of_facts).collect();
+            let finding = || Finding::new("unknown", Some(host.name()), Level::Warned, all.join("; "));
+            (!all.is_empty()).then(|| finding().with_remedy(UNKNOWN_REMEDY))
+        })
+    }
+}
