@@ -5,7 +5,8 @@
 //! docs/members.md says so; [`LIMITS`] has the exceptions. After a kill, the next run must complete the change; after a host's
 //! fault it may also end with a remedy. The snapshots have the plans, the order of steps, and these endings.
 //!
-//! The leaders take turns at the faults of hosts; `SIMULATOR_ALL=1` tries all of them. `SIMULATOR_LOG=FOLDER` writes every run to
+//! The leaders take turns at the faults of hosts. With all three ensembles on the same hosts, each moment gets a kill and one fault,
+//! at which the hosts take turns too. `SIMULATOR_ALL=1` tries all of them. `SIMULATOR_LOG=FOLDER` writes every run to
 //! files there, to compare two versions of the tool.
 
 #![allow(
@@ -67,16 +68,17 @@ const CHANGES: [Change; 7] = [
     },
 ];
 
-/// The rules that a fault of a host does break: the role, the change, a part of the history, and a part of the rule.
+/// The rules that a fault of a host does break: the role, the change, parts of the history in their order with `…`
+/// between them, and a part of the rule. `apply:` begins a later run.
 const LIMITS: [[&str; 4]; 5] = [
     // Nothing keeps a replaced master from coming back with its log.
     ["mesos-master", "a running member replaced", "m3 is lost", "two majorities"],
     // The only remaining master begins a new registry.
     ["mesos-master", "three to one", "m1 loses its data", "lacks the latest write"],
     // An emptied server gets the longer list first, and joins only after the others have it.
-    ["zookeeper", "three to five", "loses its data", "takes the quorum away"],
+    ["zookeeper", "three to five", "loses its data…apply:", "takes the quorum away"],
     // The fifth server counts as a voter before the others have it in their lists.
-    ["zookeeper", "three to five", "m5 starts", "takes the quorum away"],
+    ["zookeeper", "three to five", "zookeeper on m5 starts…is lost…apply:", "takes the quorum away"],
     // With both leaving servers down there is no spare.
     ["zookeeper", "five to three", "m5 loses its data", "takes the quorum away"],
 ];
@@ -110,10 +112,9 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn new(roles: &'static [&'static str], change: Change) -> Self {
-        let site = Site::new();
+    fn new(site: &Site, roles: &'static [&'static str], change: Change) -> Self {
         let installed =
-            inventory(&site, roles, change.before, &[], change).apply(Course::new(World::new(), None));
+            inventory(site, roles, change.before, &[], change).apply(Course::new(World::new(), None));
         assert_eq!([installed.errors, installed.course.violations].concat(), [""; 0]);
         let is_gone = |number: &&usize| !change.after.contains(number) && !change.leaving.contains(number);
         let start = |leader: &usize| {
@@ -122,7 +123,7 @@ impl Simulation {
             course.world
         };
         let starts = change.before.iter().filter(|number| !is_gone(number)).map(start).collect();
-        let inventory = inventory(&site, roles, change.after, change.leaving, change);
+        let inventory = inventory(site, roles, change.after, change.leaving, change);
         let (seen, unfinished, violations, limits, log) = Default::default();
         Self { roles, change, inventory, starts, seen, unfinished, violations, limits, log }
     }
@@ -152,13 +153,15 @@ impl Simulation {
         let stopped = stopped.chain(self.leaves_too_early(&course.trace));
         for rule in course.violations.iter().cloned().chain(paused).chain(stuck).chain(stopped) {
             let is_limit = |[role, change, fault, part]: &&[&str; 4]| {
-                self.roles == [*role]
+                rule.starts_with(role)
                     && *change == self.change.name
-                    && history.contains(fault)
+                    && fault
+                        .split('…')
+                        .try_fold(history.as_str(), |rest, part| Some(rest.split_once(part)?.1))
+                        .is_some()
                     && rule.contains(part)
             };
-            let has_fault = history.contains("is lost") || history.contains("loses its data");
-            if let Some(limit) = LIMITS.iter().find(is_limit).filter(|_| has_fault) {
+            if let Some(limit) = LIMITS.iter().find(is_limit) {
                 self.limits.entry(*limit).or_insert_with(|| history.clone());
             } else {
                 self.violations.entry(rule).or_insert_with(|| history.clone());
@@ -197,19 +200,20 @@ impl Simulation {
             }
             return;
         };
-        let has_remedy = reason.starts_with("refused by") || self.has_remedy(course.world, &history);
+        let has_remedy = reason.starts_with("refused by") || self.has_remedy(course.world, &history, &reason);
         let is_allowed = has_remedy && !history.starts_with("killed");
         let outcomes = if is_allowed { &mut self.unfinished } else { &mut self.violations };
         outcomes.entry(reason).or_insert(history);
     }
 
     /// Whether the remedy that docs/members.md has for a lost disk completes the change.
-    fn has_remedy(&self, world: World, history: &str) -> bool {
-        let world = match self.roles {
+    fn has_remedy(&self, world: World, history: &str, reason: &str) -> bool {
+        let failed = self.roles.iter().find(|role| self.roles.len() == 1 || reason.contains(**role));
+        let world = match failed.copied() {
             // No check can refuse too few logs: a running master does not tell whether it has one.
-            ["mesos-master"] => world.with_one_log(),
+            Some("mesos-master") => world.with_one_log(),
             // The failed run has repaired the member whose vote the removal needs.
-            ["etcd"] if self.change.name == "a running member replaced" => world,
+            Some("etcd") if self.change.name == "a running member replaced" => world,
             _ => return false,
         };
         let Applied { course, errors, .. } = self.inventory.apply(Course::new(world, None));
@@ -269,9 +273,19 @@ impl Simulation {
         for (turn, start) in self.starts.clone().into_iter().enumerate() {
             let Course { moments, trace, .. } = self.inventory.apply(Course::new(start.clone(), None)).course;
             for (moment, Moment { left, only }) in moments.into_iter().enumerate() {
+                // These runs are three times as long and have three times as many moments.
+                let takes_one = self.roles.len() > 1 && !tries_all;
+                if takes_one && moment % leaders != turn {
+                    continue;
+                }
                 if let Some(world) = left {
                     let history = format!("killed at moment {moment} of: {}\n", trace.join("; "));
                     self.resume(Course::new(world, None), history);
+                }
+                if takes_one {
+                    let at = only.unwrap_or(hosts[(moment / leaders + turn) % hosts.len()] - 1);
+                    self.with_fault(&start, moment, [Fault::Lost(at), Fault::Emptied(at)][moment % 2]);
+                    continue;
                 }
                 for at in
                     hosts.iter().map(|number| number - 1).filter(|at| only.is_none_or(|only| only == *at))
@@ -287,12 +301,10 @@ impl Simulation {
 }
 
 /// The snapshot of a change, and its violations.
-fn outcome(roles: &'static [&'static str], change: Change, tries_all: bool) -> (String, String) {
-    let mut simulation = Simulation::new(roles, change);
+fn outcome(site: &Site, roles: &'static [&'static str], change: Change, tries_all: bool) -> (String, String) {
+    let mut simulation = Simulation::new(site, roles, change);
     let (mut text, mut wrong) = (simulation.without_faults(), String::new());
-    if roles.len() == 1 {
-        simulation.with_faults(tries_all);
-    }
+    simulation.with_faults(tries_all);
     for (reason, history) in &simulation.unfinished {
         writeln!(text, "{history}→ {reason}\n").unwrap();
     }
@@ -310,9 +322,10 @@ fn outcome(roles: &'static [&'static str], change: Change, tries_all: bool) -> (
 
 fn simulate(roles: &'static [&'static str]) {
     let tries_all = std::env::var_os("SIMULATOR_ALL").is_some();
+    let site = Site::with_lasting_certificates();
     // One thread: for the scheduler, each can weigh as much as all hosts of a lab that another test runs.
     let (text, wrong): (String, String) =
-        CHANGES.into_iter().map(|change| outcome(roles, change, tries_all)).unzip();
+        CHANGES.into_iter().map(|change| outcome(&site, roles, change, tries_all)).unzip();
     assert!(wrong.is_empty(), "{wrong}");
     if !tries_all {
         insta::assert_snapshot!(roles.join("+"), text);
@@ -342,8 +355,11 @@ fn all_three_change_on_the_same_hosts() {
 #[test]
 fn a_restart_of_all_members_takes_one_election_for_each_service() {
     const ROLES: [&str; 3] = ["etcd", "mesos-master", "zookeeper"];
-    let Simulation { inventory, starts, .. } =
-        Simulation::new(&ROLES, change("none", &[1, 2, 3], &[1, 2, 3], &[]));
+    let Simulation { inventory, starts, .. } = Simulation::new(
+        &Site::with_lasting_certificates(),
+        &ROLES,
+        change("none", &[1, 2, 3], &[1, 2, 3], &[]),
+    );
     for mut world in starts {
         for at in 0..3 {
             world.host(at).pending.extend(ROLES.map(|role| format!("{role}.service").parse().unwrap()));

@@ -17,11 +17,23 @@ use crate::common;
 /// A test of `init` compares this file with its output.
 const INIT: &str = include_str!("../../../../inventory.example.toml");
 
-pub(crate) struct Site(tempfile::TempDir);
+pub(crate) struct Site {
+    folder: tempfile::TempDir,
+    certificates: Access,
+}
 
 impl Site {
     pub(crate) fn new() -> Self {
-        Self(tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir().unwrap())
+        let folder =
+            tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir().unwrap();
+        Self { folder, certificates: Access::Issue }
+    }
+
+    /// A site whose five hosts keep their certificates whatever their roles: RSA keys would take most of a simulation's time.
+    pub(crate) fn with_lasting_certificates() -> Self {
+        let site = Self::new();
+        site.cluster(&[1, 2, 3, 4, 5].map(|number| (number, &["master"][..])));
+        Self { certificates: Access::Read, ..site }
     }
 
     /// The cluster of `init`'s inventory with other hosts, given by their numbers and roles.
@@ -44,7 +56,7 @@ impl Site {
         }
         let (mut cluster, mistakes) = common::resolve(&text, &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
-        let folder = Utf8PathBuf::from_path_buf(self.0.path().to_owned()).unwrap();
+        let folder = Utf8PathBuf::from_path_buf(self.folder.path().to_owned()).unwrap();
         let inventory =
             Inventory::parse(&Source::new("inventory.toml", text), &PathBase { folder, home: None }).unwrap();
 
@@ -56,7 +68,8 @@ impl Site {
         fs_err::set_permissions(file, std::fs::Permissions::from_mode(0o600)).unwrap();
         secrets::load(&inventory, &mut cluster, Access::Issue).unwrap();
 
-        let mistakes = tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now()).unwrap();
+        let mistakes =
+            tls::load(&inventory, &mut cluster, self.certificates, jiff::Timestamp::now()).unwrap();
         assert!(
             mistakes.is_empty() && cluster.hosts.iter().all(|host| host.credentials.is_some()),
             "{mistakes}"
