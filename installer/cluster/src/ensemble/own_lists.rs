@@ -96,7 +96,10 @@ pub(super) fn deferred<'a>(roster: &Roster<'a>) -> Vec<&'a Member> {
     }
     // A run starts a server only beside settled ones, so their pending restarts are those for this server.
     let is_begun = roster.seats.iter().any(|seat| seat.is_started && new.first() == Some(&seat.member));
-    let is_settled = |it: &Report| (is_begun || !it.is_outdated) && old.iter().all(|member| it.lists(member));
+    // Two servers cannot restart without the one that replaces their third.
+    let is_needed = old.len() == 2 && new.len() == 1 && roster.leaving().len() == 1;
+    let is_settled =
+        |it: &Report| (is_begun || is_needed || !it.is_outdated) && old.iter().all(|member| it.lists(member));
     let is_settled = roster.trusted().into_iter().all(is_settled) && roster.with(State::Emptied).is_empty();
     new.into_iter().skip(usize::from(is_settled)).collect()
 }

@@ -87,10 +87,10 @@ impl Members {
         is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })
     }
 
-    /// Whether a restart keeps the quorum only with the member that the run starts or repairs before. New Mesos masters start after
-    /// the restarts.
+    /// Whether a restart keeps the quorum only with the member that the run starts or repairs before. New Mesos masters that join
+    /// three or more start after the restarts.
     fn needs_the_unhealthy_one(&self, unit: &ManagedUnit) -> bool {
-        let starts_first = !matches!(unit.protocol, Protocol::FixedQuorum { .. });
+        let starts_first = !matches!(unit.protocol, Protocol::FixedQuorum { .. }) || self.healthy.len() < 3;
         starts_first && self.unhealthy.len() == 1 && self.healthy.len() == self.quorum()
     }
 }
