@@ -64,7 +64,7 @@ Placeholder.
 %install
 [ %{name} != net-modules ] || echo %{_libdir}/mesos/libmesos_network_isolator.so >files
 echo /usr/share/%{name}/placeholder >>files
-xargs -I @ install -D -m 0644 /dev/null %{buildroot}@ <files
+xargs -I @ install -D -m 0755 /dev/null %{buildroot}@ <files
 %files -f files
 ";
 
