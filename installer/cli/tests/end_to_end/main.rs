@@ -51,5 +51,6 @@ mod taking_back;
 mod tasks;
 mod tls;
 mod trespass;
+mod unified_image;
 mod unreachable;
 mod workload;
