@@ -174,6 +174,8 @@ fn others_are_waited_for_where_the_graph_does() {
     Wait for the others of the ensemble
     Wait until `etcd.service` is healthy
     Wait for the others of the ensemble
+    Wait until `marathon-watchdog.service` is healthy
+    Wait for the others of the ensemble
     Wait until `zookeeper.service` is healthy
     Wait for `zookeeper`
     Wait for the others of the ensemble

@@ -99,6 +99,7 @@ fn everything_is_set_with_its_reason_and_then_nothing_is_left() {
     insta::assert_snapshot!(of_system(&apply(&host, &desired)).join("\n"), @"
     write the tool's block in /etc/hosts (required by host)
     reload NetworkManager.service (/etc/NetworkManager/conf.d/calico.conf changes)
+    set module ip_tables (it is not loaded)
     set module xt_set (it is not loaded)
     set module nf_conntrack (it is not loaded)
     set module ipip (it is not loaded)

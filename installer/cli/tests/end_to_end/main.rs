@@ -51,6 +51,5 @@ mod taking_back;
 mod tasks;
 mod tls;
 mod trespass;
-mod unified_image;
 mod unreachable;
 mod workload;

@@ -6,8 +6,6 @@ pub const ENTER: &str = include_str!("enter.sh");
 pub const LISTENS: &str = include_str!("listens.sh");
 /// `main_process UNIT` and `arguments_of UNIT`.
 const MAIN_PROCESS: &str = include_str!("main_process.sh");
-/// `calico_get KEY`.
-const CALICO_GET: &str = include_str!("calico_get.sh");
 /// `has_digest DIGEST FILE`.
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
 /// `http_get ADDRESS:PORT PATH [FOLDER]`.
@@ -16,8 +14,7 @@ const HTTP_GET: &str = include_str!("http_get.sh");
 const REMOVE_CHAINS: &str = include_str!("remove_chains.sh");
 
 /// The functions by the words with which scripts call them.
-const FUNCTIONS: [(&[&str], &str); 7] = [
-    (&["calico_get "], CALICO_GET),
+const FUNCTIONS: [(&[&str], &str); 6] = [
     (&["enter "], ENTER),
     (&["has_digest "], HAS_DIGEST),
     (&["http_get "], HTTP_GET),

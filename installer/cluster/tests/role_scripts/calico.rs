@@ -1,7 +1,6 @@
 //! The scripts that read Calico's settings and Docker's registration, against answers in etcd's form.
 
 use cluster::desired::Probe;
-use cluster::shell::with_functions;
 
 use crate::{Place, host};
 
@@ -13,7 +12,7 @@ fn read(script: &str, wanted: &str, answer: &str) -> (bool, String) {
     let place = Place::new();
     fs_err::write(place.path("calico"), "ETCD_AUTHORITY=127.0.0.1:379\n").unwrap();
     place.program("curl", &format!("printf %s '{answer}'"));
-    place.run(&format!("wanted='{wanted}'\n{}", with_functions(script).replace("/etc/sysconfig", "/var/lib")))
+    place.run(&format!("wanted='{wanted}'\n{}", script.replace("/etc/sysconfig", "/var/lib")))
 }
 
 #[test]

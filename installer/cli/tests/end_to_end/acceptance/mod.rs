@@ -8,8 +8,9 @@ pub(crate) mod failures;
 pub(crate) mod hosts;
 mod samples;
 mod secrets;
+mod unified_image;
 
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
 use crate::harness::Lab;
@@ -44,14 +45,26 @@ const STEPS: &[Step] = &[
 fn the_default_cluster_survives_ordinary_events() {
     let mut lab = Lab::with_defaults("acceptance", 3, 2);
     for (index, (name, step)) in STEPS.iter().enumerate() {
-        let begun = Instant::now();
-        let result = catch_unwind(AssertUnwindSafe(|| step(&mut lab)));
-        row(name, if result.is_ok() { "pass" } else { "FAIL" }, begun.elapsed().as_secs());
-        if let Err(panic) = result {
+        if !passes(name, || step(&mut lab)) {
             STEPS[index + 1..].iter().for_each(|(name, _)| row(name, "not run", 0));
-            resume_unwind(panic);
+            panic!("the step `{name}` has failed");
         }
     }
+}
+
+#[test]
+#[ignore = "the stand-in of Mesos has no provisioner: scripts/test-real runs it"]
+fn the_mesos_containerizer_runs_a_docker_image() {
+    let step = unified_image::a_task_runs_from_an_image_and_obeys_its_net_group;
+    assert!(passes("fresh hosts: a Docker image without Docker", step));
+}
+
+/// Takes a step, and prints its row.
+fn passes(name: &str, step: impl FnOnce()) -> bool {
+    let begun = Instant::now();
+    let has_passed = catch_unwind(AssertUnwindSafe(step)).is_ok();
+    row(name, if has_passed { "pass" } else { "FAIL" }, begun.elapsed().as_secs());
+    has_passed
 }
 
 #[allow(clippy::print_stdout, reason = "scripts/test-real shows these lines")]

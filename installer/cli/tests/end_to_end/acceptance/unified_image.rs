@@ -81,9 +81,7 @@ fn commands(lab: &Lab, block: &Block) -> Vec<Shown> {
     commands
 }
 
-#[test]
-#[ignore = "needs the real Mesos, since the stand-in has no provisioner; scripts/test-real runs it"]
-fn a_task_runs_from_an_image_without_docker_and_obeys_its_net_group() {
+pub(super) fn a_task_runs_from_an_image_and_obeys_its_net_group() {
     let page = Page::read(Path::new("docs/mesos-containerizer.md"));
     let blocks: Vec<&Block> = page.blocks.iter().filter(|block| block.kind == "console").collect();
     let [archive, serve, connect] = blocks[..] else { panic!("the page has other blocks: {blocks:?}") };
