@@ -225,7 +225,11 @@ path='what was written'
 [ $# = 0 ] || on_disk "$@" || fail 'it cannot be kept on the disk'
 # A folder that was made for a file goes with it; one that a package has stays.
 printf '%s' "${emptied-}" | tr '\t' '\n' | while read -r folder; do
-    rpm -qf -- "$folder" >/dev/null 2>&1 || rmdir -- "$folder" 2>/dev/null
+    while ! rpm -qf -- "$folder" >/dev/null 2>&1 && rmdir -- "$folder" 2>/dev/null; do
+        # So do its empty parents in /etc. Elsewhere one may be the operator's, such as a mount point.
+        folder=${folder%/*}
+        case $folder in /etc/?*) ;; *) break ;; esac
+    done
 done
 rm -f -- "$state/places" || fail "$state/places cannot be removed"
 exit 0
