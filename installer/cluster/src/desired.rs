@@ -374,9 +374,9 @@ pub struct Setting {
     /// The output of the read script when the setting is correct, trimmed.
     pub wanted: String,
     /// The shell script that prints the current value, and fails if it is unknown. `$wanted` is the desired value.
-    pub read: String,
+    pub read: Text,
     /// The shell script that applies `$wanted`. Its first argument is the value of an earlier run, or empty.
-    pub write: String,
+    pub write: Text,
     /// Whether the unit itself stores it, and must be running.
     #[serde(default)]
     pub stored_by_unit: bool,

@@ -105,7 +105,7 @@ impl Place {
             .replace("-o zookeeper -g zookeeper", "-o nobody -g nogroup")
             .replace("-u zookeeper", "-u nobody");
         let path = format!("{}:{}", self.path("bin").display(), std::env::var("PATH").unwrap());
-        let output = Command::new("sh").args(["-c", &script]).env("PATH", path).output().unwrap();
+        let output = Command::new("/bin/bash").args(["-c", &script]).env("PATH", path).output().unwrap();
         let said = [output.stdout, output.stderr].concat();
         (output.status.success(), String::from_utf8(said).unwrap().trim().to_owned())
     }

@@ -292,10 +292,12 @@ fn all_built_in_templates_are_used_and_all_are_right() {
     let roles = Catalogue::load(&data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let templates = Templates::load(&data, &roles).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let used: BTreeSet<String> = templates.names().map(|name| format!("templates/{name}")).collect();
-    // The templates of the sample applications and of `init` belong to no role. Other tests render them.
-    let of_roles = data
-        .below("templates")
-        .filter(|path| !path.starts_with("templates/apps") && *path != "templates/inventory.toml");
+    // The library, and the templates of the sample applications and of `init`, belong to no role. They have other tests.
+    let of_roles = data.below("templates").filter(|path| {
+        !path.starts_with("templates/apps")
+            && !path.starts_with("templates/lib")
+            && *path != "templates/inventory.toml"
+    });
     let there: BTreeSet<String> = of_roles.map(ToString::to_string).collect();
     assert_eq!(there, used);
 }

@@ -237,8 +237,8 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
         desired[0].units[0].settings = vec![Setting {
             name: "users".parse().unwrap(),
             wanted: users.to_owned(),
-            read: String::new(),
-            write: String::new(),
+            read: "".into(),
+            write: "".into(),
             stored_by_unit: true,
             recurs: false,
         }];
@@ -264,7 +264,7 @@ fn a_setting_that_cannot_be_read_during_an_election_is_read_again() {
         let (bench, packages) = Bench::settled();
         let mut desired = three(&[]);
         let (name, wanted) = ("users".parse().unwrap(), "a".to_owned());
-        let (read, write) = (String::new(), String::new());
+        let (read, write) = ("".into(), "".into());
         desired[0].units[0].settings =
             vec![Setting { name, wanted, read, write, stored_by_unit: false, recurs: false }];
         bench.hosts.host("a").unreadable = unreadable;

@@ -25,6 +25,11 @@ impl Command {
         Self::new("sh").arg("-c").arg(script).arg("sh").args(arguments)
     }
 
+    /// The same, run by bash.
+    pub fn bash<S: Into<String>>(script: &str, arguments: impl IntoIterator<Item = S>) -> Self {
+        Self::new("bash").arg("-c").arg(script).arg("bash").args(arguments)
+    }
+
     /// Adds an argument.
     #[must_use]
     pub fn arg(mut self, argument: impl Into<String>) -> Self {

@@ -72,14 +72,25 @@ for entry in $(head -c "$3"); do
     esac
 done
 
+pending='' roles='' last_run=''
 if [ "$extent" = all ]; then
     files pending "$state/pending"
+    for unit in $all_unit; do
+        [ ! -e "$state/pending/$unit" ] || pending="$pending $unit"
+    done
     first "$state/requirements"
     [ -z "$first" ] || record requirements "$first"
     if [ -f "$state/receipt.json" ]; then
         records="${records}receipt$tab=$(base64 -w0 <"$state/receipt.json")$newline"
         # The inventory may no longer contain what an earlier run installed.
-        for entry in $(named "$state/receipt.json"); do add "${entry%%"$tab"*}" "${entry#*"$tab"}"; done
+        last_run=$state/receipt.json
+        for entry in $(named "$state/receipt.json"); do
+            case $entry in
+            role"$tab"*) roles="$roles ${entry#*"$tab"}" ;;
+            unconfirmed) last_run=$state/runs ;;
+            *) add "${entry%%"$tab"*}" "${entry#*"$tab"}" ;;
+            esac
+        done
     fi
 fi
 # Root cannot write on a read-only file system, nor to what is immutable.
@@ -154,6 +165,6 @@ fi
 
 printf %s "$records"
 records=''
-# The scripts of roles look the main processes up in $UNITS.
-[ "$questions" = 0 ] || UNITS=$units bash -c "$ask" bash "$questions"
+# docs/scripts.md describes the variables that the scripts of roles get.
+[ "$questions" = 0 ] || nonce=$nonce UNITS=$units PENDING_UNITS=$pending INSTALLED_ROLES=$roles LAST_RUN=$last_run bash -c "$ask" bash "$questions"
 end

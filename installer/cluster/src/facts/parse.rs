@@ -159,11 +159,14 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
             }
             questions::ANSWER => Question::read(&questions, &mut record, &mut facts.answers)?,
             "setting" => {
-                let name = record.parsed()?;
+                let name: model::SettingName = record.parsed()?;
                 let setting = match record.parsed()? {
                     // With many hosts, a value can be longer than a text.
                     0 => SettingFacts::Value(String::from_utf8_lossy(&record.bytes()?).trim().to_owned()),
-                    status => SettingFacts::Unreadable(status),
+                    status => {
+                        facts.note_unread(&name, status, &record.bytes()?);
+                        SettingFacts::Unreadable(status)
+                    }
                 };
                 facts.settings.insert(name, setting);
             }
@@ -175,8 +178,10 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 }
             }
             "unanswered" => {
-                let name = record.parsed()?;
-                facts.unanswered.extend(query.facts.iter().any(|fact| fact.name == name).then_some(name));
+                let (name, status) = (record.parsed()?, record.parsed()?);
+                if query.facts.iter().any(|fact| fact.name == name) {
+                    facts.note_unanswered(name, status, &record.bytes()?);
+                }
             }
             "requires" => {
                 let (package, other, version) = (record.text()?, record.text()?, record.text()?);

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use crate::desired::{DesiredHost, HealthCheck, HostFact, Setting, SystemSetting, Text};
-use crate::shell::joined;
+use crate::shell::{called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
 
@@ -166,7 +166,13 @@ impl FactsQuery {
 
     /// The records of `questions.sh`.
     fn questions(&self, probes: &[Question]) -> String {
-        let mut text = Question::records(probes);
+        let of_probes = probes.iter().filter_map(|probe| match probe {
+            Question::Script(script) => Some(script.as_str()),
+            _ => None,
+        });
+        let of_settings = self.settings.iter().map(|setting| &*setting.read);
+        let scripts = of_probes.chain(of_settings).chain(self.facts.iter().map(|fact| &*fact.script));
+        let mut text = shared_records(scripts) + &Question::records(probes);
         let limit = SCRIPT_LIMIT.as_secs();
         for setting in &self.settings {
             let script = setting.script(&setting.read);
@@ -177,6 +183,13 @@ impl FactsQuery {
         }
         text
     }
+}
+
+/// The records for the functions that several scripts call through `once`.
+fn shared_records<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
+    let mut calls: BTreeMap<&str, usize> = BTreeMap::new();
+    scripts.flat_map(called_once).for_each(|name| *calls.entry(name).or_default() += 1);
+    calls.into_iter().filter(|(_, count)| *count > 1).flat_map(|(name, _)| ["shared\t", name, "\n"]).collect()
 }
 
 /// The records for settings of the operating system.
@@ -232,6 +245,7 @@ mod tests {
         file = /etc/c
         label = bin_t /calico
         package = mesos
+        role = etcd
         unit = etcd.service
         unit = mesos-slave.service
         ");

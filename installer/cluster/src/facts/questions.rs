@@ -30,6 +30,9 @@ pub(super) const ANSWER: &str = "answer";
 /// The status of a question that its time limit has ended, by SIGTERM.
 pub(super) const TIMED_OUT: u8 = 143;
 
+/// The status of a script that has called `unknown`, and has its cause in place of an answer.
+pub(super) const UNKNOWN: u8 = 75;
+
 pub(super) fn no_answer_within(limit: Duration) -> String {
     format!("no answer within {} s", limit.as_secs())
 }
@@ -255,7 +258,7 @@ impl Question {
             (false, TIMED_OUT) if bytes.is_empty() || matches!(question, Self::Script(_)) => {
                 Answer::Failed { status, said: no_answer_within(question.patience()) }
             }
-            (false, _) if !bytes.is_empty() => Answer::Bytes(bytes),
+            (false, _) if !bytes.is_empty() && status != UNKNOWN => Answer::Bytes(bytes),
             (false, 0) => Answer::Nothing,
             _ => {
                 let said = String::from_utf8_lossy(&bytes);
@@ -308,6 +311,9 @@ impl Answer {
     /// The same for a script, whose exit status says more.
     pub fn absence_of_script(&self) -> String {
         match self {
+            Self::Failed { status: UNKNOWN, said } if !said.is_empty() => {
+                format!("no answer, because {said}")
+            }
             Self::Failed { status, .. } if *status != TIMED_OUT => {
                 format!("no answer, and the exit status {status}")
             }

@@ -1,7 +1,9 @@
 # shellcheck shell=bash disable=SC2154 # records.sh sets $tab, $newline and $records
 # ask_all LENGTH: reads questions of this length in bytes from standard input, asks them all at once, and prints a record for each:
-# `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT` or `value NAME LINE`. A question whose time is up has the status 143, and
-# such a value the record `unanswered NAME`. The installer interprets the answers.
+# `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT`, `value NAME LINE` or `unanswered NAME STATUS CAUSE`. A question whose time
+# is up has the status 143; a script that has called `unknown` has 75, and its cause in place of its output. The installer interprets
+# the answers.
+#   shared FUNCTION                                        no question: the scripts that follow call this function through `once`
 #   connect ID SECONDS ADDRESS PORT                        whether a TCP port is reachable
 #   http | https ID SECONDS ADDRESS PORT REQUEST PATH TLS  a request; over TLS, GET of PATH with ca.pem, cert.pem and
 #                                                          key.pem in the folder TLS
@@ -68,7 +70,7 @@ ask() {
     script | setting | value)
         printf -v text %b "$2"
         set -- "$1"
-        if [ "$1" = value ]; then eval "$text"; else eval "$text" > >(exec head -c 16777216); fi
+        eval "$text"
         ;;
     resolve)
         while read -r address type _; do
@@ -82,8 +84,22 @@ ask() {
 # heed_limit: lets TERM end a subshell whose parent ignores it. bash 4.2 resets only a signal that has a handler.
 heed_limit() { trap : TERM && trap - TERM; }
 
+# encode: prints at most 16 MB of its input as the field of a record, and a line break. Short texts need no program for that.
+encode() {
+    rest=''
+    if IFS= read -r -d '' -n 2048 text; then
+        # It has stopped at the length, or at a zero byte.
+        [ ${#text} = 2048 ] || rest='\0'
+    else
+        field=${text//\%/%25} field=${field//$newline/%0A} field=${field//$'\r'/%0D} field=${field//$tab/%09}
+        [[ $field == *[!\ -~]* ]] || { echo "=%$field" && return; }
+    fi
+    echo "=$({ printf '%s%b' "$text" "$rest" && exec head -c $((16777216 - 2048)); } | base64 -w0)"
+}
+
 # answer KIND ID FIELD…: asks one question and prints its record. The time limit ends only what is asked: a service may answer and
 # keep the connection open.
+# shellcheck disable=SC2034 # templates/lib/answers.sh reads $UNKNOWN_TO
 answer() {
     kind=$1 id=$2
     shift 2
@@ -94,13 +110,20 @@ answer() {
     value)
         is_late=''
         trap 'is_late=yes' TERM
-        IFS= read -r -n 1024 said < <(heed_limit; ask value "$@" </dev/null 2>/dev/null)
+        IFS= read -r -n 1024 said < <(
+            heed_limit
+            exec </dev/null 2>/dev/null 99>&1
+            UNKNOWN_TO=/dev/fd/99
+            trap 'echo "$status_mark$?" >&99' EXIT
+            ask value "$@"
+        )
         trap '' TERM
-        if [ -n "$is_late" ]; then record unanswered "$id"; else record value "$id" "$said"; fi
-        ;;
-    setting)
-        said=$(heed_limit; ask setting "$@" </dev/null 2>/dev/null)
-        record setting "$id" "$?" "$said"
+        case $is_late:$said in
+        yes:*) record unanswered "$id" 143 ;;
+        *"$UNKNOWN_MARK"*) record unanswered "$id" 75 "${said#*"$UNKNOWN_MARK"}" ;;
+        :"$status_mark"[1-9]*) record unanswered "$id" "${said#"$status_mark"}" ;;
+        *) record value "$id" "${said%"$status_mark"*}" ;;
+        esac
         ;;
     connect | resolve)
         # These answers are short texts, which need no programs to bound and encode them.
@@ -108,8 +131,16 @@ answer() {
         record answer "$id" "$?" "${said//$newline/ }"
         ;;
     *)
-        said=$({ heed_limit; ask "$kind" "$@"; } </dev/null 2>/dev/null | head -c 16777216 | base64 -w0; exit "${PIPESTATUS[0]}")
-        records="answer$tab$id$tab$?$tab=$said$newline"
+        # A cause goes past the script's output, by a path: a descriptor would stay open in a daemon that the script starts.
+        said=$(exec </dev/null 2>/dev/null > >(encode); UNKNOWN_TO=/proc/$!/fd/1; heed_limit; ask "$kind" "$@")
+        status=$?
+        [ "$kind" = setting ] || kind=answer
+        if [[ $said == *"$UNKNOWN_MARK"* ]]; then
+            said=${said#*"$UNKNOWN_MARK"}
+            record "$kind" "$id" 75 "${said%%"$newline"*}"
+        else
+            records=$kind$tab$id$tab$status$tab$said$newline
+        fi
         ;;
     esac
     # Long texts are not written in one piece, so the line in this pipe is a lock. It is released even if the connection is
@@ -125,12 +156,20 @@ ask_all() {
     # Each question is a process group of its own, which its time limit ends as a whole.
     set -f -m
     exec 8<> <(echo) 2>/dev/null
+    # What scripts print may come from other users of the host, who cannot know these marks. See templates/lib/answers.sh.
+    UNKNOWN_MARK="unknown-$nonce:" status_mark="status-$nonce:"
     asked=() groups=() passed=0 IFS=$newline
     for question in $(head -c "$1"); do
         IFS=$tab
         # shellcheck disable=SC2206 # its fields
         fields=($question)
         IFS=$newline
+        if [ "${fields[0]}" = shared ]; then
+            # A lock, and a place for the result.
+            exec {lock}<> <(echo) {store}<> <(echo)
+            printf -v "PIPES_OF_${fields[1]}" '%s %s' "$lock" "$store"
+            continue
+        fi
         answer "${fields[0]}" "${fields[1]}" "${fields[@]:3}" &
         asked+=("$!")
         groups[fields[2]]+=-$!$newline

@@ -12,6 +12,9 @@ use jiff::Timestamp;
 /// The maximum length in bytes of a text, except for contents of files and answers of services.
 const TEXT_LIMIT: usize = 16 << 10;
 
+/// How a field that begins with `=%` writes these characters; see `encode` in questions.sh.
+const ESCAPES: [(&str, &str); 4] = [("%0A", "\n"), ("%0D", "\r"), ("%09", "\t"), ("%25", "%")];
+
 /// The shell functions `record` and `end`; also starts the answer.
 pub(super) const SCRIPT: &str = include_str!("records.sh");
 
@@ -104,6 +107,10 @@ impl<'a> Record<'a> {
     /// The next field as bytes.
     pub(super) fn bytes(&mut self) -> Result<Vec<u8>, ParseFactsError> {
         let field = self.rest.next().unwrap_or_default();
+        if let Some(text) = field.strip_prefix("=%") {
+            let unescape = |text: String, (escaped, plain)| text.replace::<&str>(escaped, plain);
+            return Ok(ESCAPES.into_iter().fold(text.to_owned(), unescape).into_bytes());
+        }
         match field.strip_prefix('=') {
             Some(encoded) => BASE64.decode(encoded).map_err(|error| self.wrong(error)),
             None => Ok(field.as_bytes().to_vec()),

@@ -92,6 +92,10 @@ pub struct Facts {
     pub values: BTreeMap<FactName, String>,
     /// The facts whose scripts did not end in time.
     pub unanswered: BTreeSet<FactName>,
+    /// Why the scripts of facts have failed, if not for their time limit.
+    pub failed_facts: BTreeMap<FactName, String>,
+    /// The causes that the scripts of unreadable settings have given.
+    pub failed_settings: BTreeMap<SettingName, String>,
     /// The exact versions that installed packages require of other requested packages.
     pub exact_requires: BTreeMap<PackageName, BTreeMap<PackageName, String>>,
     /// The answers to the health checks, in the order of `FactsQuery::probes`.

@@ -1,12 +1,39 @@
 //! Settings and facts without an answer, and their causes.
 
 use super::query::SCRIPT_LIMIT;
-use super::questions::{TIMED_OUT, no_answer_within};
+use super::questions::{TIMED_OUT, UNKNOWN, no_answer_within};
 use super::{Facts, SettingFacts};
 use crate::desired::DesiredHost;
 use model::{FactName, SettingName};
 
+/// Why a script has failed: what it `said` to `unknown`, or else its status.
+fn cause(status: i32, said: &[u8]) -> String {
+    let said: String = String::from_utf8_lossy(said).chars().filter(|c| !c.is_control()).take(300).collect();
+    match said.trim() {
+        said if status == i32::from(UNKNOWN) && !said.is_empty() => said.to_owned(),
+        _ => format!("its script ends with status {status}"),
+    }
+}
+
 impl Facts {
+    /// Keeps the cause that the script of a setting has given.
+    pub(super) fn note_unread(&mut self, setting: &SettingName, status: i32, said: &[u8]) {
+        if status == i32::from(UNKNOWN) {
+            self.failed_settings.insert(setting.clone(), cause(status, said));
+        }
+    }
+
+    /// Keeps why the script of a fact has printed nothing. A script may also fail to say that a fact does not apply, so only a
+    /// timeout and `unknown` can hold up a run. Other failures are just shown.
+    pub(super) fn note_unanswered(&mut self, fact: FactName, status: u8, said: &[u8]) {
+        if status != TIMED_OUT {
+            self.failed_facts.insert(fact.clone(), cause(status.into(), said));
+        }
+        if [TIMED_OUT, UNKNOWN].contains(&status) {
+            self.unanswered.insert(fact);
+        }
+    }
+
     /// Why the value of a setting is unknown; `None` if it was read.
     pub fn why_unread(&self, setting: &SettingName) -> Option<String> {
         Some(match self.settings.get(setting) {
@@ -14,19 +41,33 @@ impl Facts {
             Some(SettingFacts::Unreadable(status)) if *status == i32::from(TIMED_OUT) => {
                 no_answer_within(SCRIPT_LIMIT)
             }
-            Some(SettingFacts::Unreadable(status)) => format!("its script ends with status {status}"),
+            Some(SettingFacts::Unreadable(status)) => {
+                self.failed_settings.get(setting).cloned().unwrap_or_else(|| cause(*status, b""))
+            }
             None => "no answer".to_owned(),
         })
     }
 
-    /// Says that a fact is unknown, and why; `None` if its script has ended in time.
+    /// Says that a fact is unknown, and why; `None` unless its script has timed out or called `unknown`.
     pub fn unknown(&self, fact: &FactName) -> Option<String> {
-        self.unanswered
-            .contains(fact)
-            .then(|| format!("the fact `{fact}` is unknown: {}", no_answer_within(SCRIPT_LIMIT)))
+        self.unanswered.contains(fact).then(|| self.describe(fact))
     }
 
-    /// The same for the facts that no role defines. A plan would take them for empty data folders and for missing keys.
+    /// The same for all facts, and for those whose scripts have failed otherwise. Before the first run, that is to be expected.
+    pub fn all_unknown(&self) -> impl Iterator<Item = String> {
+        let is_shown = |fact: &&FactName| self.receipt.is_some() && !self.unanswered.contains(*fact);
+        self.unanswered
+            .iter()
+            .chain(self.failed_facts.keys().filter(is_shown))
+            .map(|fact| self.describe(fact))
+    }
+
+    fn describe(&self, fact: &FactName) -> String {
+        let cause = self.failed_facts.get(fact).cloned().unwrap_or_else(|| no_answer_within(SCRIPT_LIMIT));
+        format!("the fact `{fact}` is unknown: {cause}")
+    }
+
+    /// [`Self::unknown`] for the facts that no role defines. A plan would take them for empty data folders and for missing keys.
     pub fn unknown_of_tool(&self, desired: &DesiredHost) -> Option<String> {
         self.unknown(
             self.unanswered.iter().find(|name| desired.facts.iter().all(|fact| fact.name != **name))?,

@@ -70,7 +70,7 @@ impl MemoryHost {
                 SettingFacts::Unreadable(status) => records.add("setting", &[name, status, &""]),
             }
         }
-        facts.unanswered.iter().for_each(|name| records.add("unanswered", &[name]));
+        facts.unanswered.iter().for_each(|name| records.add("unanswered", &[name, &143]));
         facts.values.iter().for_each(|(name, value)| records.add("value", &[name, value]));
         for (id, answer) in facts.answers.iter().enumerate() {
             let (status, bytes) = match answer {

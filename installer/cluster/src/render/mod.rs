@@ -11,4 +11,4 @@ mod templates;
 
 pub use context::{Item, RoleContext};
 pub use host::{render, render_round};
-pub use templates::Templates;
+pub use templates::{Templates, library};

@@ -6,6 +6,7 @@ use super::{context, former_names};
 use crate::data::{Data, DataError};
 use crate::roles::verify::VerifyRule;
 use crate::roles::{Catalogue, Role};
+use crate::shell::Library;
 use crate::template::{Shape, Template};
 use model::diagnostic::{Mistake, Mistakes, Place, suggestion};
 
@@ -13,6 +14,8 @@ use model::diagnostic::{Mistake, Mistakes, Place, suggestion};
 #[derive(Debug, Clone)]
 pub struct Templates {
     by_name: BTreeMap<String, RoleTemplate>,
+    /// The functions in `templates/lib/`.
+    pub(super) library: Library,
     /// The uses of former names.
     notes: Mistakes,
 }
@@ -65,7 +68,7 @@ impl Templates {
     /// # Errors
     /// All mistakes in all templates.
     pub fn load(data: &Data, roles: &Catalogue) -> Result<Self, Mistakes> {
-        let mut templates = Self { by_name: BTreeMap::new(), notes: Mistakes::new() };
+        let mut templates = Self { by_name: BTreeMap::new(), library: library(data), notes: Mistakes::new() };
         let mut notes = Mistakes::new();
         let mut mistakes = Mistakes::new();
         let mut broken = Vec::new();
@@ -142,6 +145,13 @@ fn check_names(template: &Template, shape: &Shape, mistakes: &mut Mistakes, note
     notes.extend(unknown.iter().filter(|name| at(&wrong, name).is_none()).map(former_names::note));
     // The remedy of `unknown` suggests no former name.
     mistakes.extend(wrong.into_iter().map(|mistake| at(&unknown, &mistake).unwrap_or(mistake)));
+}
+
+/// The functions that scripts can call.
+pub fn library(data: &Data) -> Library {
+    let paths = data.below("templates/lib").filter(|path| path.extension() == Some("sh"));
+    let files: Vec<_> = paths.filter_map(|path| data.bytes(path).ok()).map(String::from_utf8_lossy).collect();
+    Library::new(files.iter().map(|file| file.trim_start_matches('\u{feff}')))
 }
 
 fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Mistake> {

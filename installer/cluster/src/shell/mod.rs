@@ -1,32 +1,22 @@
 //! Shell functions that several scripts on hosts use.
 
+mod library;
+
+pub use library::Library;
+pub(crate) use library::called_once;
+
 /// `enter FOLDER`: changes to a folder whose parents other users can write to.
 pub const ENTER: &str = include_str!("enter.sh");
 /// `listens ADDRESS PORT PATH`: whether a service listens on its port, and not another user.
 pub const LISTENS: &str = include_str!("listens.sh");
-/// `main_process UNIT` and `arguments_of UNIT`.
-const MAIN_PROCESS: &str = include_str!("main_process.sh");
 /// `has_digest DIGEST FILE`.
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
-/// `http_get ADDRESS:PORT PATH [FOLDER]`.
-const HTTP_GET: &str = include_str!("http_get.sh");
-/// `remove_chains CHAINS [RULES]`.
-const REMOVE_CHAINS: &str = include_str!("remove_chains.sh");
+/// `written_before PATTERN`: texts in the files of earlier runs.
+const WRITTEN_BEFORE: &str = include_str!("written_before.sh");
 
-/// The functions by the words with which scripts call them.
-const FUNCTIONS: [(&[&str], &str); 6] = [
-    (&["enter "], ENTER),
-    (&["has_digest "], HAS_DIGEST),
-    (&["http_get "], HTTP_GET),
-    (&["listens "], LISTENS),
-    (&["main_process ", "arguments_of "], MAIN_PROCESS),
-    (&["remove_chains "], REMOVE_CHAINS),
-];
-
-/// Puts the functions that the script of a role calls before it.
+/// Puts those of these functions before a script of the tool that it calls. Scripts of roles have the whole [`Library`].
 pub fn with_functions(script: &str) -> String {
-    let called = |(words, _): &&(&[&str], &str)| words.iter().any(|word| script.contains(word));
-    joined(FUNCTIONS.iter().filter(called).map(|(_, text)| *text)) + script
+    Library::new([]).link(script)
 }
 
 /// Joins the parts of a script, without their comments.

@@ -6,6 +6,7 @@ use ipnet::IpNet;
 use serde::Serialize;
 use tera::{Delimiters, Error, ErrorKind, Kwargs, State, Tera, TeraResult, Value};
 
+use super::plain::PlainScript;
 use super::{Shape, names};
 use crate::release::PackageCondition;
 use model::Digest;
@@ -34,17 +35,21 @@ struct Texts {
     main: Source,
     /// The TOML string that contains the main text, if there is one.
     string: Option<Place>,
+    /// The plain script whose declarations are the main text, if there is one.
+    script: Option<PlainScript>,
     /// The parts that the template may include, by name.
     parts: BTreeMap<String, Source>,
 }
 
 impl Template {
-    /// Parses a template without parts.
+    /// Parses a template without parts, or a plain script, of which only the declared inputs are templates.
     ///
     /// # Errors
     /// The template has a syntax error.
     pub fn parse(source: &Source) -> Result<Self, Mistake> {
-        Self::parse_with(source, BTreeMap::new())
+        let script = PlainScript::parse(source)?;
+        let main = script.as_ref().map_or_else(|| source.clone(), PlainScript::template);
+        Self::of(Texts { main, string: None, script, parts: BTreeMap::new() })
     }
 
     /// Parses a template that may include `parts`, given by name.
@@ -52,7 +57,7 @@ impl Template {
     /// # Errors
     /// The template or a part has a syntax error, or an included part does not exist.
     pub fn parse_with(source: &Source, parts: BTreeMap<String, Source>) -> Result<Self, Mistake> {
-        Self::of(Texts { main: source.clone(), string: None, parts })
+        Self::of(Texts { main: source.clone(), string: None, script: None, parts })
     }
 
     /// Parses a template in a string of a TOML file, at `place`.
@@ -61,7 +66,7 @@ impl Template {
     /// The template has a syntax error.
     pub fn parse_in(text: &str, place: &Place) -> Result<Self, Mistake> {
         let main = Source::new(place.source().name(), text);
-        Self::of(Texts { main, string: Some(place.clone()), parts: BTreeMap::new() })
+        Self::of(Texts { main, string: Some(place.clone()), script: None, parts: BTreeMap::new() })
     }
 
     fn of(texts: Texts) -> Result<Self, Mistake> {
@@ -131,6 +136,10 @@ impl Template {
                 self.tera.render(NAME, &context)
             })
             .map_err(|error| self.texts.mistake(&error))
+            .and_then(|text| match &self.texts.script {
+                Some(script) => script.with_values(&text),
+                None => Ok(text),
+            })
     }
 
     /// The template's text.
@@ -299,6 +308,9 @@ impl Texts {
     fn placed(&self, mut mistake: Mistake) -> Mistake {
         if let Some(string) = &self.string {
             mistake.place = string.part_of_string(self.main.text(), mistake.place.span());
+        }
+        if let Some(script) = &self.script {
+            mistake.place = script.source.place(mistake.place.span());
         }
         mistake
     }

@@ -4,6 +4,7 @@
 
 mod engine;
 mod names;
+mod plain;
 mod shape;
 
 pub use engine::{Shared, Template};

@@ -28,8 +28,7 @@ impl Run<'_> {
     pub(super) fn unknown(&self) -> impl Iterator<Item = Finding> {
         self.hosts.iter().filter_map(|host| {
             let facts = host.facts()?;
-            let of_facts = facts.unanswered.iter().filter_map(|name| facts.unknown(name));
-            let all: Vec<String> = host.unknown.iter().cloned().chain(of_facts).collect();
+            let all: Vec<String> = host.unknown.iter().cloned().chain(facts.all_unknown()).collect();
             let finding = || Finding::new("unknown", Some(host.name()), Level::Warned, all.join("; "));
             (!all.is_empty()).then(|| finding().with_remedy(UNKNOWN_REMEDY))
         })

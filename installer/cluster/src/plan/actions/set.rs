@@ -48,14 +48,14 @@ impl ActionKind for Set {
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
         let before = self.before.as_deref().unwrap_or_default();
         // Both can list the cluster's hosts, and be longer than an argument may be.
-        let command = Command::script(READ_SCRIPT, [before.len().to_string()])
+        let command = Command::bash(READ_SCRIPT, [before.len().to_string()])
             .stdin(format!("{before}{}", self.write.get()?));
         Ok(Remote::Run(Invocation::new(format!("set {}", self.setting), command)))
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let Self { setting, to, .. } = self;
-        let commands = format!("sh -s -- <<'SETTING'\n{}\nSETTING", self.write.get()?.trim_end());
+        let commands = format!("bash -s -- <<'SETTING'\n{}\nSETTING", self.write.get()?.trim_end());
         Ok(ManualStep::new(format!("Set `{setting}` to `{to}`"), commands))
     }
 

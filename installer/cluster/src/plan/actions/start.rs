@@ -67,6 +67,6 @@ impl ActionKind for Start {
 /// The command that starts or restarts a unit. `first` is a script that does so by calling `start`.
 pub(super) fn invocation<'r>(unit: &UnitName, what: &str, first: Option<&str>) -> Remote<'r> {
     let script = format!("{SCRIPT}\n{}", first.unwrap_or("start"));
-    let command = Command::script(&script, [STATE_DIR, unit.as_str()]);
+    let command = Command::bash(&script, [STATE_DIR, unit.as_str()]);
     Remote::Run(Invocation { starts: Some(unit.clone()), ..Invocation::new(what, command) })
 }

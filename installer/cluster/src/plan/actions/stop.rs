@@ -53,7 +53,7 @@ impl ActionKind for Stop {
     }
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let command = Command::script(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup()?]);
+        let command = Command::bash(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup()?]);
         Ok(Remote::Run(Invocation::new(self.to_string(), command)))
     }
 

@@ -23,7 +23,6 @@ use crate::resolve::{Cluster, ClusterContext, ClusterHost, Ensembles, HostContex
 use crate::roles::requires::Requirement;
 use crate::roles::verify::VerifyRule;
 use crate::roles::{Role, RoleFlagFolder, applies};
-use crate::shell::with_functions;
 use crate::template::Shared;
 use model::diagnostic::{Mistake, Mistakes, Place};
 use model::{HostName, HostPath, PackageName, RoleName, VarName};
@@ -319,7 +318,7 @@ impl<'a> Work<'_, 'a> {
 
     /// A script, with the functions that it calls.
     fn script(&mut self, role: &'a Role, name: &'a str) -> Option<String> {
-        self.text(role, name).map(|script| with_functions(&script))
+        self.text(role, name).map(|script| self.templates.library.link(&script))
     }
 
     fn text(&mut self, role: &'a Role, name: &'a str) -> Option<Text> {

@@ -172,7 +172,7 @@ impl<'a> Work<'_, 'a> {
         }
         let name: SettingName = setting.name.value.clone();
         let RoleSetting { stored_by_unit, recurs, .. } = *setting;
-        Some(Setting { name, wanted, read, write, stored_by_unit, recurs })
+        Some(Setting { name, wanted, read: read.into(), write: write.into(), stored_by_unit, recurs })
     }
 
     fn health(&mut self, role: &'a Role, health: &'a RoleHealth) -> Option<HealthCheck> {

@@ -1,0 +1,85 @@
+//! The functions that the scripts of roles can call.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ENTER, HAS_DIGEST, LISTENS, WRITTEN_BEFORE, joined};
+
+/// Shell functions by their names, without comments.
+#[derive(Debug, Clone)]
+pub struct Library(BTreeMap<String, String>);
+
+impl Library {
+    /// The tool's own functions, and those in `files`. A function begins with `NAME() ` at the start of a line, and ends before the
+    /// next one. A later one replaces an earlier one of the same name.
+    pub fn new<'a>(files: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut functions = BTreeMap::new();
+        for file in [ENTER, HAS_DIGEST, LISTENS, WRITTEN_BEFORE].into_iter().chain(files) {
+            let mut own: Vec<(String, String)> = Vec::new();
+            for line in joined([file]).split_inclusive('\n') {
+                own.extend(defined(line).map(|name| (name.to_owned(), String::new())));
+                if let Some((_, text)) = own.last_mut() {
+                    text.push_str(line);
+                }
+            }
+            functions.extend(own);
+        }
+        Self(functions)
+    }
+
+    /// Puts the functions that a script names before it, with those that they name.
+    pub fn link(&self, script: &str) -> String {
+        let own: BTreeSet<&str> = script.lines().filter_map(defined).collect();
+        let (mut called, mut unread) = (BTreeMap::new(), vec![script]);
+        while let Some(text) = unread.pop() {
+            let named = words(text).filter(|word| !own.contains(word));
+            for (name, function) in named.filter_map(|word| self.0.get_key_value(word)) {
+                if called.insert(name, function.as_str()).is_none() {
+                    unread.push(function);
+                }
+            }
+        }
+        called.into_values().chain([script]).collect()
+    }
+}
+
+/// The functions that a script calls through `once`.
+pub(crate) fn called_once(script: &str) -> BTreeSet<&str> {
+    let calls = code(script).flat_map(|line| line.split("once ").skip(1));
+    calls.filter_map(|rest| rest.split(|c| !is_of_name(c)).next()).filter(|name| !name.is_empty()).collect()
+}
+
+fn is_of_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
+}
+
+/// The name of the function that a line begins.
+fn defined(line: &str) -> Option<&str> {
+    let (name, _) = line.split_once("() ")?;
+    (!name.is_empty() && name.chars().all(is_of_name)).then_some(name)
+}
+
+fn code(script: &str) -> impl Iterator<Item = &str> {
+    script.lines().filter(|line| !line.trim_start().starts_with('#'))
+}
+
+fn words(script: &str) -> impl Iterator<Item = &str> {
+    code(script).flat_map(|line| line.split(|c| !is_of_name(c))).filter(|word| !word.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_script_gets_the_functions_that_it_calls_and_no_others() {
+        let library =
+            Library::new(["# a: calls b\na() {\n    b\n}\nb() { a; }\nab() { :; }\n", "ab() { site; }"]);
+        assert_eq!(library.link("x=$(a)\n# ab\n"), "a() {\n    b\n}\nb() { a; }\nx=$(a)\n# ab\n");
+        assert_eq!(library.link("ab"), "ab() { site; }\nab");
+        assert_eq!(library.link("a() { :; }\na"), "a() { :; }\na");
+        assert_eq!(
+            called_once("# once more\nif once state; then once left \"$1\"; fi"),
+            ["left", "state"].into()
+        );
+    }
+}

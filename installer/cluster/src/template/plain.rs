@@ -1,0 +1,157 @@
+//! Plain scripts. Their code is never rendered: the comment at their top declares the values that they get.
+//!
+//! ```text
+//! # input: NAME = TEMPLATE
+//! # when: TEMPLATE
+//! ```
+
+use std::ops::Range;
+
+use model::diagnostic::{Mistake, Source};
+
+/// Stands around each value in the rendered declarations. No variable of a shell can contain it.
+const SEPARATOR: char = '\0';
+
+/// A script with declarations.
+#[derive(Clone)]
+pub(super) struct PlainScript {
+    pub(super) source: Source,
+    declarations: Vec<Declaration>,
+}
+
+#[derive(Clone)]
+struct Declaration {
+    /// The variable; `None` for a condition.
+    name: Option<String>,
+    /// The line with its terminator.
+    line: Range<usize>,
+    template: Range<usize>,
+}
+
+impl Declaration {
+    /// Reads the line that begins at `start`.
+    fn parse(line: &str, start: usize) -> Option<Self> {
+        let text = line.trim_end();
+        let (name, template) = match text.strip_prefix("# when: ") {
+            Some(condition) => (None, Some(condition).filter(|it| it.contains("{{") || it.contains("[%"))?),
+            None => {
+                let (name, template) = text.strip_prefix("# input: ")?.split_once(" = ")?;
+                let is_name = name.starts_with(|c: char| c.is_ascii_uppercase())
+                    && name.chars().all(|c| matches!(c, 'A'..='Z' | '0'..='9' | '_'));
+                (Some(is_name.then_some(name)?.to_owned()), template)
+            }
+        };
+        let end = start + text.len();
+        Some(Self { name, line: start..start + line.len(), template: end - template.len()..end })
+    }
+}
+
+impl PlainScript {
+    /// Reads the declarations; `None` if there are none.
+    ///
+    /// # Errors
+    /// Beside a declaration, there is one in another form or below the first command.
+    pub(super) fn parse(source: &Source) -> Result<Option<Self>, Mistake> {
+        let (mut declarations, mut wrong) = (Vec::new(), None);
+        let (mut start, mut is_at_top) = (0, true);
+        for line in source.text().split_inclusive('\n') {
+            is_at_top &= line.starts_with('#') || line.trim().is_empty();
+            match Declaration::parse(line, start).filter(|_| is_at_top) {
+                Some(declaration) => declarations.push(declaration),
+                None if line.starts_with("# input:") || line.starts_with("# when:") => {
+                    wrong.get_or_insert(start..start + line.trim_end().len());
+                }
+                None => {}
+            }
+            start += line.len();
+        }
+        match wrong {
+            _ if declarations.is_empty() => Ok(None),
+            None => Ok(Some(Self { source: source.clone(), declarations })),
+            Some(line) => Err(Mistake::new(&source.place(line), "this declaration cannot be read").help(
+                "write `# input: UPPER_CASE_NAME = {{ value }}` or `# when: {{ condition }}`, above the first command",
+            )),
+        }
+    }
+
+    /// One template for all declarations. Each has the offset that it has in the script, so mistakes have theirs.
+    pub(super) fn template(&self) -> Source {
+        let mut text = String::new();
+        for Declaration { template, .. } in &self.declarations {
+            text.push_str(&" ".repeat(template.start - text.len() - 1));
+            text.push(SEPARATOR);
+            text.push_str(&self.source.text()[template.clone()]);
+            text.push(SEPARATOR);
+        }
+        Source::new(self.source.name(), text)
+    }
+
+    /// The script with an assignment in place of each input; nothing if a condition is not `true`.
+    ///
+    /// # Errors
+    /// The `rendered` [`template`](Self::template) does not have one value for each declaration.
+    pub(super) fn with_values(&self, rendered: &str) -> Result<String, Mistake> {
+        if rendered.matches(SEPARATOR).count() != 2 * self.declarations.len() {
+            return Err(Mistake::new(
+                &self.source.place(0..0),
+                "the inputs of this script cannot be told apart",
+            )
+            .help("end each block on the line on which it begins, and use no value with a zero byte"));
+        }
+        let (text, mut script, mut done) = (self.source.text(), String::new(), 0);
+        let values = rendered.split(SEPARATOR).skip(1).step_by(2);
+        for (Declaration { name, line, .. }, value) in self.declarations.iter().zip(values) {
+            script.push_str(&text[done..line.start]);
+            done = line.end;
+            match name {
+                Some(name) => script.push_str(&format!("{name}='{}'\n", value.replace('\'', r"'\''"))),
+                None if value.trim() == "true" => {}
+                None => return Ok(String::new()),
+            }
+        }
+        Ok(script + &text[done..])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::template::Template;
+
+    const SCRIPT: &str =
+        "# Prints ä.\n# input: TEXT = {{ text }}!\n# when: {{ on }}\nprintf '{{.Id}} [%s]' \"$TEXT\"\n";
+
+    fn render(script: &str, text: &str, on: bool) -> Result<String, Mistake> {
+        Template::parse(&Source::new("script", script))?.render(&json!({"text": text, "on": on}))
+    }
+
+    #[test]
+    fn values_stay_text_and_code_is_not_rendered() {
+        let text = "it's $(false) `false`\n\\ * \"";
+        let script = render(SCRIPT, text, true).unwrap();
+        let printed = std::process::Command::new("bash").args(["-c", &script]).output().unwrap().stdout;
+        assert_eq!(String::from_utf8(printed).unwrap(), format!("{{{{.Id}}}} [{text}!]"));
+        assert_eq!(render(SCRIPT, text, false).unwrap(), "");
+        assert!(render(SCRIPT, "\0", true).is_err());
+    }
+
+    #[test]
+    fn mistakes_have_their_lines() {
+        for (right, wrong, line) in
+            [("{{ on }}", "{{ on | nothing }}", 3), ("{{ text }}", "{{ txt }}", 2), ("TEXT =", "text =", 2)]
+        {
+            assert_eq!(
+                render(&SCRIPT.replace(right, wrong), "", true).unwrap_err().place.line(),
+                line,
+                "{wrong}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_comment_in_prose_leaves_a_template_what_it_is() {
+        assert_eq!(render("# input: a list\necho {{ text }}", "a", true).unwrap(), "# input: a list\necho a");
+    }
+}

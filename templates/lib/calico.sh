@@ -1,0 +1,62 @@
+# shellcheck shell=bash
+# Calico's data in etcd.
+
+# ask_calico KEY [CURL ARGUMENT…]: `ask_etcd` for a key below /calico, at the address that the host's node uses.
+ask_calico() {
+    local name value scheme=http authority=''
+    while IFS='=' read -r name value; do
+        case $name in ETCD_SCHEME) scheme=$value ;; ETCD_AUTHORITY) authority=$value ;; esac
+    done 2>/dev/null </etc/sysconfig/calico
+    [ -n "$authority" ] || no_answer 'Calico is not installed' || return
+    ETCD_TLS=/etc/calico/tls ask_etcd "$scheme://$authority/v2/keys/calico/$1" "${@:2}"
+}
+
+# calico_keys FOLDER: prints the keys in a folder below /calico; none if it is missing.
+calico_keys() {
+    local answer
+    answer=$(ask_calico "$1") || { [ $? = 4 ]; return; }
+    printf %s "$answer" | json_field '/node/nodes/*/key'
+}
+
+# left_records COMMAND…: prints Calico's hosts that are not among the lines `NAME ADDRESS` of standard input, each with its address
+# and the host that has it now. The command gets the path of a request as a further argument. Each record makes its host a BGP
+# peer of all others (`create_host` in pycalico/datastore.py).
+left_records() {
+    local records
+    records=$("$@" '/v2/keys/calico/bgp/v1/host?recursive=true&sorted=true' </dev/null) || { [ $? = 4 ]; return; }
+    records=$(printf %s "$records" | json_rows '- /node/nodes/*/nodes/* /key /value') || return
+    awk '!/\t/ { known[$1]; at[$2] = $1; next }
+        split($1, key, "/") == 7 && key[7] == "ip_addr_v4" && !(key[6] in known) && key[6] $2 ~ /^[A-Za-z0-9._-]*$/ {
+            print key[6], ($2 ~ /^[0-9.]*$/ ? $2 : ""), ($2 == "-" ? "" : at[$2])
+        }' - <(printf '%s\n' "$records")
+}
+
+# hosts_left_in URL: `left_records` of the etcd at this URL, for the words `NAME ADDRESS…` in $CALICO_HOSTS.
+hosts_left_in() {
+    local url=$1
+    # shellcheck disable=SC2317 # it is passed on
+    ask_there() { HTTP_TIMEOUT=4 ask_etcd "$url$1"; }
+    # shellcheck disable=SC2086 # names and addresses
+    left_records ask_there < <(printf '%s %s\n' $CALICO_HOSTS)
+}
+
+# hosts_left_in_member ADDRESS:PORT FOLDER: the same for this host's member, which has this data folder. Fails with 3 if it is not running.
+hosts_left_in_member() {
+    local authority=$1 scheme=http
+    listens "${authority%:*}" "${authority##*:}" "$2" || return 3
+    # The run that switches TLS on or off finds the member as it was.
+    [ ! -s /etc/etcd/tls/ca.pem ] || scheme=https
+    hosts_left_in "$scheme://$authority"
+}
+
+# name_left_hosts LINES: prints the output of `left_records` for people.
+# shellcheck disable=SC2154 # set by `split_lines` and `split_fields`
+name_left_hosts() {
+    local line names=''
+    split_lines "$1"
+    for line in "${lines[@]}"; do
+        split_fields "$line" ' '
+        names+="${names:+, }${fields[0]}${fields[1]:+ (${fields[1]})}"
+    done
+    echo "${names:-none}"
+}

@@ -1,0 +1,41 @@
+# shellcheck shell=bash disable=SC2154 # functions return their results in variables
+# Docker's API. Its client would cost several times as much.
+
+# ask_docker PATH…: prints the answers, without those that are "not found"; fails with 4 if all are.
+ask_docker() {
+    # With docker.socket, a question would start the daemon.
+    unit_runs docker.service || no_answer 'Docker is not running' || return
+    curl_bodies Docker --unix-socket /var/run/docker.sock "${@/#/http://docker}"
+}
+
+# docker_state: prints these rows. Call it with `once`.
+#   daemon VERSION | image TAGS DIGESTS | container NAMES ID | process NAME PID, of the container calico-node only
+docker_state() {
+    ask_docker /version '/images/json?digests=1' /containers/json /containers/calico-node/json |
+        json_rows 'daemon . /Version' 'image /* /RepoTags/* /RepoDigests/*' 'container /* /Names/* /Id' 'process . /Name /State/Pid'
+}
+
+# image_digests IMAGE: prints the digest of an image on this host and, if another one is recorded for its tag, also that.
+image_digests() {
+    local name=${1%%@*} recorded='' present=() line digest
+    read -r recorded 2>/dev/null <"${IMAGE_RECORDS:-/var/cache/calico-mesos-install/images}/${name//\//_}"
+    [[ ${name##*/} == *:* ]] || name+=:latest
+    # Docker leaves these out of the names that it lists.
+    name=${name#docker.io/} name=${name#library/}
+    shared=''
+    if unit_runs docker.service; then once docker_state || return; fi
+    split_lines "$shared"
+    for line in "${lines[@]}"; do
+        split_fields "${line//docker.io\//}"
+        [[ ${fields[0]} == image && (" ${fields[1]} " == *" $name "* || $1 == *@*) ]] || continue
+        for digest in ${fields[2]}; do
+            [[ $digest != "${name%:*}@"* ]] || present+=("${digest#*@}")
+        done
+    done
+    # An image from an archive has no digest, and one with a digest in the inventory has no tag that could be moved.
+    if [[ -z $recorded || $1 == *@* || ${#present[@]} == 0 || ${present[*]} == *"$recorded"* ]]; then
+        echo "${recorded:-${present[0]-}}"
+    else
+        echo "${present[0]} $recorded"
+    fi
+}

@@ -1,0 +1,58 @@
+# shellcheck shell=bash disable=SC2154 # functions return their results in variables
+# The users of version 2 of etcd's API, as lines `USER ROLES`: the roles are JSON in one fixed form, separated by commas.
+
+# etcd_users: prints the users but root that are in the answer to /v2/auth/users on standard input.
+etcd_users() {
+    local rows line roles=''
+    rows=$(json_rows 'role /users/*/roles/* /role /permissions/kv/read/* /permissions/kv/write/*' 'user /users/* /user') || return
+    split_lines "$rows"
+    for line in "${lines[@]}"; do
+        split_fields "$line"
+        if [ "${fields[0]}" = role ]; then
+            set_etcd_keys "${fields[2]}" "${fields[3]}"
+            roles+=",{\"role\":\"${fields[1]}\",\"permissions\":{\"kv\":$etcd_keys}}"
+        else
+            [ "${fields[1]}" = root ] || printf '%s %s\n' "${fields[1]}" "${roles#,}"
+            roles=''
+        fi
+    done
+}
+
+# etcd_wanted_users RIGHTS CLIENTS: prints the users for `ensembles.etcd.rights` as JSON, and for the words of `etcd_clients`.
+etcd_wanted_users() {
+    local rows line client
+    rows=$(printf %s "$1" | json_rows '- /* /all /read/* /write/* /users/*') || return
+    split_lines "$rows"
+    for line in "${lines[@]}"; do
+        split_fields "$line"
+        set_etcd_keys "${fields[1]}" "${fields[2]}"
+        etcd_keys=${etcd_keys//\{host\}/"&"}
+        # shellcheck disable=SC2086 # names of hosts
+        case ${fields[0]} in
+        true) printf '%s {"role":"root","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}\n' ${fields[3]} ;;
+        *) etcd_users_with "$etcd_keys" ${fields[3]} ;;
+        esac
+    done
+    split_fields "$2" ' '
+    for client in "${fields[@]}"; do
+        set_etcd_keys "${client##*:}" "${client##*:}"
+        etcd_users_with "$etcd_keys" "${client%%:*}"
+    done
+}
+
+# etcd_users_with KEYS USER…: prints users with these keys, in which `&` is the user's name. A role is named after its user and
+# its keys, so that a user changes from one role to another in one step.
+etcd_users_with() {
+    local sum user
+    sum=$(printf %s "$1" | cksum)
+    for user in "${@:2}"; do
+        printf '%s {"role":"%s","permissions":{"kv":%s}}\n' "$user" "$user-${sum%% *}" "${1//&/$user}"
+    done
+}
+
+# set_etcd_keys READ WRITE: sets $etcd_keys to the JSON for two fields of `json_rows`.
+set_etcd_keys() {
+    local comma='","'
+    printf -v etcd_keys '{"read":["%s"],"write":["%s"]}' "${1// /$comma}" "${2// /$comma}"
+    etcd_keys=${etcd_keys//\"-\"/}
+}

@@ -1,0 +1,23 @@
+# shellcheck shell=bash disable=SC2154 # functions return their results in variables
+# Requests to etcd.
+
+# ask_etcd URL [CURL ARGUMENT…]: prints an answer of version 2 of the API; fails with 4 if it is "not found". For https, the
+# certificates are those in the folder $ETCD_TLS, or else the member's, or else those of the host's clients.
+ask_etcd() {
+    local folder=${ETCD_TLS:-/etc/etcd/tls} tls_options=()
+    [ -n "${ETCD_TLS-}" ] || [ -s "$folder/ca.pem" ] || folder=/etc/calico/tls
+    if [ $# = 1 ]; then
+        HTTP_TIMEOUT=${HTTP_TIMEOUT:-8} http_ask "$1" "$folder"
+        print_bodies etcd "$http_body" "$http_status"
+    else
+        [[ $1 != https:* ]] || set_tls_options "$folder"
+        curl_bodies etcd "${tls_options[@]}" "$@"
+    fi
+}
+
+# etcd_ctl URL ARGUMENT…: runs etcdctl for version 3 of the API, on a member.
+etcd_ctl() {
+    local tls_options=()
+    [[ $1 != https:* ]] || set_tls_options /etc/etcd/tls
+    ETCDCTL_API=3 NO_PROXY='*' etcdctl "${tls_options[@]}" --endpoints="$1" "${@:2}"
+}

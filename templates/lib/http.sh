@@ -1,0 +1,72 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # functions return their results in variables
+# Requests over HTTP. None goes through a proxy.
+
+# http_ask URL [FOLDER [HEADERS]]: sets $http_status and $http_body, and fails if there is no answer within $HTTP_TIMEOUT seconds (5).
+# For https, the folder has ca.pem, and cert.pem and key.pem if any. Headers, each with its CR LF, are sent over plain HTTP only, and
+# are in no argument list.
+http_ask() {
+    local from line status='' tls_options place=${1#*://} timeout=${HTTP_TIMEOUT:-5}
+    local authority=${place%%/*} path=/${place#*/}
+    http_status='' http_body=''
+    exec {from}< <(
+        exec 2>/dev/null
+        if [[ $1 == https:* ]]; then
+            set_tls_options "$2"
+            exec curl -gsiN --noproxy '*' --connect-timeout 2 -m "$timeout" "${tls_options[@]}" "$1"
+        fi
+        # Starting curl costs as much as ten other programs. `echo` sends all lines in one piece: some services read only once.
+        printf -v line 'GET %s HTTP/1.0\r\nHost: %s\r\n%s\r\n' "$path" "$authority" "${3-}"
+        exec <>"/dev/tcp/${authority%:*}/${authority##*:}" && echo -n "$line" >&0 && exec cat
+    )
+    while IFS=$'\r' read -r -u "$from" -t "$timeout" line || { [ $? -le 128 ] || kill $!; false; }; do
+        [ -n "$line" ] || { http_status=$status && break; }
+        [[ -n $status || ! $line =~ ^HTTP/[0-9.]+\ ([0-9]+) ]] || status=${BASH_REMATCH[1]}
+    done
+    [ -z "$http_status" ] || http_body=$(<"/dev/fd/$from")
+    exec {from}<&-
+    [ -n "$http_status" ]
+}
+
+# http_get ADDRESS:PORT PATH [FOLDER]: prints the body of an answer with status 200. Fails with 22 if the request is refused (4xx),
+# and with 1 after other answers or none. If the folder has a ca.pem, TLS is tried first: while a change is rolled out, only some
+# hosts use it. No passwords are sent.
+http_get() {
+    { [ -s "${3-}/ca.pem" ] && http_ask "https://$1$2" "$3"; } || http_ask "http://$1$2"
+    case $http_status in
+    200) printf %s "$http_body" ;;
+    4*) return 22 ;;
+    *) return 1 ;;
+    esac
+}
+
+# set_tls_options FOLDER: sets the array $tls_options for curl.
+set_tls_options() {
+    tls_options=(--cacert "$1/ca.pem")
+    [ ! -s "$1/cert.pem" ] || tls_options+=(--cert "$1/cert.pem" --key "$1/key.pem")
+}
+
+# curl_bodies SERVICE ARGUMENT…: makes all requests with one curl, and goes on as `print_bodies`.
+curl_bodies() {
+    local fields
+    split_fields "$(exec curl -gs --noproxy '*' -m "${HTTP_TIMEOUT:-8}" -w $'\036%{http_code}\036' "${@:2}")" $'\036'
+    print_bodies "$1" "${fields[@]}"
+}
+
+# print_bodies SERVICE BODY STATUS…: prints the bodies of successful answers. Fails with 4 if all answers are "not found"; any
+# other status is no answer.
+print_bodies() {
+    local service=$1 bodies=()
+    shift
+    while :; do
+        case ${2:-000} in
+        2??) bodies+=("$1") ;;
+        404) ;;
+        000) no_answer "$service does not answer" || return ;;
+        *) no_answer "$service answers with status $2: $1" || return ;;
+        esac
+        shift 2
+        [ $# -gt 0 ] || break
+    done
+    [ ${#bodies[@]} -gt 0 ] || return 4
+    printf '%s\n' "${bodies[@]}"
+}
