@@ -10,6 +10,7 @@ use serde_json::{Map, Value as Json};
 
 use cluster::apps::AppDefinition;
 use cluster::apps::api::Task;
+use cluster::policy::{Reach, Reason, Verdict};
 use deploy::event::{Outcome, Totals};
 use deploy::mission::EarlierRun;
 
@@ -115,6 +116,34 @@ pub enum Answer<'a> {
         sample: &'a str,
         /// The commands, one a line.
         commands: &'a str,
+    },
+    /// `policy`: what one party may send to another.
+    Reach {
+        /// The sender: a group, hosts, a CIDR, or `(elsewhere)`.
+        from: &'a str,
+        /// The receiver.
+        to: &'a str,
+        /// The ports and protocols.
+        #[serde(flatten)]
+        reach: &'a Reach,
+    },
+    /// `policy --from --to`: whether a connection is possible.
+    Decision {
+        /// The sender, as it was given.
+        from: &'a str,
+        /// The receiver, as it was given.
+        to: &'a str,
+        /// The protocol and the port, such as `tcp/5432`, or `ping`.
+        service: &'a str,
+        /// The answer.
+        verdict: Verdict,
+        /// The rules that decide.
+        reasons: &'a [Reason],
+    },
+    /// `policy --import`: the policy of the running cluster.
+    PolicyTables {
+        /// The tables for the inventory.
+        toml: &'a str,
     },
     /// `lab`: the state of a local host after the command.
     LabHost {

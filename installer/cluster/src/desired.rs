@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::policy::DesiredPolicy;
 use model::{
     Digest, FactName, HostName, HostPath, KeyFingerprint, Mode, PackageName, RoleName, SettingName, UnitName,
 };
@@ -36,6 +37,8 @@ pub struct DesiredHost {
     /// Units of ensembles, and of services with tasks, that none of its roles has. If an earlier run left one here, it must stop in
     /// the right order. Once its receipt is known, the other units that it has lost are here too, and all have their cleanups.
     pub left: Vec<ManagedUnit>,
+    /// The network policy, if this host applies it for the cluster.
+    pub policy: Option<Arc<DesiredPolicy>>,
     /// The address that its services listen on.
     pub address: std::net::IpAddr,
     /// The tool's blocks in shared files, by the paths of these files.

@@ -28,6 +28,7 @@ pub mod inventory;
 #[cfg(feature = "test-support")]
 pub mod memory;
 pub mod plan;
+pub mod policy;
 pub mod proof;
 pub mod receipt;
 pub mod release;

@@ -24,6 +24,7 @@ mod man;
 mod mistakes;
 mod mixed_builds;
 mod plan;
+mod policy;
 mod refusal;
 mod render;
 mod report;
@@ -171,6 +172,8 @@ pub enum Command {
     /// Verify that the cluster works.
     #[command(after_long_help = examples::VERIFY)]
     Verify(verify::Args),
+    /// Show which connections the network policy allows, or import the policy of a running cluster.
+    Policy(policy::Args),
     /// Print the installation of a host as manual steps.
     Explain(explain::Args),
     /// Show a past run, optionally as an HTML page.
@@ -221,6 +224,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         }
         Command::Status(args) => with_summary(&cli.common, "status", |common| status::run(common, args)),
         Command::Verify(args) => with_summary(&cli.common, "verify", |common| verify::run(common, args)),
+        Command::Policy(args) => with_summary(&cli.common, "policy", |common| policy::run(common, args)),
         Command::Explain(args) => explain::run(&cli.common, args),
         Command::Report(args) => report::run(args),
         Command::Apps(args) => with_summary(&cli.common, "apps", |common| apps::run(common, args)),

@@ -186,6 +186,7 @@ mod tests {
                 .collect::<BTreeMap<_, _>>(),
             units: Vec::new(),
             left: Vec::new(),
+            policy: None,
             address: [10, 0, 0, 1].into(),
             blocks: BTreeMap::new(),
             system: Vec::new(),

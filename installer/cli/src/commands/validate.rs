@@ -85,6 +85,7 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Mistakes>,
         })),
     }
     notes.iter().for_each(|note| eprintln!("{} {note}", "note:".cyan()));
+    super::policy::warn(&cluster.policy);
     Ok(checked)
 }
 

@@ -25,7 +25,7 @@ pub(crate) use screen::{
     tell,
 };
 pub use table::{
-    HostStatus, show_apps, show_checks, show_earlier_runs, show_hosts, show_paragraphs, show_runs,
+    HostStatus, show_apps, show_checks, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_runs,
     show_services, show_table,
 };
 pub use transfers::Transfers;

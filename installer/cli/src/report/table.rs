@@ -287,6 +287,16 @@ pub fn show_table<const N: usize>(header: [&str; N], rows: Vec<[String; N]>) -> 
     table.to_string()
 }
 
+/// Formats a table with any number of columns.
+pub fn show_grid<'a>(
+    header: impl IntoIterator<Item = &'a str>,
+    rows: impl Iterator<Item = Vec<String>>,
+) -> String {
+    let mut table = table(header);
+    rows.for_each(|row| table.add_row(row));
+    table.to_string()
+}
+
 /// A table whose cells may have the tool's colours.
 struct Grid(Table);
 

@@ -1,8 +1,8 @@
 //! The table of checks for every host, independent of its roles.
 
 use super::{
-    Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, ports,
-    remaining, secrets, security, tls, transaction, update,
+    Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, policy,
+    ports, remaining, secrets, security, tls, transaction, update,
 };
 use crate::finding::{Finding, Level};
 
@@ -318,6 +318,15 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "repair the other members first",
         level: Level::Excluded,
         judge: Judge::Answers(left_out::spare_members),
+    },
+    BuiltIn {
+        name: "policy",
+        about: "no task uses a netgroup or network that is to be removed, and no other network has the name of a declared one",
+        looks_at: "the stored network policy with its tasks, and the receipt of the host that applies it",
+        why: "the tasks of a removed group would lose all its connections",
+        remedy: "remove the tasks or the other network first, or keep the table in the inventory",
+        level: Level::Failed,
+        judge: Judge::Facts(policy::policy),
     },
     BuiltIn {
         name: "images",

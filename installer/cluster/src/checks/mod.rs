@@ -17,6 +17,7 @@ mod left_out;
 mod membership;
 mod named_files;
 mod peers;
+mod policy;
 mod ports;
 mod remaining;
 mod requirements;
@@ -190,9 +191,10 @@ fn first_of_each_host(mut problems: Vec<Problem>) -> Vec<Problem> {
     problems
 }
 
-/// The problems with files that no run may add or remove while a service runs, such as those of TLS between members.
+/// The problems with files that no run may add or remove while a service runs, such as those of TLS between members, and with
+/// groups of the network policy that are in use.
 pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
-    run_some(input, |requirement| requirement.lasting_file.is_some(), &[])
+    run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy"])
 }
 
 /// The problems that a cluster has without any run, for `verify` and `status`.

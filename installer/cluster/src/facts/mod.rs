@@ -25,6 +25,7 @@ mod keys;
 pub(crate) mod mirror;
 mod parse;
 mod paths;
+mod policy;
 mod query;
 mod questions;
 mod records;

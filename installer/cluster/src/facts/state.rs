@@ -7,6 +7,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Answer, Environment, System};
+use crate::policy::Stored;
 use crate::receipt::Receipt;
 use model::{Digest, FactName, HostPath, Mode, Nevra, OsRelease, PackageName, SettingName, UnitName};
 
@@ -74,6 +75,8 @@ pub struct Facts {
     pub units: BTreeMap<UnitName, UnitFacts>,
     /// The current values of the requested settings.
     pub settings: BTreeMap<SettingName, SettingFacts>,
+    /// The stored network policy, or why it is unknown; `None` if the host was not asked for it.
+    pub policy: Option<Arc<Result<Stored, String>>>,
     /// The sizes in bytes of the files in the upload folder.
     pub cache: BTreeMap<String, u64>,
     /// The contents of the tool's blocks in the requested files and those in the receipt. Hosts share the expected ones.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,7 @@ use crate::desired::{
     DesiredHost, DesiredPackage, HealthCheck, ManagedBlock, ManagedFile, ManagedUnit, Probe, Rolling,
     SystemSetting,
 };
+use crate::policy::{DesiredPolicy, Policy};
 use crate::receipt::{MOST, MOST_SETTINGS, MOST_UNITS, Origin, is_unique};
 use crate::repository::{BuiltPackage, PackageSet};
 use crate::resolve::{Cluster, Member};
@@ -56,6 +58,9 @@ pub(super) struct Record {
     units: Vec<RecordedUnit>,
     /// The values of settings that are stored in services.
     settings: BTreeMap<SettingName, String>,
+    /// The network policy, or `None` if another host has applied one. Records without the key are of inventories that declare none.
+    #[serde(default = "no_policy", skip_serializing_if = "is_no_policy")]
+    policy: Option<Policy>,
     /// The uploads that other hosts take from this one. Uploads that no record names are deleted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     mirrored: Vec<Digest>,
@@ -67,6 +72,14 @@ pub(super) struct Record {
     /// The data folders of the ensembles that the host is a member of.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     data: BTreeMap<RoleName, Vec<String>>,
+}
+
+fn no_policy() -> Option<Policy> {
+    Some(Policy::default())
+}
+
+fn is_no_policy(policy: &Option<Policy>) -> bool {
+    *policy == no_policy()
 }
 
 /// The data folders of the ensembles that a host is a member of.
@@ -149,6 +162,10 @@ impl Record {
             system: desired.system.clone(),
             units: desired.units.iter().map(unit).collect(),
             settings: settings.map(|setting| (setting.name.clone(), setting.wanted.clone())).collect(),
+            policy: match &desired.policy {
+                Some(desired) => Some(desired.policy.clone()),
+                None => cluster.policy.policy.profiles.is_empty().then(Policy::default),
+            },
             mirrored: packages.iter().flat_map(|set| set.digests(&desired.mirrored)).collect(),
             members: Some(members(cluster)),
             member_names: None,
@@ -303,12 +320,16 @@ impl Record {
             optional: false,
         };
         let ours = self.packages.iter().map(|built| package(&built.nevra.name, false));
+        // If another host applied the policy at that time, it is unknown here and stays as it is.
+        let policy = inventory.policy.as_deref().zip(self.policy);
+        let policy = policy.map(|(now, policy)| Arc::new(DesiredPolicy { policy, ..now.clone() }));
         let desired = DesiredHost {
             packages: ours.chain(self.provided.iter().map(|name| package(name, true))).collect(),
             files,
             blocks: self.blocks,
             system: self.system,
             units: units?,
+            policy,
             // Mirrors have the packages of the inventory, not those of earlier runs.
             mirrors: None,
             mirrored: BTreeSet::new(),

@@ -18,6 +18,7 @@ mod own_ssh;
 mod parse;
 mod path;
 mod places;
+mod policy;
 mod range;
 mod rollout;
 mod selector;
@@ -32,6 +33,7 @@ pub use jump::JumpHost;
 pub use load::{LoadError, check_files, load, read};
 pub use offer::Offer;
 pub use parse::{InventoryFile, Parsed};
+pub use policy::{PolicyTable, PolicyTables};
 pub use range::{Pattern, RangeError};
 pub use rollout::{AgentsAtOnce, Drain, Rollout};
 pub use selector::{Candidate, Selector, SelectorError};
@@ -78,6 +80,10 @@ pub struct Inventory {
     pub external: BTreeMap<RoleName, External>,
     /// The groups of hosts.
     pub groups: BTreeMap<GroupName, Group>,
+    /// The rules of net-groups.
+    pub netgroups: PolicyTables,
+    /// The networks, with their rules.
+    pub networks: PolicyTables,
     /// The hosts in file order, with ranges expanded.
     pub hosts: Vec<Host>,
     /// Whether mistakes may have removed parts of the inventory; their absence then proves nothing.

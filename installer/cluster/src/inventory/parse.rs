@@ -13,6 +13,7 @@ use super::hosts::{self, Defaults, HostTable};
 use super::listen::Everywhere;
 use super::other_words::of_ansible;
 use super::path::{LocalPath, resolve};
+use super::policy::PolicyTables;
 use super::ssh::SshTable;
 use super::tls::TlsTable;
 use super::{Inventory, Packages, PathBase, Rollout, Ssh, Tls, Vars};
@@ -51,6 +52,12 @@ pub struct InventoryFile {
     /// Groups of hosts with common settings, by name. Selectors such as `--limit @gpu` select a group.
     #[serde(default)]
     groups: BTreeMap<Spanned<GroupName>, GroupTable>,
+    /// The network policy of the Mesos containerizer: the rules of net-groups, by the names in `ipAddress.groups` of applications.
+    #[serde(default)]
+    netgroups: PolicyTables,
+    /// The network policy of the Docker containerizer: networks to create for the whole cluster, by name, with their rules.
+    #[serde(default)]
+    networks: PolicyTables,
     /// The hosts. A name and an address with a range, such as `{1..3}`, define several hosts.
     #[schemars(required, length(min = 1))]
     hosts: Option<Vec<Spanned<HostTable>>>,
@@ -163,6 +170,8 @@ impl Parsed {
             vars: file.vars,
             external: external::check(file.external, base, &mut document),
             groups: groups.finish(&mut document),
+            netgroups: file.netgroups,
+            networks: file.networks,
             hosts,
             ssh,
             incomplete: document.is_incomplete(),

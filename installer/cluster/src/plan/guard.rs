@@ -51,7 +51,7 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     let (theirs, mut steps): (Vec<Step>, Vec<Step>) = steps.into_iter().partition(is_theirs);
     if !theirs.is_empty() {
         // Behind all steps that are not of units: members that leave an ensemble are waited for before them.
-        let is_first = |step: &Step| step.action.starts_unit().is_none();
+        let is_first = |step: &Step| step.action.precedes_units();
         let at = steps.iter().rposition(is_first).map_or(0, |last| last + 1);
         last = at + theirs.len() - 1;
         steps.splice(at..at, theirs);
@@ -92,6 +92,7 @@ fn replaced(action: &Action) -> Option<Kept> {
         | Action::Reload(_)
         | Action::ReloadSystemd(_)
         | Action::Set(_)
+        | Action::SetPolicy(_)
         | Action::Enable(_)
         | Action::Drain(_)
         | Action::Start(_)

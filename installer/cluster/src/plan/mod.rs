@@ -14,6 +14,7 @@ mod identity;
 mod keys;
 mod packages;
 mod peers;
+mod policy;
 mod preview;
 mod reset;
 mod revocation;
@@ -28,8 +29,8 @@ pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
     ImportKey, Invocation, Kept, ManualStep, NoPayload, ON_DISK_SCRIPT, PackageChange, Packages, Payload,
     Publish, PurgeData, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
-    RestoreFile, ScriptRecord, Set, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload, WriteBlock,
-    WriteFile, cached_name, put_file,
+    RestoreFile, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload,
+    WriteBlock, WriteFile, cached_name, put_file,
 };
 pub use diff::unified_diff;
 pub use drift::drift;
@@ -83,6 +84,7 @@ pub fn plan(
     steps.extend(reloads);
     steps.extend(system::steps(desired, facts));
     steps.extend(restarts);
+    steps.extend(policy::step(desired, facts));
     Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }
 
@@ -166,6 +168,8 @@ pub fn receipt(
     receipt.blocks = desired.blocks.keys().cloned().collect();
     receipt.system = system::owned(desired, facts);
     receipt.keys = keys::owned(desired, facts);
+    receipt.policy =
+        desired.policy.iter().flat_map(|desired| desired.policy.profiles.keys()).cloned().collect();
     receipt.roles = desired.roles.clone();
     receipt.files = desired.files.iter().map(|(path, file)| (path.clone(), file.digest())).collect();
     // Members that left an ensemble stay known, since the others may not have forgotten them yet.

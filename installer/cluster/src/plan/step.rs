@@ -69,7 +69,7 @@ impl HostPlan {
     /// member that runs cannot show that it has joined.
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
-            Action::Set(_) => false,
+            Action::Set(_) | Action::SetPolicy(_) => false,
             Action::Start(start) => !facts.is_running(&start.unit),
             _ => true,
         };

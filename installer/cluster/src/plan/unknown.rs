@@ -10,8 +10,15 @@ use model::RoleName;
 impl Step {
     /// Says that its setting is unknown, and why; `None` for all other steps.
     pub fn unknown(&self, facts: &Facts) -> Option<String> {
-        let Action::Set(set) = &self.action else { return None };
-        Some(format!("the setting {} is unknown: {}", set.setting, facts.why_unread(&set.setting)?))
+        match &self.action {
+            Action::Set(set) => {
+                Some(format!("the setting {} is unknown: {}", set.setting, facts.why_unread(&set.setting)?))
+            }
+            Action::SetPolicy(_) => {
+                Some(format!("the network policy is unknown: {}", facts.stored_policy().err()?))
+            }
+            _ => None,
+        }
     }
 }
 
@@ -33,7 +40,12 @@ pub fn take_unknown(
     let settings = desired.units.iter().filter(is_there).flat_map(|unit| &unit.settings);
     let applied = settings.filter(|it| it.recurs || receipt.settings.get(&it.name) == Some(&it.wanted));
     let unread: Vec<_> = applied.map(|it| &it.name).filter(|name| facts.why_unread(name).is_some()).collect();
-    let is_unread =
-        |step: &mut Step| matches!(&step.action, Action::Set(set) if unread.contains(&&set.setting));
+    let is_unread = |step: &mut Step| match &step.action {
+        Action::Set(set) => unread.contains(&&set.setting),
+        Action::SetPolicy(_) => {
+            facts.stored_policy().is_err() && desired.units.iter().all(|unit| is_there(&unit))
+        }
+        _ => false,
+    };
     plan.steps.extract_if(.., is_unread).filter_map(|step| step.unknown(facts)).collect()
 }

@@ -80,10 +80,11 @@ impl Templates {
             let of_settings =
                 settings.flat_map(|setting| setting.templates()).map(|template| (template, false));
             let of_units = role.units.iter().flat_map(|unit| unit.scripts()).map(|script| (script, false));
+            let of_policy = role.policy.iter().map(|policy| (&policy.program, false));
             let of_facts = role.facts.iter().map(|fact| (&fact.script, false));
             let of_rules = role.verify.iter().filter_map(VerifyRule::script).map(|script| (script, false));
             for (named, has_item) in
-                of_files.chain(of_settings).chain(of_units).chain(of_facts).chain(of_rules)
+                of_files.chain(of_settings).chain(of_units).chain(of_policy).chain(of_facts).chain(of_rules)
             {
                 let name = named.as_str();
                 if !templates.by_name.contains_key(name) && !broken.contains(&name) {

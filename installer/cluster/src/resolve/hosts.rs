@@ -6,7 +6,8 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 
 use super::{
-    Cluster, ClusterHost, Exports, WrittenVars, check, conflicts, ensemble, exports, external, mirrors, vars,
+    Cluster, ClusterHost, Exports, WrittenVars, check, conflicts, ensemble, exports, external, mirrors,
+    policy, vars,
 };
 use crate::inventory::{Host, Inventory, Tls};
 use crate::roles::{Catalogue, Role, applies};
@@ -72,6 +73,7 @@ impl Resolved {
             hosts,
             roles,
             ensembles,
+            policy: Arc::default(),
             exports: Exports::new(),
             written: WrittenVars {
                 all: inventory.vars.clone(),
@@ -107,6 +109,7 @@ impl Resolved {
         if mistakes.is_empty() && !inventory.incomplete {
             exports::all(&mut cluster, &values.cluster, &mut mistakes);
         }
+        cluster.policy = Arc::new(policy::resolve(&cluster, inventory, &mut mistakes));
         Self { cluster, mistakes: mistakes.sorted() }
     }
 }

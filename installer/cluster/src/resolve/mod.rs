@@ -12,6 +12,7 @@ mod external;
 mod former;
 mod hosts;
 mod mirrors;
+mod policy;
 mod rights;
 mod settings;
 mod vars;
@@ -41,6 +42,7 @@ use secrecy::SecretString;
 use crate::desired::Mirrors;
 use crate::drafts::Drafts;
 use crate::inventory::{Candidate, Inventory, Rollout, Selector, SelectorError, Ssh, Vars};
+use crate::policy::Declared;
 use crate::receipt::Origin;
 use crate::release::Packages;
 use crate::roles::{Catalogue, PathRef, Role, RolePort};
@@ -90,6 +92,8 @@ pub struct Cluster {
     pub roles: Arc<Catalogue>,
     /// The ensembles, by role.
     pub ensembles: Ensembles,
+    /// The network policy.
+    pub policy: Arc<Declared>,
     /// The exports for the whole cluster.
     pub exports: Exports,
     /// The variables of `[vars]` and of groups, with their places.

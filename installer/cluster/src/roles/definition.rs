@@ -8,6 +8,7 @@ use serde::Deserialize;
 use super::conflict::ConflictSection;
 use super::export::ExportSection;
 use super::facts::RoleFact;
+use super::policy::RolePolicy;
 use super::requires::Requirement;
 use super::verify::VerifyRule;
 use super::{
@@ -55,6 +56,8 @@ pub struct Definition {
     /// Roles whose services it connects to without depending on them; its own if members connect to each other.
     #[serde(default)]
     pub calls: Vec<Spanned<RoleName>>,
+    /// How the network policy of the inventory is applied; only one role has it.
+    pub policy: Option<RolePolicy>,
     /// Values that scripts print on the host.
     #[serde(default)]
     pub facts: Vec<RoleFact>,

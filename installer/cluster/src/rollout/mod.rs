@@ -26,6 +26,7 @@ pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     work.windows(rollout);
     work.leader_last();
     work.stages();
+    work.policy_after_services();
     work.revocation_last();
     work.graph
 }

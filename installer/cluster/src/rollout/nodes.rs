@@ -30,6 +30,8 @@ pub(super) struct Work<'a> {
     pub(super) mirrors: Option<&'a RoleName>,
     /// For each host: the last node before those of its units.
     pub(super) prepared: BTreeMap<usize, NodeId>,
+    /// The node that changes the network policy.
+    pub(super) policy: Option<NodeId>,
     /// The nodes that write a list of revoked certificates, after all others.
     pub(super) revoking: Vec<NodeId>,
     moves: BTreeMap<(&'a UnitName, &'a RoleName, Move), Vec<NodeId>>,
@@ -71,6 +73,7 @@ impl<'a> Work<'a> {
             voters,
             mirrors,
             prepared,
+            policy: None,
             revoking,
             moves,
         };
@@ -123,6 +126,9 @@ impl<'a> Work<'a> {
                 self.moves.entry((name, role, kind)).or_default().push(id);
             }
         }
+        if let Some(step) = plan.steps.iter().position(|step| matches!(step.action, Action::SetPolicy(_))) {
+            self.policy = Some(self.graph.push(host, vec![step]));
+        }
         if !last.is_empty() {
             self.revoking.push(self.graph.push(host, last));
         }
@@ -167,7 +173,7 @@ impl<'a> Work<'a> {
 
 /// The place from which all steps are those of units. Restarts of units that connections to the host depend on come earlier.
 fn first_of_units(plan: &HostPlan) -> usize {
-    plan.steps.iter().rposition(|step| step.action.starts_unit().is_none()).map_or(0, |last| last + 1)
+    plan.steps.iter().rposition(|step| step.action.precedes_units()).map_or(0, |last| last + 1)
 }
 
 fn is_last(step: &Step) -> bool {

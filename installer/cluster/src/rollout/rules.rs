@@ -126,6 +126,17 @@ impl Work<'_> {
         }
     }
 
+    /// The network policy changes once the services that store it have started or restarted, on whichever hosts they are.
+    pub(super) fn policy_after_services(&mut self) {
+        let Some(id) = self.policy else { return };
+        let units = &self.hosts[self.graph.nodes[id].host].desired.units;
+        let needed = units.iter().flat_map(|unit| &unit.needs);
+        let moves = [SETTLING, &[Prepare, Configure]].concat();
+        let nodes = self.by_host(needed.flat_map(|role| self.of_role(role, &moves)).collect());
+        let gate = self.graph.over(nodes.into_values().collect());
+        self.graph.hold(&[id], gate);
+    }
+
     /// Replaced certificates are revoked once every host has restarted its services with the new ones.
     pub(super) fn revocation_last(&mut self) {
         if self.revoking.is_empty() {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::HostName;
 use rayon::prelude::*;
@@ -9,7 +10,7 @@ use rayon::prelude::*;
 use super::{ConnectedHost, HostRun, Run, RunError, RunOptions, in_pool};
 use crate::event::{Event, Events, Phase};
 use crate::execute::Executed;
-use crate::host::HostError;
+use crate::host::{Host, HostError};
 use crate::mission::{Histories, Mission};
 use cluster::desired::DesiredHost;
 use cluster::ensemble;
@@ -61,6 +62,7 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
         Some(holder) => host.lock(holder, &query)?,
         None => (host.facts(&query)?, None),
     };
+    read_policy(host.as_mut(), &mut facts, desired)?;
     receive(&mut facts, desired, &options.events);
     Ok(ConnectedHost { host, facts, orphan })
 }
@@ -74,6 +76,7 @@ impl ConnectedHost<'_> {
         events: &Events,
     ) -> Result<(), HostError> {
         self.facts = self.host.facts(&query(desired))?;
+        read_policy(self.host.as_mut(), &mut self.facts, desired)?;
         receive(&mut self.facts, desired, events);
         Ok(())
     }
@@ -85,6 +88,14 @@ impl HostRun<'_> {
         let desired = mission.desired(&self.inventory)?;
         (self.connection.is_ok() && !Arc::ptr_eq(&desired, &self.inventory)).then_some(desired)
     }
+}
+
+/// Adds the stored network policy to the facts of the host that applies it.
+fn read_policy(host: &mut dyn Host, facts: &mut Facts, desired: &DesiredHost) -> Result<(), HostError> {
+    if let Some(question) = facts.policy_question(desired) {
+        facts.policy = host.ask(&[question], Duration::ZERO)?.first().map(|answer| Arc::new(answer.policy()));
+    }
+    Ok(())
 }
 
 /// Completes the facts of a host with what follows from its desired state, and sends the event that they arrived.

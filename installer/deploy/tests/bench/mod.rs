@@ -370,6 +370,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         files: files.iter().map(|(index, content)| (path(index), managed(content))).collect(),
         units: indices.iter().map(managed_unit).collect(),
         left: Vec::new(),
+        policy: None,
         address: [127, 0, 0, 1].into(),
         blocks: BTreeMap::new(),
         system: Vec::new(),

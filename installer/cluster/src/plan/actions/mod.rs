@@ -26,6 +26,7 @@ mod remove_key;
 mod restart;
 mod restore_file;
 mod set;
+mod set_policy;
 mod set_system;
 mod start;
 mod stop;
@@ -56,6 +57,7 @@ pub use remove_key::RemoveKey;
 pub use restart::Restart;
 pub use restore_file::RestoreFile;
 pub use set::Set;
+pub use set_policy::SetPolicy;
 pub use set_system::SetSystem;
 pub use start::Start;
 pub use stop::Stop;
@@ -122,6 +124,8 @@ pub enum Action {
     ReloadSystemd(ReloadSystemd),
     /// Applies a setting that is stored in a service.
     Set(Set),
+    /// Changes the network policy of the cluster.
+    SetPolicy(SetPolicy),
     /// Enables a unit, so that it starts at boot.
     Enable(Enable),
     /// Moves the tasks of a unit's service to other hosts before a restart that would end them.
@@ -253,6 +257,7 @@ macro_rules! kind {
             Action::Reload($kind) => $kind,
             Action::ReloadSystemd($kind) => $kind,
             Action::Set($kind) => $kind,
+            Action::SetPolicy($kind) => $kind,
             Action::Enable($kind) => $kind,
             Action::Drain($kind) => $kind,
             Action::Start($kind) => $kind,
@@ -295,6 +300,11 @@ impl Action {
             Self::Packages(packages) => packages.held_by.get().ok(),
             _ => None,
         }
+    }
+
+    /// Whether the action comes before those that start units.
+    pub(crate) fn precedes_units(&self) -> bool {
+        self.starts_unit().is_none() && !matches!(self, Self::SetPolicy(_))
     }
 
     /// The unit that the action helps to start.

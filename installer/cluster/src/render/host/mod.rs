@@ -3,6 +3,7 @@
 mod files;
 mod kind;
 mod lost;
+mod policy;
 mod texts;
 mod units;
 
@@ -227,6 +228,7 @@ impl<'a> Work<'_, 'a> {
                 .collect(),
             units: self.units.drain(..).map(|(unit, _)| unit).collect(),
             left: Vec::new(),
+            policy: self.policy(&roles).map(Into::into),
             address: self.host.interface(),
             blocks: std::mem::take(&mut self.blocks),
             system,

@@ -1,0 +1,63 @@
+//! `policy --import`: prints the policy of a running cluster as tables.
+
+use std::time::Duration;
+
+use crate::commands::host_args::HostArgs;
+use crate::commands::hosts::Prepared;
+use crate::commands::{Common, Exit, Failure};
+use crate::line::Answer;
+use crate::report::{Paint as _, eprintln, json_line, print};
+use cluster::facts::{self, Question};
+use cluster::policy::{DesiredPolicy, Stored, import};
+use deploy::run::HostRun;
+use model::diagnostic::with_causes;
+
+pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
+    let mut prepared = Prepared::load_for_inspection(common, args)?;
+    prepared.desired.retain(|host| host.policy.is_some());
+    let (declared, reporter) = (&prepared.cluster.policy, common.reporter()?);
+    let mut run = prepared.look(&reporter)?;
+    let Some((desired, host)) =
+        run.hosts.iter_mut().find_map(|host| Some((host.desired().policy.clone()?, host)))
+    else {
+        return Err(Failure::usage(match &declared.host {
+            Some(host) => {
+                format!("the policy is read on {host}, which `--limit` leaves out\nremove the option")
+            }
+            None => {
+                "the policy is read on an agent, and the inventory has none\nadd the agents of the cluster"
+                    .to_owned()
+            }
+        }));
+    };
+    let stored = read(host, &desired).map_err(|cause| {
+        let remedy = "Look at the services of the cluster with `status`.";
+        Failure::new(
+            Exit::HostFailed,
+            format!("cannot read the policy on {}: {cause}\n{remedy}", host.name()),
+        )
+    });
+    drop(run);
+    reporter.finish();
+    let tables = import(&stored?, &declared.kinds);
+    match common.json {
+        true => json_line(Answer::PolicyTables { toml: &tables }),
+        false => print!("{tables}"),
+    }
+    if tables.is_empty() {
+        eprintln!("{} the cluster has no netgroups and no networks", "note:".cyan());
+    } else if !declared.policy.profiles.is_empty() {
+        eprintln!(
+            "{} these tables replace the netgroups and networks that the inventory has",
+            "note:".cyan()
+        );
+    }
+    Ok(Exit::Done)
+}
+
+fn read(host: &mut HostRun<'_>, desired: &DesiredPolicy) -> Result<Stored, String> {
+    let connected = host.connection.as_mut().map_err(|error| with_causes(error))?;
+    let question = Question::Script(desired.program.read(desired.has_networks, false));
+    let answers = connected.host.ask(&[question], Duration::ZERO).map_err(|error| with_causes(&error))?;
+    answers.first().unwrap_or(&facts::Answer::Nothing).policy()
+}

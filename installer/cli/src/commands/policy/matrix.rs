@@ -1,0 +1,48 @@
+//! `policy`: prints who may reach whom.
+
+use crate::line::Answer;
+use crate::report::{json_line, println, show_grid};
+use cluster::policy::{Declared, Matrix, Party};
+
+/// The most columns that a terminal can show. A larger matrix is printed as a list.
+const COLUMNS: usize = 16;
+
+const LEGEND: &str = "\
+A row connects to a column; `-` is nothing. (elsewhere) is every host or address without a row of its own.
+A task's own host always reaches it, and a task in a netgroup always reaches its own host.";
+
+const NOTHING: &str = "\
+The inventory declares no policy. By default, a group accepts only its own tasks, and `public` accepts everyone.
+Add a table `[netgroups.NAME]` or `[networks.NAME]` (docs/policy.md), or read a running cluster's with `--import`.";
+
+pub(super) fn print(declared: &Declared) {
+    let matrix = Matrix::new(&declared.policy, &declared.site);
+    if declared.policy.profiles.is_empty() {
+        println!("{NOTHING}");
+    } else if matrix.parties.len() <= COLUMNS {
+        println!("{}\n\n{LEGEND}", grid(&matrix));
+    } else {
+        let open = matrix.cells().filter(|(.., reach)| !reach.is_empty());
+        open.for_each(|(from, to, reach)| println!("{from} → {to}: {reach}"));
+        println!("\nAll other pairs are denied. (elsewhere) is every host or address that is not named.");
+    }
+}
+
+fn grid(matrix: &Matrix<'_>) -> String {
+    let row = |(name, from): &(String, Party)| {
+        let cells = matrix
+            .parties
+            .iter()
+            .map(|(_, to)| matrix.reach(from, to).map(|reach| reach.to_string()).unwrap_or_default());
+        [name.clone()].into_iter().chain(cells).collect()
+    };
+    let names = matrix.parties.iter().map(|(name, _)| name.as_str());
+    let grid = show_grid(["may reach"].into_iter().chain(names), matrix.parties.iter().map(row));
+    grid.lines().map(str::trim_end).collect::<Vec<_>>().join("\n")
+}
+
+pub(super) fn print_json(declared: &Declared) {
+    for (from, to, reach) in Matrix::new(&declared.policy, &declared.site).cells() {
+        json_line(Answer::Reach { from, to, reach: &reach });
+    }
+}

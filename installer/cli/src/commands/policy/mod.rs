@@ -1,0 +1,92 @@
+//! `policy`: answers questions about the network policy of an inventory.
+
+mod import;
+mod matrix;
+mod page;
+mod picture;
+mod question;
+
+use std::time::Instant;
+
+use camino::{Utf8Path, Utf8PathBuf};
+
+use super::host_args::HostArgs;
+use super::{Common, Exit, Failure, load};
+use crate::line::Summary;
+use crate::report::{Paint as _, eprintln, json_line, println};
+use cluster::policy::{Declared, warnings};
+use cluster::resolve::Cluster;
+use model::diagnostic::quantity;
+
+/// The number of warnings that are shown.
+const WARNINGS: usize = 100;
+
+/// Arguments of `policy`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = "\
+Examples:
+  calico-mesos-install policy inventory.toml
+  calico-mesos-install policy inventory.toml --html policy.html
+  calico-mesos-install policy inventory.toml --from web --to db --port 5432
+  calico-mesos-install policy inventory.toml --from web,public --to 10.9.0.7 --port 53 --protocol udp
+  calico-mesos-install policy inventory.toml --from agent-1 --to db@agent-1 --protocol icmp
+  calico-mesos-install policy inventory.toml --import
+
+A question ends with exit status 0 if the connection is allowed, with 1 if it is denied, and with 2 if that depends on
+something that the question leaves open. Only --import contacts a host, and uses the options about hosts.")]
+pub struct Args {
+    #[command(flatten)]
+    question: question::Args,
+    /// Write a page with a picture of the policy, its matrix and its rules.
+    #[arg(long, value_name = "FILE", conflicts_with = "from", value_hint = clap::ValueHint::FilePath)]
+    html: Option<Utf8PathBuf>,
+    /// Print the policy of the running cluster as tables for the inventory.
+    #[arg(long, conflicts_with_all = ["from", "html"])]
+    import: bool,
+    #[command(flatten)]
+    hosts: HostArgs,
+}
+
+pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    let begun = Instant::now();
+    let exit = if args.import { import::run(common, &args.hosts) } else { offline(common, args) }?;
+    if common.json {
+        json_line(&Summary::without_hosts("policy", begun));
+    }
+    Ok(exit)
+}
+
+fn offline(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    let (_, cluster) = load::resolved(&common.data()?, &args.hosts.inventory)?;
+    if let Some(ends) = args.question.ends() {
+        return question::answer(common, &cluster.policy, ends, &args.question);
+    }
+    warn(&cluster.policy);
+    if let Some(file) = &args.html {
+        write_page(&cluster, file)?;
+    }
+    match &args.html {
+        _ if common.json => matrix::print_json(&cluster.policy),
+        Some(file) => println!(
+            "{file}: the policy of {}, {}",
+            cluster.name,
+            quantity(cluster.policy.policy.profiles.len(), "group")
+        ),
+        None => matrix::print(&cluster.policy),
+    }
+    Ok(Exit::Done)
+}
+
+fn write_page(cluster: &Cluster, file: &Utf8Path) -> Result<(), Failure> {
+    let html = page::page(&cluster.name, &cluster.policy).map_err(Failure::usage)?;
+    local::save(file, html.as_bytes()).map_err(Failure::usage)
+}
+
+/// Shows the warnings about a policy on standard error.
+pub(super) fn warn(declared: &Declared) {
+    let found = warnings(declared);
+    found.iter().take(WARNINGS).for_each(|warning| eprintln!("{} {warning}", "warning:".yellow()));
+    if found.len() > WARNINGS {
+        eprintln!("{} and {} more about the policy", "warning:".yellow(), found.len() - WARNINGS);
+    }
+}

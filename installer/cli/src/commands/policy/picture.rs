@@ -1,0 +1,193 @@
+//! Lays out the picture of a policy: boxes on an ellipse, and an arrow for each party that a group accepts.
+
+use std::f64::consts::{PI, TAU};
+
+use serde::Serialize;
+
+use cluster::policy::{Kind, Matrix, Party, Reach};
+use model::diagnostic::shortened;
+
+/// The name of the box from which the arrows come that hold for every sender.
+const ANYONE: &str = "anyone";
+
+/// The most characters of a text. The whole of it is in its tooltip.
+const LONGEST_TEXT: usize = 26;
+/// The most arrows whose labels can be told apart.
+const LABELLED: usize = 40;
+
+// Lengths in pixels.
+const NAME_CHARACTER: f64 = 8.5;
+const NOTE_CHARACTER: f64 = 6.7;
+const BOX_HEIGHT: f64 = 50.0;
+const PADDING: f64 = 12.0;
+const ARROW_GAP: f64 = 5.0;
+const BEND: f64 = 44.0;
+const LEAST_RADIUS: f64 = 150.0;
+const RADIUS_FOR_EACH_BOX: f64 = 28.0;
+/// The ratio of the ellipse's width to its height.
+const STRETCH: f64 = 1.9;
+
+/// The picture, around the origin.
+#[derive(Serialize)]
+pub(super) struct Picture {
+    frame: Rectangle,
+    boxes: Vec<Node>,
+    arrows: Vec<Arrow>,
+    has_labels: bool,
+}
+
+#[derive(Serialize)]
+struct Node {
+    title: String,
+    name: String,
+    note: String,
+    kind: &'static str,
+    frame: Rectangle,
+}
+
+#[derive(Serialize)]
+struct Arrow {
+    title: String,
+    label: String,
+    is_certain: bool,
+    /// The start, the control point and the end of its curve.
+    curve: [Point; 3],
+    label_at: Point,
+}
+
+#[derive(Clone, Copy, Default, Serialize)]
+struct Point {
+    x: f64,
+    y: f64,
+}
+
+#[derive(Clone, Copy, Serialize)]
+struct Rectangle {
+    centre: Point,
+    width: f64,
+    height: f64,
+}
+
+/// The positions of two parties in the matrix, with what the first may send to the second.
+type Link = (usize, usize, Reach);
+
+impl Picture {
+    pub(super) fn new(matrix: &Matrix<'_>) -> Self {
+        let (links, is_anyone) = links(matrix);
+        let is_drawn = |index: &usize| {
+            matrix.parties[*index].1.is_task() || links.iter().any(|(from, ..)| from == index)
+        };
+        let drawn: Vec<usize> = (0..matrix.parties.len()).filter(is_drawn).collect();
+        let node = |(place, index): (usize, &usize)| {
+            let (name, party) = &matrix.parties[*index];
+            let name = if is_anyone && index + 1 == matrix.parties.len() { ANYONE } else { name };
+            Node::new(name, party, matrix.reach(party, party), on_ellipse(place, drawn.len()))
+        };
+        let boxes: Vec<Node> = drawn.iter().enumerate().map(node).collect();
+        let box_of = |index: &usize| boxes.get(drawn.binary_search(index).ok()?);
+        let arrows: Vec<Arrow> = links
+            .iter()
+            .filter_map(|(from, to, reach)| Some(Arrow::new(box_of(from)?, box_of(to)?, reach)))
+            .collect();
+        let extent = |of: fn(&Rectangle) -> f64| {
+            boxes.iter().map(|node| of(&node.frame)).fold(0.0, f64::max) + 2.0 * PADDING
+        };
+        let frame = Rectangle {
+            centre: Point::default(),
+            width: extent(|frame| 2.0 * frame.centre.x.abs() + frame.width),
+            height: extent(|frame| 2.0 * frame.centre.y.abs() + frame.height),
+        };
+        Self { frame, boxes, has_labels: arrows.len() <= LABELLED, arrows }
+    }
+}
+
+/// The connections to tasks. If every sender may do at least what the last party may, which stands for all unnamed addresses, then
+/// its arrows speak for anyone, and equal ones are left out. The second value says so.
+fn links(matrix: &Matrix<'_>) -> (Vec<Link>, bool) {
+    let column = |party: &Party| -> Vec<Reach> {
+        matrix.parties.iter().filter_map(|(_, from)| matrix.reach(from, party)).collect()
+    };
+    let tasks = matrix.parties.iter().take_while(|(_, party)| party.is_task());
+    let columns: Vec<Vec<Reach>> = tasks.map(|(_, party)| column(party)).collect();
+    let holds_for_all = |column: &Vec<Reach>| {
+        column.last().is_some_and(|last| {
+            column.iter().all(|reach| {
+                reach == last || last.depends.is_empty() && reach.allowed.includes(&last.allowed)
+            })
+        })
+    };
+    let is_anyone = columns.len() < matrix.parties.len() && columns.iter().all(holds_for_all);
+    let mut links = Vec::new();
+    for (to, column) in columns.iter().enumerate() {
+        for (from, reach) in column.iter().enumerate() {
+            let is_implied = is_anyone && from + 1 < column.len() && Some(reach) == column.last();
+            if from != to && !reach.is_empty() && !is_implied {
+                links.push((from, to, reach.clone()));
+            }
+        }
+    }
+    (links, is_anyone)
+}
+
+/// One of `count` places, clockwise from the left.
+fn on_ellipse(place: usize, count: usize) -> Point {
+    let radius = LEAST_RADIUS.max(RADIUS_FOR_EACH_BOX * count as f64);
+    let angle = PI + TAU * place as f64 / count as f64;
+    Point::new(STRETCH * radius * angle.cos(), radius * angle.sin())
+}
+
+impl Node {
+    fn new(title: &str, party: &Party, within: Option<Reach>, centre: Point) -> Self {
+        let kind = party.kind.map_or("addresses", Kind::keyword);
+        let note = match within.filter(|reach| !reach.is_empty()) {
+            Some(reach) => format!("{kind} ↻ {reach}"),
+            None => kind.to_owned(),
+        };
+        let [name, note] = [title.to_owned(), note].map(|text| shortened(text, LONGEST_TEXT));
+        let width =
+            (name.chars().count() as f64 * NAME_CHARACTER).max(note.chars().count() as f64 * NOTE_CHARACTER);
+        let frame = Rectangle { centre, width: width.round() + 2.0 * PADDING, height: BOX_HEIGHT };
+        Self { title: title.to_owned(), name, note, kind, frame }
+    }
+}
+
+impl Arrow {
+    /// The arrow bends to its left, so that the one of the other direction has room.
+    fn new(from: &Node, to: &Node, reach: &Reach) -> Self {
+        let (a, b) = (from.frame.centre, to.frame.centre);
+        let (middle, bend) = (a.towards(b, 0.5), BEND / (b.x - a.x).hypot(b.y - a.y));
+        let control = Point::new(middle.x + (b.y - a.y) * bend, middle.y - (b.x - a.x) * bend);
+        let (start, end) = (from.frame.edge_towards(control), to.frame.edge_towards(control));
+        // Arrows cross in their middles, so the label is a little behind.
+        let along = 0.58;
+        Self {
+            title: format!("{} → {}: {reach}", from.title, to.title),
+            label: shortened(reach.to_string(), LONGEST_TEXT),
+            is_certain: !reach.allowed.is_empty(),
+            curve: [start, control, end],
+            label_at: start.towards(control, along).towards(control.towards(end, along), along),
+        }
+    }
+}
+
+impl Point {
+    /// Whole pixels keep the page short, and the same on all machines. Adding zero turns -0 into 0.
+    fn new(x: f64, y: f64) -> Self {
+        Self { x: x.round() + 0.0, y: y.round() + 0.0 }
+    }
+
+    fn towards(self, other: Self, share: f64) -> Self {
+        Self::new(self.x + (other.x - self.x) * share, self.y + (other.y - self.y) * share)
+    }
+}
+
+impl Rectangle {
+    /// The point just outside of it on the line from its centre to `target`.
+    fn edge_towards(self, target: Point) -> Point {
+        let share = |size: f64, distance: f64| (size / 2.0 + ARROW_GAP) / distance.abs();
+        self.centre.towards(
+            target,
+            share(self.width, target.x - self.centre.x).min(share(self.height, target.y - self.centre.y)),
+        )
+    }
+}

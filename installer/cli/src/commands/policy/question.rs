@@ -1,0 +1,104 @@
+//! `policy --from --to`: decides about one connection.
+
+use clap::value_parser;
+
+use crate::commands::{Common, Exit, Failure};
+use crate::line::Answer;
+use crate::report::{Paint as _, json_line, println};
+use cluster::policy::{Declared, Packet, Ports, Service, Verdict};
+
+/// The connection to decide about.
+#[derive(Debug, clap::Args)]
+#[group(skip)]
+pub(super) struct Args {
+    /// Who connects: a group (`web`, `network:web`), a task in several net-groups (`web,db`), a task on a host or with an address
+    /// (`web@agent-1`, `web@192.168.0.7`), a host, an address, or a CIDR.
+    #[arg(long, value_name = "PARTY", requires = "to")]
+    from: Option<String>,
+    /// Who is connected to, in the same forms.
+    #[arg(long, value_name = "PARTY", requires = "from")]
+    to: Option<String>,
+    /// The destination port.
+    #[arg(long, requires = "from", value_parser = value_parser!(u16).range(1..))]
+    port: Option<u16>,
+    /// The protocol.
+    #[arg(long, requires = "from", value_enum, default_value_t, ignore_case = true)]
+    protocol: Protocol,
+    /// The source port, for rules with `from ports`.
+    #[arg(long, value_name = "PORT", requires = "port", value_parser = value_parser!(u16).range(1..))]
+    source_port: Option<u16>,
+}
+
+#[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
+enum Protocol {
+    /// TCP.
+    #[default]
+    Tcp,
+    /// UDP.
+    Udp,
+    /// A ping, which has no port.
+    Icmp,
+}
+
+impl Args {
+    /// The sender and the receiver, if a question is asked.
+    pub(super) fn ends(&self) -> Option<(&str, &str)> {
+        self.from.as_deref().zip(self.to.as_deref())
+    }
+
+    fn packet(&self) -> Result<Packet, Failure> {
+        let service = match (self.protocol, self.port) {
+            (Protocol::Tcp, Some(port)) => Service::Tcp(port),
+            (Protocol::Udp, Some(port)) => Service::Udp(port),
+            (Protocol::Icmp, None) => Service::Ping,
+            (Protocol::Icmp, Some(_)) => return Err(Failure::usage("ICMP has no ports\nleave out `--port`")),
+            (_, None) => {
+                return Err(Failure::usage(
+                    "the question lacks a port\nadd `--port PORT`, or `--protocol icmp` for a ping",
+                ));
+            }
+        };
+        Ok(Packet { service, source_ports: self.source_port.map_or(Ports::ALL, Ports::one) })
+    }
+}
+
+pub(super) fn answer(
+    common: &Common,
+    declared: &Declared,
+    (from, to): (&str, &str),
+    args: &Args,
+) -> Result<Exit, Failure> {
+    let party =
+        |option, text| declared.party(text).map_err(|error| Failure::usage(format!("{option}: {error}")));
+    let (sender, receiver, packet) = (party("--from", from)?, party("--to", to)?, args.packet()?);
+    if !sender.is_task() && !receiver.is_task() {
+        return Err(Failure::usage(format!(
+            "neither `{from}` nor `{to}` is a task, so the policy says nothing about them\nname a group on at least one side"
+        )));
+    }
+    let decision = declared.policy.decide(&sender, &receiver, packet);
+    let (verdict, reasons) = (decision.verdict(), declared.reasons(&sender, &receiver, &decision));
+    let (word, exit) = match verdict {
+        Verdict::Allowed => (verdict.green(), Exit::Done),
+        Verdict::Denied => (verdict.red(), Exit::HostFailed),
+        Verdict::Depends => (verdict.yellow(), Exit::Usage),
+    };
+    if common.json {
+        json_line(Answer::Decision {
+            from,
+            to,
+            service: &packet.service.to_string(),
+            verdict,
+            reasons: &reasons,
+        });
+        return Ok(exit);
+    }
+    println!("{word}");
+    reasons.iter().for_each(|reason| println!("  {reason}"));
+    if verdict == Verdict::Depends {
+        println!(
+            "That matches only some of these connections. Ask with `GROUP@ADDRESS`, `GROUP@HOST`, one address or `--source-port`."
+        );
+    }
+    Ok(exit)
+}

@@ -1,0 +1,70 @@
+//! The action that changes the network policy of the cluster.
+
+use std::fmt;
+
+use model::HostName;
+use model::diagnostic::few;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use transport::Command;
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+use crate::policy::{Effect, Group, Obstacle};
+
+/// Changes the network policy of the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SetPolicy {
+    /// The groups that are created or get other rules, in order.
+    pub written: Vec<Group>,
+    /// The groups that are removed.
+    pub removed: Vec<Group>,
+    /// The unified diff of the rules, followed by the first `effects` as text.
+    pub diff: String,
+    /// The connections that close and open.
+    pub effects: Vec<Effect>,
+    /// What prevents the change; the check `policy` reports it.
+    #[serde(skip)]
+    pub obstacles: Payload<[Obstacle]>,
+    /// The script that makes the change.
+    #[serde(skip)]
+    pub script: Payload<str>,
+}
+
+impl fmt::Display for SetPolicy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = [("set the rules of", &self.written), ("remove", &self.removed)];
+        let parts = parts.into_iter().filter(|(_, groups)| !groups.is_empty());
+        f.write_str(
+            &parts.map(|(verb, groups)| format!("{verb} {}", few(groups))).collect::<Vec<_>>().join("; "),
+        )
+    }
+}
+
+impl ActionKind for SetPolicy {
+    fn sign(&self) -> Sign {
+        if self.written.is_empty() { Sign::Remove } else { Sign::Add }
+    }
+
+    fn diff(&self) -> Option<&str> {
+        Some(&self.diff)
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        // The rules can be longer than an argument may be.
+        let command = Command::new("sh").stdin(self.script.get()?);
+        Ok(Remote::Run(Invocation::new("change the network policy", command)))
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new("Set the network policy".to_owned(), self.script.get()?.trim_end().to_owned()))
+    }
+
+    /// The policy is stored in a service, not on the host.
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        self.script.get()?;
+        Ok(())
+    }
+}

@@ -1,0 +1,47 @@
+//! Plans the change of the network policy, on the host that applies it.
+
+use super::{Action, Payload, SetPolicy, Step};
+use crate::desired::DesiredHost;
+use crate::facts::Facts;
+use crate::policy::{Effect, Stored};
+
+/// The number of effects that a plan shows as text.
+const SHOWN: usize = 200;
+
+/// The step that brings the stored policy to the desired one, if they differ.
+pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
+    let desired = desired.policy.as_ref()?;
+    let (whole, nothing) = (desired.change(facts.earlier_groups()), Stored::default());
+    let (change, stored, reason) = match facts.stored_policy() {
+        Ok(stored) => (whole.without(stored), stored, "the cluster has another policy".to_owned()),
+        Err(cause) => {
+            (whole, &nothing, format!("the policy cannot be read yet, and is taken as empty: {cause}"))
+        }
+    };
+    if change.is_empty() {
+        return None;
+    }
+    let effects = change.effects(&stored.policy, &desired.site);
+    let action = SetPolicy {
+        written: change.written.iter().map(|(group, _)| group.clone()).collect(),
+        diff: change.diff(stored) + &described(&effects),
+        effects,
+        obstacles: Payload::new(change.obstacles(stored)),
+        script: Payload::new(desired.program.write(&change.written, &change.removed)),
+        removed: change.removed,
+    };
+    Some(Step::new(Action::SetPolicy(action), reason))
+}
+
+fn described(effects: &[Effect]) -> String {
+    if effects.is_empty() {
+        return "connections: none opens or closes for a task in one group\n".to_owned();
+    }
+    let mut text = "connections:\n".to_owned();
+    text.extend(effects.iter().take(SHOWN).map(|effect| format!("  {effect}\n")));
+    text.extend(
+        (effects.len() > SHOWN)
+            .then(|| format!("  and {} more, which `--json` lists\n", effects.len() - SHOWN)),
+    );
+    text
+}

@@ -1,0 +1,299 @@
+//! Decides what happens to the first packet of a connection. Later packets pass in both directions.
+//!
+//! The sources are `fiptgenerator.py` of Felix 1.4, `calico_mesos.py` of calico-mesos 0.1.5 and `driver_plugin.py` of
+//! libnetwork-plugin 0.8.0:
+//!
+//! - The outbound rules of the sender and the inbound rules of the receiver must both allow it (`filter_forward_chain`).
+//! - The profiles of a task form one list. Its first rule that matches decides, and without one the packet is dropped
+//!   (`_build_to_or_from_chain`).
+//! - Felix has no chain for the packets of the host itself, so a host reaches its own tasks.
+//! - Requests of DNS and DHCP reach the task's own host before any rule (`filter_input_chain`).
+//! - The first profile of a task in the Mesos containerizer allows everything to its own host (`_isolate`). A container of Docker
+//!   has only the profile of its network (`create_endpoint`).
+
+use std::borrow::Cow;
+use std::fmt;
+
+use ipnet::Ipv4Net;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::group::{Group, Kind, Tag};
+use super::party::Party;
+use super::profile::{Direction, Policy, Profile};
+use super::rule::{Action, Ports, Protocol, Rule, Side};
+
+const DNS: u16 = 53;
+const DHCP_SERVER: u16 = 67;
+const DHCP_CLIENT: u16 = 68;
+const ECHO_REQUEST: u8 = 8;
+
+/// What a packet is sent to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Service {
+    /// A TCP port.
+    Tcp(u16),
+    /// A UDP port.
+    Udp(u16),
+    /// An echo request of ICMP.
+    Ping,
+    /// A protocol that no rule can name.
+    Other,
+}
+
+impl fmt::Display for Service {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(port) => write!(f, "tcp/{port}"),
+            Self::Udp(port) => write!(f, "udp/{port}"),
+            Self::Ping => f.write_str("ping"),
+            Self::Other => f.write_str("other protocols"),
+        }
+    }
+}
+
+/// The first packet of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Packet {
+    /// What it is sent to.
+    pub service: Service,
+    /// The ports of which it comes from one.
+    pub source_ports: Ports,
+}
+
+/// A packet from any port.
+impl From<Service> for Packet {
+    fn from(service: Service) -> Self {
+        Self { service, source_ports: Ports::ALL }
+    }
+}
+
+/// Whether a connection is possible.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Verdict {
+    /// Its packets are dropped.
+    Denied,
+    /// That depends on what is not known: the address or the host of a task, or the source port.
+    Depends,
+    /// Its packets pass.
+    Allowed,
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Denied => "denied",
+            Self::Depends => "depends",
+            Self::Allowed => "allowed",
+        })
+    }
+}
+
+/// What decides in one direction.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Cause {
+    /// A rule.
+    Rule {
+        /// The group that has it.
+        group: Group,
+        /// Its position in the group's rules of that direction.
+        index: usize,
+    },
+    /// No rule of the task's groups matches.
+    NoRule,
+    /// The connection is between a task and its own host, and no rule applies to it.
+    OwnHost,
+    /// This end is not a task.
+    NoTask,
+}
+
+/// The verdict of one direction.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ruling {
+    /// The verdict.
+    pub verdict: Verdict,
+    /// Its cause.
+    pub cause: Cause,
+}
+
+/// The verdicts of both ends of a connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Decision {
+    /// That of the sender.
+    pub outbound: Ruling,
+    /// That of the receiver.
+    pub inbound: Ruling,
+}
+
+impl Decision {
+    /// The verdict of both ends together.
+    pub fn verdict(&self) -> Verdict {
+        self.outbound.verdict.min(self.inbound.verdict)
+    }
+}
+
+impl Policy {
+    /// Decides whether `from` can open a connection to `to` with this packet.
+    pub fn decide(&self, from: &Party, to: &Party, packet: Packet) -> Decision {
+        Path::new(&End::new(self, from), &End::new(self, to)).decide(packet)
+    }
+}
+
+/// Whether a condition holds. The least of several is that of all together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Holds {
+    Never,
+    Sometimes,
+    Always,
+}
+
+impl Holds {
+    fn new(always: bool, sometimes: bool) -> Self {
+        match (always, sometimes) {
+            (true, _) => Self::Always,
+            (false, true) => Self::Sometimes,
+            (false, false) => Self::Never,
+        }
+    }
+}
+
+/// A party with the profiles of its groups.
+pub(super) struct End<'a> {
+    party: &'a Party,
+    profiles: Vec<(&'a Group, Cow<'a, Profile>)>,
+}
+
+impl<'a> End<'a> {
+    pub(super) fn new(policy: &'a Policy, party: &'a Party) -> Self {
+        Self { party, profiles: party.groups.iter().map(|group| (group, policy.profile(group))).collect() }
+    }
+
+    fn has(&self, tag: &Tag) -> Holds {
+        let is_given = self.profiles.iter().any(|(_, profile)| profile.tags.contains(tag));
+        let named = tag.host().filter(|_| self.party.kind == Some(Kind::Netgroup));
+        match &self.party.host {
+            Some(host) => Holds::new(is_given || named == Some(host.as_str()), false),
+            None => Holds::new(is_given, named.is_some()),
+        }
+    }
+
+    /// Whether it meets the conditions on its tag and its address.
+    fn meets(&self, side: &Side, address: Ipv4Net) -> Holds {
+        let is_in = |cidr: Ipv4Net| Holds::new(cidr.contains(&address), address.contains(&cidr));
+        let of_tag = side.tag.as_ref().map_or(Holds::Always, |tag| self.has(tag));
+        of_tag.min(side.ipv4().map_or(Holds::Always, is_in))
+    }
+}
+
+/// A rule that can match packets between two parties.
+struct Candidate<'a> {
+    group: &'a Group,
+    index: usize,
+    rule: &'a Rule,
+    of_parties: Holds,
+}
+
+impl Candidate<'_> {
+    fn matches(&self, packet: Packet) -> Holds {
+        let Rule { protocol, icmp_type, icmp_code, from, to, .. } = self.rule;
+        let is_among = |ports: Ports, side: &Side| {
+            let ranges = side.matched_ports();
+            Holds::new(ports.is_within(ranges), ranges.iter().any(|range| range.overlaps(ports)))
+        };
+        let of_packet = match (protocol, packet.service) {
+            (None, _) => Holds::Always,
+            (Some(Protocol::Tcp), Service::Tcp(port)) | (Some(Protocol::Udp), Service::Udp(port)) => {
+                is_among(Ports::one(port), to).min(is_among(packet.source_ports, from))
+            }
+            (Some(Protocol::Icmp), Service::Ping) => Holds::new(
+                matches!((icmp_type, icmp_code), (None | Some(ECHO_REQUEST), None | Some(0))),
+                false,
+            ),
+            _ => Holds::Never,
+        };
+        of_packet.min(self.of_parties)
+    }
+
+    fn ruling(&self) -> Ruling {
+        let verdict = match self.rule.action {
+            Action::Allow => Verdict::Allowed,
+            Action::Deny => Verdict::Denied,
+        };
+        Ruling { verdict, cause: Cause::Rule { group: self.group.clone(), index: self.index } }
+    }
+}
+
+/// The rules on the way from one party to another. They are selected once for all packets.
+pub(super) struct Path<'a> {
+    from: &'a Party,
+    to: &'a Party,
+    outbound: Vec<Candidate<'a>>,
+    inbound: Vec<Candidate<'a>>,
+}
+
+impl<'a> Path<'a> {
+    pub(super) fn new(from: &'a End<'_>, to: &'a End<'_>) -> Self {
+        let candidates = |end: &'a End<'a>, direction| {
+            let mut found = Vec::new();
+            for (group, profile) in &end.profiles {
+                for (index, rule) in profile.rules(direction).iter().enumerate() {
+                    let of_parties =
+                        from.meets(&rule.from, from.party.source).min(to.meets(&rule.to, to.party.address));
+                    if of_parties != Holds::Never {
+                        found.push(Candidate { group, index, rule, of_parties });
+                    }
+                }
+            }
+            found
+        };
+        let (outbound, inbound) = (candidates(from, Direction::Outbound), candidates(to, Direction::Inbound));
+        Self { from: from.party, to: to.party, outbound, inbound }
+    }
+
+    /// The rules that can match a packet.
+    pub(super) fn rules(&self) -> impl Iterator<Item = &'a Rule> {
+        self.outbound.iter().chain(&self.inbound).map(|candidate| candidate.rule)
+    }
+
+    /// The rules that can match this packet.
+    pub(super) fn rules_for(&self, packet: Packet) -> impl Iterator<Item = &'a Rule> {
+        let all = self.outbound.iter().chain(&self.inbound);
+        all.filter(move |candidate| candidate.matches(packet) != Holds::Never).map(|candidate| candidate.rule)
+    }
+
+    pub(super) fn decide(&self, packet: Packet) -> Decision {
+        let Self { from, to, .. } = self;
+        let allowed = |cause| Ruling { verdict: Verdict::Allowed, cause };
+        let outbound = match from.kind {
+            None => allowed(Cause::NoTask),
+            Some(kind) if to.is_host_of(from) && (kind == Kind::Netgroup || is_dns_or_dhcp(packet)) => {
+                allowed(Cause::OwnHost)
+            }
+            Some(_) => first_match(&self.outbound, packet),
+        };
+        let inbound = match to.kind {
+            None => allowed(Cause::NoTask),
+            Some(_) if from.is_host_of(to) => allowed(Cause::OwnHost),
+            Some(_) => first_match(&self.inbound, packet),
+        };
+        Decision { outbound, inbound }
+    }
+}
+
+fn is_dns_or_dhcp(Packet { service, source_ports }: Packet) -> bool {
+    service == Service::Udp(DNS)
+        || service == Service::Udp(DHCP_SERVER) && source_ports == Ports::one(DHCP_CLIENT)
+}
+
+/// The ruling of the first rule that surely matches, unless one before it may match and says otherwise.
+fn first_match(candidates: &[Candidate<'_>], packet: Packet) -> Ruling {
+    let (before, ruling) =
+        match candidates.iter().position(|candidate| candidate.matches(packet) == Holds::Always) {
+            Some(index) => (&candidates[..index], candidates[index].ruling()),
+            None => (candidates, Ruling { verdict: Verdict::Denied, cause: Cause::NoRule }),
+        };
+    let possible = before.iter().filter(|candidate| candidate.matches(packet) == Holds::Sometimes);
+    let contrary = possible.map(Candidate::ruling).find(|other| other.verdict != ruling.verdict);
+    contrary.map_or(ruling, |other| Ruling { verdict: Verdict::Depends, ..other })
+}

@@ -1,0 +1,118 @@
+//! The policy of an inventory, with the places of its rules.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::decide::{Cause, Decision, Ruling, Verdict};
+use super::group::{Group, Kind, Tag};
+use super::party::{Party, Site};
+use super::profile::{Direction, Policy};
+use super::rule::Rule;
+use model::HostName;
+use model::diagnostic::{Place, Spanned, commas};
+
+/// The policy of an inventory.
+#[derive(Debug, Clone, Default)]
+pub struct Declared {
+    /// The profiles of the groups that have a table.
+    pub policy: Policy,
+    /// The addresses of the cluster.
+    pub site: Site,
+    /// The lists as they are written. A direction that is left out has none.
+    pub lists: BTreeMap<(Group, Direction), DeclaredList>,
+    /// The kinds of groups that the cluster's containerizers have.
+    pub kinds: BTreeSet<Kind>,
+    /// The tags of the profiles that the inventory creates without a table.
+    pub other_profiles: BTreeSet<Tag>,
+    /// The host that applies the policy for the whole cluster.
+    pub host: Option<HostName>,
+}
+
+/// The rules of one direction of a group, as they are written.
+#[derive(Debug, Clone)]
+pub struct DeclaredList {
+    /// The place of the list.
+    pub place: Place,
+    /// The text of each rule with the rules that it stands for: `hosts` makes one for each block of addresses.
+    pub rules: Vec<(Spanned<String>, Vec<Rule>)>,
+}
+
+/// Why one end of a connection allows or denies it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Reason {
+    /// `outbound` for the sender, `inbound` for the receiver.
+    pub direction: Direction,
+    /// The verdict of this end.
+    pub verdict: Verdict,
+    /// The deciding rule; none if no rule matches or applies.
+    pub rule: Option<String>,
+    /// The line of the inventory with that rule, or with the list in which none matches; none for a default.
+    pub line: Option<usize>,
+    /// All of this in a sentence.
+    pub text: String,
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl Declared {
+    /// The list of a group, unless it has the default.
+    pub fn list(&self, group: &Group, direction: Direction) -> Option<&DeclaredList> {
+        self.lists.get(&(group.clone(), direction))
+    }
+
+    /// The text in the inventory of the rule that has decided, if it has one.
+    pub fn written(&self, direction: Direction, cause: &Cause) -> Option<&Spanned<String>> {
+        let Cause::Rule { group, index } = cause else { return None };
+        let written = self.list(group, direction)?.rules.iter();
+        written.flat_map(|(text, rules)| rules.iter().map(move |_| text)).nth(*index)
+    }
+
+    /// The reasons for a decision: those of the ends whose verdict is that of the whole.
+    pub fn reasons(&self, from: &Party, to: &Party, decision: &Decision) -> Vec<Reason> {
+        let ends =
+            [(from, Direction::Outbound, &decision.outbound), (to, Direction::Inbound, &decision.inbound)];
+        let deciding = ends.into_iter().filter(|(.., ruling)| ruling.verdict == decision.verdict());
+        deciding.filter_map(|(party, direction, ruling)| self.reason(party, direction, ruling)).collect()
+    }
+
+    fn reason(&self, party: &Party, direction: Direction, ruling: &Ruling) -> Option<Reason> {
+        let (rule, place, mut text) = match &ruling.cause {
+            Cause::NoTask => return None,
+            Cause::OwnHost => {
+                (None, None, "no rule applies to this connection between a task and its own host".to_owned())
+            }
+            Cause::NoRule if party.groups.is_empty() => {
+                (None, None, format!("a task in no group has no {direction} rule"))
+            }
+            Cause::NoRule => {
+                let list = party.groups.iter().find_map(|group| self.list(group, direction));
+                (
+                    None,
+                    list.map(|list| &list.place),
+                    format!("no {direction} rule of {} matches", commas(&party.groups)),
+                )
+            }
+            Cause::Rule { group, index } => {
+                let (rule, place, origin) = match self.written(direction, &ruling.cause) {
+                    Some(written) => (written.value.clone(), Some(&written.place), "rule"),
+                    None => (
+                        self.policy.profile(group).rules(direction).get(*index)?.to_string(),
+                        None,
+                        "default",
+                    ),
+                };
+                let text = format!("{direction} {origin} of {group}: `{rule}`");
+                (Some(rule), place, text)
+            }
+        };
+        text.extend(place.map(|place| format!(" ({}:{})", place.source().name(), place.line())));
+        Some(Reason { direction, verdict: ruling.verdict, rule, line: place.map(Place::line), text })
+    }
+}

@@ -1,0 +1,246 @@
+//! Groups of tasks, and the tags by which rules recognise their members.
+
+use std::fmt;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The net-group that is open to everyone by default. Its profile has the same name.
+const PUBLIC: &str = "public";
+
+/// What calico-mesos puts before the name of any other net-group to name its profile.
+const NETGROUP_PREFIX: &str = "ng_";
+
+/// What calico-mesos puts before the name of a host to name the profile that all tasks on it have.
+const HOST_PREFIX: &str = "default_";
+
+/// The words that have another meaning after `docker run --net`.
+const RESERVED: [&str; 5] = ["bridge", "container", "default", "host", "none"];
+
+const LONGEST_NAME: usize = 128;
+
+/// The kind of a group. Each containerizer has its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Kind {
+    /// A net-group of the Mesos containerizer. A task can be in several.
+    Netgroup,
+    /// A network of Docker.
+    Network,
+}
+
+impl Kind {
+    /// Both kinds.
+    pub const ALL: [Self; 2] = [Self::Netgroup, Self::Network];
+
+    /// Its keyword in rules.
+    pub fn keyword(self) -> &'static str {
+        match self {
+            Self::Netgroup => "netgroup",
+            Self::Network => "network",
+        }
+    }
+
+    pub(super) fn of_keyword(word: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.keyword().eq_ignore_ascii_case(word))
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.keyword())
+    }
+}
+
+/// A name that a group or a tag cannot have.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("a {what} cannot have the name `{name}`")]
+pub struct NameError {
+    what: &'static str,
+    name: String,
+    /// The remedy.
+    pub help: String,
+}
+
+/// Checks a name against `VALID_ID_RE` of Felix, which ignores a whole profile with another one.
+fn check_name(what: &'static str, name: &str) -> Result<(), NameError> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_.-".contains(c);
+    if (1..=LONGEST_NAME).contains(&name.len()) && name.chars().all(is_allowed) {
+        return Ok(());
+    }
+    let help = format!("write 1 to {LONGEST_NAME} letters of ASCII, digits, `_` and `-`");
+    Err(NameError { what, name: name.to_owned(), help })
+}
+
+/// A net-group or a network, written as in rules: `netgroup web`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(try_from = "String", into = "String")]
+pub struct Group {
+    kind: Kind,
+    name: Arc<str>,
+}
+
+impl Group {
+    /// The group of this kind and name.
+    ///
+    /// # Errors
+    /// Tasks cannot use a group with this name.
+    pub fn new(kind: Kind, name: &str) -> Result<Self, NameError> {
+        check_name(kind.keyword(), name)?;
+        let help = match kind {
+            Kind::Network if RESERVED.contains(&name) => {
+                "choose another name: this one selects a built-in mode of networking"
+            }
+            // Mesos looks the address up by a path with dots (src/docker/docker.cpp of 0.28).
+            Kind::Network if name.contains('.') => {
+                "write `-` or `_` for the dot: the agent would not find the addresses of its tasks"
+            }
+            Kind::Network if name.starts_with(['_', '-']) => "begin the name with a letter or a digit",
+            _ => return Ok(Self { kind, name: name.into() }),
+        };
+        Err(NameError { what: kind.keyword(), name: name.to_owned(), help: help.to_owned() })
+    }
+
+    /// The net-group `public`.
+    pub fn public() -> Self {
+        Self { kind: Kind::Netgroup, name: PUBLIC.into() }
+    }
+
+    /// Whether it is the net-group `public`.
+    pub fn is_public(&self) -> bool {
+        self.kind == Kind::Netgroup && self.name() == PUBLIC
+    }
+
+    /// Its kind.
+    pub fn kind(&self) -> Kind {
+        self.kind
+    }
+
+    /// Its name.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Its name, with the kind in front if one of the `others` has the same.
+    pub fn label<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> String {
+        match others.into_iter().any(|other| other.name == self.name && other.kind != self.kind) {
+            true => format!("{}:{}", self.kind, self.name),
+            false => self.name().to_owned(),
+        }
+    }
+
+    /// The header of its table in an inventory.
+    pub fn header(&self) -> String {
+        let quote = if self.name.contains('.') { "\"" } else { "" };
+        format!("[{}s.{quote}{}{quote}]", self.kind, self.name)
+    }
+
+    /// The name of a net-group's profile, which is also its tag. A network has its id for both, which only the cluster knows.
+    pub(super) fn profile_name(&self) -> Option<String> {
+        let prefix = if self.is_public() { "" } else { NETGROUP_PREFIX };
+        (self.kind == Kind::Netgroup).then(|| format!("{prefix}{}", self.name))
+    }
+
+    /// The net-group that has the profile of this name.
+    pub(super) fn of_profile(profile: &str) -> Option<Self> {
+        let group =
+            Self::new(Kind::Netgroup, profile.strip_prefix(NETGROUP_PREFIX).unwrap_or(profile)).ok()?;
+        (group.profile_name()? == profile).then_some(group)
+    }
+}
+
+impl fmt::Display for Group {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.kind, self.name)
+    }
+}
+
+impl From<Group> for String {
+    fn from(group: Group) -> Self {
+        group.to_string()
+    }
+}
+
+impl TryFrom<String> for Group {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let group =
+            text.split_once(' ').and_then(|(kind, name)| Self::new(Kind::of_keyword(kind)?, name).ok());
+        group.ok_or_else(|| format!("`{text}` is neither a netgroup nor a network"))
+    }
+}
+
+/// A mark that a profile gives its tasks.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum Tag {
+    /// The tag of a group's members.
+    Group(Group),
+    /// Any other tag.
+    Plain(Arc<str>),
+}
+
+impl Tag {
+    /// The tag with this name; `ng_web` is that of the net-group `web`.
+    ///
+    /// # Errors
+    /// A tag cannot have this name.
+    pub fn new(name: &str) -> Result<Self, NameError> {
+        match Group::of_profile(name) {
+            Some(group) => Ok(Self::Group(group)),
+            None => check_name("tag", name).map(|()| Self::Plain(name.into())),
+        }
+    }
+
+    /// The group whose tag it is.
+    pub fn group(&self) -> Option<&Group> {
+        match self {
+            Self::Group(group) => Some(group),
+            Self::Plain(_) => None,
+        }
+    }
+
+    /// Its name in Calico. That of a network is its id, which only the cluster knows.
+    pub(crate) fn name(&self) -> Option<String> {
+        match self {
+            Self::Group(group) => group.profile_name(),
+            Self::Plain(name) => Some(name.to_string()),
+        }
+    }
+
+    /// The name of the host, if it is the tag that all tasks of the Mesos containerizer on one host have.
+    pub(super) fn host(&self) -> Option<&str> {
+        match self {
+            Self::Group(_) => None,
+            Self::Plain(name) => name.strip_prefix(HOST_PREFIX),
+        }
+    }
+}
+
+impl fmt::Display for Tag {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Group(group) => group.fmt(f),
+            Self::Plain(name) => write!(f, "tag {name}"),
+        }
+    }
+}
+
+impl From<Tag> for String {
+    fn from(tag: Tag) -> Self {
+        tag.to_string()
+    }
+}
+
+impl TryFrom<String> for Tag {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        match text.strip_prefix("tag ") {
+            Some(name) => Self::new(name).map_err(|error| error.to_string()),
+            None => Group::try_from(text).map(Self::Group),
+        }
+    }
+}

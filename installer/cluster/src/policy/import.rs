@@ -1,0 +1,68 @@
+//! Writes the policy of a running cluster as tables of an inventory.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::group::{Group, Kind, Tag};
+use super::profile::{Direction, Profile};
+use super::stored::{Stored, tag_name};
+
+/// The tables with which a plan changes nothing, for a cluster that has these `kinds` of groups. Comments name what is left out.
+pub fn import(stored: &Stored, kinds: &BTreeSet<Kind>) -> String {
+    let mut left_out: Vec<String> = stored
+        .others
+        .iter()
+        .map(|name| format!("the profile {name}, which belongs to no group that tasks can use"))
+        .collect();
+    let mut declared = BTreeMap::new();
+    for (group, profile) in &stored.policy.profiles {
+        if let Some(part) = stored.foreign.get(group).and_then(|parts| parts.first()) {
+            left_out.push(format!("the {group}, since a table cannot express this: {part}"));
+        } else if !profile.tags.contains(&Tag::Group(group.clone())) {
+            left_out.push(format!("the {group}, whose profile lacks its own tag"));
+        } else if !kinds.contains(&group.kind()) {
+            left_out.push(format!("the {group}, whose containerizer the cluster lacks"));
+        } else {
+            declared.insert(group, profile);
+        }
+    }
+    let comments =
+        left_out.iter().map(|what| format!("# Left out: {}\n", what.replace(char::is_control, " ")));
+    let tables = declared.iter().map(|(group, profile)| table(group, profile, stored, &declared));
+    comments.chain(tables).collect()
+}
+
+fn table(group: &Group, profile: &Profile, stored: &Stored, declared: &BTreeMap<&Group, &Profile>) -> String {
+    let stored_name = |tag: &Tag| {
+        let network = stored.networks.iter().find(|(_, network)| Some(*network) == tag.group());
+        network.map_or_else(|| tag_name(tag), |(id, _)| id.clone())
+    };
+    // `netgroup` and `network` are mistakes without a table.
+    let nameable = |tag: Tag| match tag.group() {
+        Some(other) if !declared.contains_key(other) => Tag::Plain(stored_name(&tag).into()),
+        _ => tag,
+    };
+    let initial = Profile::initial(group);
+    let mut text = format!("\n{}\n", group.header());
+    for direction in
+        Direction::ALL.into_iter().filter(|direction| profile.rules(*direction) != initial.rules(*direction))
+    {
+        let rules: Vec<String> = profile
+            .rules(direction)
+            .iter()
+            .map(|rule| rule.clone().with_tags(nameable).to_string())
+            .collect();
+        text += &format!("{direction} = {}\n", list(&rules));
+    }
+    let tags: Vec<String> = profile.tags.difference(&initial.tags).map(stored_name).collect();
+    text.extend((!tags.is_empty()).then(|| format!("tags = {}\n", list(&tags))));
+    text
+}
+
+/// A list in TOML. Rules and tags have no character that needs an escape.
+fn list(items: &[String]) -> String {
+    match items {
+        [] => "[]".to_owned(),
+        [item] => format!("[\"{item}\"]"),
+        _ => format!("[\n    \"{}\",\n]", items.join("\",\n    \"")),
+    }
+}

@@ -1,0 +1,45 @@
+//! Network policy: rules, and the connections that they allow. Pure.
+//!
+//! A [`Policy`] gives each [`Group`] of tasks a [`Profile`] of [`Rule`]s. [`Policy::decide`] says what happens to a packet between
+//! two [`Party`]s. The [`Matrix`], the effects of a [`Change`] and the expectations of `verify` all come from it.
+//!
+//! [`Declared`] is the policy of an inventory. [`Stored`] is that of a running cluster, which a [`Program`] on one host reads and
+//! writes.
+
+mod change;
+mod decide;
+mod declared;
+mod group;
+mod import;
+mod matrix;
+mod party;
+mod profile;
+mod program;
+mod question;
+mod rule;
+mod stored;
+mod syntax;
+mod traffic;
+mod warnings;
+
+pub use change::{Change, DesiredPolicy, Effect, Obstacle};
+pub use decide::{Cause, Decision, Packet, Ruling, Service, Verdict};
+pub use declared::{Declared, DeclaredList, Reason};
+pub use group::{Group, Kind, NameError, Tag};
+pub use import::import;
+pub use matrix::{Matrix, Reach};
+pub use party::{Party, Site, SiteHost};
+pub use profile::{Direction, Policy, Profile};
+pub use program::Program;
+pub use question::PartyError;
+pub use rule::{Action, Ports, Protocol, Rule, Side};
+pub use stored::Stored;
+pub use syntax::{SyntaxError, WrittenRule};
+pub use traffic::Traffic;
+pub use warnings::warnings;
+
+/// The most groups that an inventory may declare.
+pub const MOST_GROUPS: usize = 1000;
+
+/// The most rules of all groups together, after each `hosts` is replaced by addresses.
+pub const MOST_RULES: usize = 10_000;

@@ -1,0 +1,138 @@
+//! The ends of connections: tasks, hosts and other addresses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+use ipnet::Ipv4Net;
+
+use super::group::{Group, Kind};
+use super::rule::{Rule, Side};
+use model::HostName;
+
+/// The name for all addresses outside of the pool that no rule names.
+const ELSEWHERE: &str = "(elsewhere)";
+
+/// The addresses of a cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Site {
+    /// The pool from which tasks get their addresses.
+    pub pool: Ipv4Net,
+    /// Whether hosts reach the tasks of other hosts through a tunnel, whose ends have addresses of the pool.
+    pub has_tunnel: bool,
+    /// The hosts, by the addresses of their interfaces.
+    pub hosts: BTreeMap<Ipv4Addr, SiteHost>,
+}
+
+/// A host of a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SiteHost {
+    /// Its name.
+    pub name: HostName,
+    /// The port at which executors in net-groups reach its agent, if it can run any.
+    pub agent_port: Option<u16>,
+}
+
+/// One end of a connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Party {
+    /// The kind of a task's groups; `None` for anything that is not a task with an address of its own.
+    pub kind: Option<Kind>,
+    /// A task's groups, in the order in which their rules apply.
+    pub groups: Vec<Group>,
+    /// The host that it is, or that it runs on. A task without one counts as running on another host than its peer.
+    pub(super) host: Option<HostName>,
+    /// The addresses of which it has one.
+    pub(super) address: Ipv4Net,
+    /// The same for the source of its packets to tasks.
+    pub(super) source: Ipv4Net,
+}
+
+impl Party {
+    /// The task on this host.
+    #[must_use]
+    pub fn on(self, host: &HostName) -> Self {
+        Self { host: Some(host.clone()), ..self }
+    }
+
+    /// The task with this address.
+    #[must_use]
+    pub fn at(self, address: Ipv4Addr) -> Self {
+        Self { address: address.into(), source: address.into(), ..self }
+    }
+
+    /// Whether it is a task, and so has rules.
+    pub fn is_task(&self) -> bool {
+        self.kind.is_some()
+    }
+
+    pub(super) fn is_host_of(&self, task: &Self) -> bool {
+        !self.is_task() && self.host.is_some() && self.host == task.host
+    }
+}
+
+impl Site {
+    /// A task in these groups, which are of one kind and in the order of its definition.
+    pub fn task(&self, groups: &[Group]) -> Party {
+        let mut groups = groups.to_vec();
+        // `_isolate` in calico_mesos.py moves `public` to the front.
+        groups.sort_by_key(|group| !group.is_public());
+        let kind = groups.first().map_or(Kind::Netgroup, Group::kind);
+        Party { kind: Some(kind), groups, host: None, address: self.pool, source: self.pool }
+    }
+
+    /// A host or any other machine with one of these addresses.
+    pub fn machine(&self, address: Ipv4Net) -> Party {
+        let host =
+            self.hosts.get(&address.addr()).filter(|_| address.prefix_len() == address.max_prefix_len());
+        let source = if host.is_some() && self.has_tunnel { self.pool } else { address };
+        Party { kind: None, groups: Vec::new(), host: host.map(|host| host.name.clone()), address, source }
+    }
+
+    /// A task of each group, with its name.
+    pub(super) fn tasks(&self, groups: &BTreeSet<&Group>) -> Vec<(String, Party)> {
+        let task =
+            |group: &Group| (group.label(groups.iter().copied()), self.task(std::slice::from_ref(group)));
+        groups.iter().copied().map(task).collect()
+    }
+
+    /// The machines that these rules tell apart, with their names: one for each CIDR outside of the pool, and last one for all others.
+    pub(super) fn machines<'a>(&self, rules: impl Iterator<Item = &'a Rule>) -> Vec<(String, Party)> {
+        let everything = Ipv4Net::default();
+        let mut cidrs: BTreeSet<Ipv4Net> = rules.flat_map(Rule::sides).filter_map(Side::ipv4).collect();
+        cidrs.insert(self.pool);
+        cidrs.remove(&everything);
+        let outside = cidrs.iter().chain([&everything]).filter(|cidr| !self.pool.contains(*cidr));
+        let machine =
+            |cidr: &Ipv4Net| Some((self.name_of(*cidr), self.machine(own_address(*cidr, &cidrs)?.into())));
+        outside.filter_map(machine).collect()
+    }
+
+    /// The names of the hosts in a CIDR if it has no other addresses, or else the CIDR itself.
+    fn name_of(&self, cidr: Ipv4Net) -> String {
+        if cidr.prefix_len() == 0 {
+            return ELSEWHERE.to_owned();
+        }
+        let hosts: Vec<&HostName> =
+            self.hosts.range(cidr.network()..=cidr.broadcast()).map(|(_, host)| &host.name).collect();
+        let has_only_hosts = hosts.len() == 1 << (cidr.max_prefix_len() - cidr.prefix_len());
+        match hosts.as_slice() {
+            [one] if has_only_hosts => one.to_string(),
+            [one, other] if has_only_hosts => format!("{one},{other}"),
+            [first, .., last] if has_only_hosts => format!("{first}…{last}"),
+            _ => cidr.to_string(),
+        }
+    }
+}
+
+/// The first address of a CIDR that is in none of the narrower ones among `all`.
+fn own_address(cidr: Ipv4Net, all: &BTreeSet<Ipv4Net>) -> Option<Ipv4Addr> {
+    let mut address = cidr.network();
+    for narrower in
+        all.range(cidr..).skip_while(|other| **other == cidr).take_while(|other| cidr.contains(*other))
+    {
+        if narrower.contains(&address) {
+            address = narrower.broadcast().to_bits().checked_add(1)?.into();
+        }
+    }
+    cidr.contains(&address).then_some(address)
+}

@@ -1,0 +1,111 @@
+//! The names of parties in questions to a policy: `web`, `web,db`, `network:web`, `web@agent-1`, `agent-1`, `10.9.0.7`.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
+use ipnet::IpNet;
+
+use super::declared::Declared;
+use super::group::{Group, Kind};
+use super::party::Party;
+use super::syntax::cidr;
+use model::HostName;
+use model::diagnostic::{alternatives, suggestion};
+
+/// A text names no party, or several.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{message}\n{help}")]
+pub struct PartyError {
+    message: String,
+    help: String,
+}
+
+fn error(message: String, help: impl Into<String>) -> PartyError {
+    PartyError { message, help: help.into() }
+}
+
+impl Declared {
+    /// The party that a text names.
+    ///
+    /// # Errors
+    /// The text names nothing in the inventory, or is ambiguous.
+    pub fn party(&self, text: &str) -> Result<Party, PartyError> {
+        let mut parts = text.split('@').map(str::trim);
+        let names = parts.next().unwrap_or_default();
+        let party = match cidr(names) {
+            Some(IpNet::V6(_)) => {
+                return Err(error(format!("`{names}` is IPv6"), "tasks have IPv4 addresses only"));
+            }
+            Some(IpNet::V4(address)) if self.site.pool.contains(&address) => {
+                let help = format!("name the group of the task, too: `GROUP@{}`", address.addr());
+                return Err(error(format!("`{names}` is in the pool of tasks"), help));
+            }
+            Some(IpNet::V4(address)) => self.site.machine(address),
+            None if names.contains(',') => self.in_several(names)?,
+            None => self.named(names)?,
+        };
+        parts.try_fold(party, |party, place| self.placed(party, place))
+    }
+
+    fn known_groups(&self) -> BTreeSet<Group> {
+        let public = self.kinds.contains(&Kind::Netgroup).then(Group::public);
+        self.policy.groups().into_iter().cloned().chain(public).collect()
+    }
+
+    fn host_names(&self) -> impl Iterator<Item = &HostName> {
+        self.site.hosts.values().map(|host| &host.name)
+    }
+
+    /// A task in one group, or a host. The kind may stand before the name.
+    fn named(&self, text: &str) -> Result<Party, PartyError> {
+        let (prefix, name) = text.split_once(':').map_or((None, text), |(prefix, name)| (Some(prefix), name));
+        let groups = self.known_groups();
+        let tasks = groups.iter().filter(|group| group.name() == name);
+        let tasks = tasks.map(|group| (group.kind().keyword(), self.site.task(std::slice::from_ref(group))));
+        let hosts = self.site.hosts.iter().filter(|(_, host)| host.name.as_str() == name);
+        let mut found: Vec<_> =
+            tasks.chain(hosts.map(|(address, _)| ("host", self.site.machine((*address).into())))).collect();
+        found.retain(|(kind, _)| prefix.is_none_or(|prefix| prefix.eq_ignore_ascii_case(kind)));
+        match found.as_slice() {
+            [(_, party)] => Ok(party.clone()),
+            [] => {
+                let known = groups.iter().map(Group::name).chain(self.host_names().map(HostName::as_str));
+                Err(error(
+                    format!("the inventory has no group or host `{text}`"),
+                    suggestion(name, "groups and hosts", known),
+                ))
+            }
+            several => {
+                let choices = alternatives(several.iter().map(|(kind, _)| format!("{kind}:{name}")));
+                Err(error(format!("`{name}` is ambiguous"), format!("write {choices}")))
+            }
+        }
+    }
+
+    fn in_several(&self, names: &str) -> Result<Party, PartyError> {
+        let mut groups = Vec::new();
+        for name in names.split(',').map(str::trim) {
+            let party = self.named(name)?;
+            if party.kind != Some(Kind::Netgroup) {
+                let help = "a list stands for one task in several netgroups; ask about the others one by one";
+                return Err(error(format!("`{name}` is not a netgroup"), help));
+            }
+            groups.extend(party.groups);
+        }
+        Ok(self.site.task(&groups))
+    }
+
+    /// The task with the address or on the host that stands behind an `@`.
+    fn placed(&self, task: Party, place: &str) -> Result<Party, PartyError> {
+        if !task.is_task() {
+            return Err(error(format!("`@{place}` follows something that is not a group"), "remove it"));
+        }
+        if let Ok(address) = place.parse::<Ipv4Addr>() {
+            return Ok(task.at(address));
+        }
+        let host = self.host_names().find(|name| name.as_str() == place);
+        let help = || suggestion(place, "hosts", self.host_names().map(HostName::as_str));
+        host.map(|host| task.on(host))
+            .ok_or_else(|| error(format!("the inventory has no host `{place}`"), help()))
+    }
+}

@@ -1,0 +1,187 @@
+//! A rule as Felix gets it, and its text.
+
+use std::fmt;
+
+use ipnet::{IpNet, Ipv4Net};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::group::Tag;
+
+/// A rule. It matches a packet that meets all its conditions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Rule {
+    /// What happens to a packet that it matches.
+    pub action: Action,
+    /// The protocol; `None` for any.
+    pub protocol: Option<Protocol>,
+    /// The type of an ICMP message.
+    pub icmp_type: Option<u8>,
+    /// The code of an ICMP message.
+    pub icmp_code: Option<u8>,
+    /// The conditions on the sender.
+    pub from: Side,
+    /// The conditions on the receiver.
+    pub to: Side,
+}
+
+/// What a rule does.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Action {
+    /// Lets the packet pass. Felix does so for a rule without an action, too.
+    #[default]
+    Allow,
+    /// Drops the packet.
+    Deny,
+}
+
+/// The protocols that calicoctl knows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Protocol {
+    /// TCP.
+    Tcp,
+    /// UDP.
+    Udp,
+    /// ICMP.
+    Icmp,
+    /// ICMP for IPv6.
+    Icmpv6,
+}
+
+/// The conditions on the sender or on the receiver.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Side {
+    /// A tag that it must have.
+    pub tag: Option<Tag>,
+    /// A network that must contain its address.
+    pub cidr: Option<IpNet>,
+    /// The ports of which it must use one; empty for any.
+    pub ports: Vec<Ports>,
+}
+
+/// A port, or a range of ports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+pub struct Ports {
+    /// The first port.
+    pub first: u16,
+    /// The last port.
+    pub last: u16,
+}
+
+impl Rule {
+    /// The conditions on the sender and on the receiver.
+    pub fn sides(&self) -> [&Side; 2] {
+        [&self.from, &self.to]
+    }
+
+    /// The tags that it names.
+    pub fn tags(&self) -> impl Iterator<Item = &Tag> {
+        self.from.tag.iter().chain(&self.to.tag)
+    }
+
+    /// The rule with each tag replaced.
+    #[must_use]
+    pub fn with_tags(mut self, replace: impl Fn(Tag) -> Tag) -> Self {
+        self.from.tag = self.from.tag.map(&replace);
+        self.to.tag = self.to.tag.map(&replace);
+        self
+    }
+}
+
+impl Protocol {
+    pub(super) const ALL: [Self; 4] = [Self::Tcp, Self::Udp, Self::Icmp, Self::Icmpv6];
+
+    pub(super) fn keyword(self) -> &'static str {
+        match self {
+            Self::Tcp => "tcp",
+            Self::Udp => "udp",
+            Self::Icmp => "icmp",
+            Self::Icmpv6 => "icmpv6",
+        }
+    }
+
+    /// Whether its packets have ports.
+    pub fn has_ports(self) -> bool {
+        matches!(self, Self::Tcp | Self::Udp)
+    }
+}
+
+impl Side {
+    /// The condition on an IPv4 address. Felix leaves out a network of IPv6 there, and applies the rest of the rule
+    /// (`_rule_to_iptables_fragments_inner` in fiptgenerator.py).
+    pub fn ipv4(&self) -> Option<Ipv4Net> {
+        match self.cidr? {
+            IpNet::V4(cidr) => Some(cidr),
+            IpNet::V6(_) => None,
+        }
+    }
+
+    /// The ports that it matches.
+    pub(super) fn matched_ports(&self) -> &[Ports] {
+        if self.ports.is_empty() { &[Ports::ALL] } else { &self.ports }
+    }
+}
+
+impl Ports {
+    /// All ports that a connection can have.
+    pub const ALL: Self = Self { first: 1, last: u16::MAX };
+
+    /// A single port.
+    pub fn one(port: u16) -> Self {
+        Self { first: port, last: port }
+    }
+
+    /// Whether both have a port in common.
+    pub fn overlaps(self, other: Self) -> bool {
+        self.first <= other.last && other.first <= self.last
+    }
+
+    /// Whether each of its ports is in one of the `ranges`.
+    pub(super) fn is_within(self, ranges: &[Self]) -> bool {
+        let mut next = self.first;
+        while let Some(range) = ranges.iter().find(|range| range.overlaps(Self::one(next))) {
+            if range.last >= self.last {
+                return true;
+            }
+            next = range.last + 1;
+        }
+        false
+    }
+
+    /// `80,8000:8080`.
+    pub(super) fn list(ranges: &[Self]) -> String {
+        ranges.iter().map(Self::to_string).collect::<Vec<_>>().join(",")
+    }
+}
+
+impl fmt::Display for Ports {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.first == self.last {
+            true => write!(f, "{}", self.first),
+            false => write!(f, "{}:{}", self.first, self.last),
+        }
+    }
+}
+
+/// The words of the rule, in the order in which calicoctl shows them.
+impl fmt::Display for Rule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let action = match self.action {
+            Action::Allow => "allow",
+            Action::Deny => "deny",
+        };
+        let mut words = vec![action.to_owned()];
+        words.extend(self.protocol.map(|protocol| protocol.keyword().to_owned()));
+        words.extend(self.icmp_type.map(|number| format!("type {number}")));
+        words.extend(self.icmp_code.map(|number| format!("code {number}")));
+        for (keyword, side) in [("from", &self.from), ("to", &self.to)] {
+            words.extend((*side != Side::default()).then(|| keyword.to_owned()));
+            words.extend((!side.ports.is_empty()).then(|| format!("ports {}", Ports::list(&side.ports))));
+            words.extend(side.tag.as_ref().map(Tag::to_string));
+            words.extend(side.cidr.map(|cidr| format!("cidr {cidr}")));
+        }
+        f.write_str(&words.join(" "))
+    }
+}

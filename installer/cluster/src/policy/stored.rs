@@ -1,0 +1,219 @@
+//! The policy of a running cluster, and the JSON in which Calico stores rules (`pycalico/datastore_datatypes.py`).
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::group::{Group, Kind, Tag};
+use super::profile::{Direction, Policy, Profile};
+use super::rule::{Action, Ports, Protocol, Rule, Side};
+use super::syntax::{cidr, port_range};
+use super::{MOST_GROUPS, MOST_RULES};
+use model::diagnostic::beginning;
+
+/// How many times the limits of an inventory a cluster may have. It also has what was made by hand.
+const HEADROOM: usize = 5;
+
+/// The policy of a running cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Stored {
+    /// The profiles of all net-groups and networks, without their `foreign` parts.
+    pub policy: Policy,
+    /// The parts of profiles that an inventory cannot express, such as rules with selectors.
+    pub(super) foreign: BTreeMap<Group, Vec<String>>,
+    /// The networks by their ids.
+    pub(super) networks: BTreeMap<String, Group>,
+    /// The names of networks that cannot be managed, each with the reason.
+    pub(super) unusable: BTreeMap<String, String>,
+    /// The profiles that belong neither to a group nor to a host.
+    pub(super) others: Vec<String>,
+    /// The tasks in each group, if they were asked for.
+    pub(super) tasks: BTreeMap<Group, Vec<String>>,
+}
+
+/// The output of the program.
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Output {
+    Error(String),
+    Policy {
+        profiles: BTreeMap<String, Keys>,
+        networks: BTreeMap<String, String>,
+        unusable: BTreeMap<String, String>,
+    },
+}
+
+/// The values of a profile's keys, and its tasks.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Keys {
+    rules: String,
+    tags: String,
+    tasks: Vec<String>,
+}
+
+#[derive(Deserialize)]
+struct Lists {
+    inbound_rules: Vec<Value>,
+    outbound_rules: Vec<Value>,
+}
+
+impl Stored {
+    /// Parses what the [`Program`](super::Program) prints when it reads.
+    ///
+    /// # Errors
+    /// Why the policy is unknown.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        // Each rule is an object, and so is each profile with its lists.
+        if text.matches('{').count() > HEADROOM * (MOST_RULES + 2 * MOST_GROUPS) {
+            return Err(format!("the cluster has more than {} rules", HEADROOM * MOST_RULES));
+        }
+        let (mut profiles, names, unusable) = match serde_json::from_str(text) {
+            Ok(Output::Policy { profiles, networks, unusable }) => (profiles, networks, unusable),
+            Ok(Output::Error(cause)) => return Err(beginning(cause)),
+            Err(_) => return Err(beginning(format!("the host answers `{}`", text.trim()))),
+        };
+        let network =
+            |(id, name): (&String, &String)| Some((id.clone(), Group::new(Kind::Network, name).ok()?));
+        let mut stored =
+            Self { networks: names.iter().filter_map(network).collect(), unusable, ..Self::default() };
+        // A network exists even if its profile was removed.
+        for id in stored.networks.keys() {
+            profiles.entry(id.clone()).or_default();
+        }
+        for (id, keys) in profiles {
+            match Tag::new(&id).map(|tag| stored.resolve(tag)) {
+                Ok(Tag::Group(group)) => stored.add(group, keys),
+                Ok(tag) if tag.host().is_some() => {}
+                _ => stored.others.push(names.get(&id).cloned().unwrap_or(id)),
+            }
+        }
+        Ok(stored)
+    }
+
+    /// The tag of a network in place of its id; any other tag as it is.
+    pub(super) fn resolve(&self, tag: Tag) -> Tag {
+        let Tag::Plain(id) = &tag else { return tag };
+        self.networks.get(&**id).cloned().map_or(tag, Tag::Group)
+    }
+
+    fn add(&mut self, group: Group, keys: Keys) {
+        let (mut profile, mut foreign) = (Profile::default(), Vec::new());
+        let names = serde_json::from_str::<Vec<String>>(&keys.tags).ok();
+        match names.and_then(|names| names.iter().map(|name| Tag::new(name).ok()).collect()) {
+            Some(tags) => profile.tags = tags,
+            None => foreign.push(beginning(format!("missing or invalid tags {}", keys.tags))),
+        }
+        let lists =
+            serde_json::from_str(&keys.rules).map(|lists: Lists| [lists.inbound_rules, lists.outbound_rules]);
+        foreign.extend(lists.is_err().then(|| beginning(format!("missing or invalid rules {}", keys.rules))));
+        for (direction, values) in Direction::ALL.into_iter().zip(lists.unwrap_or_default()) {
+            for value in values {
+                match StoredRule::deserialize(&value).ok().and_then(StoredRule::into_rule) {
+                    Some(rule) => profile.rules_mut(direction).push(rule),
+                    None => foreign.push(beginning(format!("{direction} {value}"))),
+                }
+            }
+        }
+        self.foreign.extend((!foreign.is_empty()).then(|| (group.clone(), foreign)));
+        self.tasks.extend((!keys.tasks.is_empty()).then(|| (group.clone(), keys.tasks)));
+        let profile = profile.with_tags(|tag| self.resolve(tag));
+        self.policy.profiles.insert(group, profile);
+    }
+}
+
+/// The name of a group's profile for the program, which replaces `network NAME` by the network's id.
+pub(super) fn profile_name(group: &Group) -> String {
+    group.profile_name().unwrap_or_else(|| group.to_string())
+}
+
+/// The same for a tag.
+pub(super) fn tag_name(tag: &Tag) -> String {
+    tag.name().unwrap_or_else(|| tag.to_string())
+}
+
+/// A rule in etcd. calicoctl fails on keys that are null.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct StoredRule {
+    action: Action,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    protocol: Option<Protocol>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    icmp_type: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    icmp_code: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    src_tag: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    src_net: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    src_ports: Vec<StoredPorts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dst_tag: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dst_net: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    dst_ports: Vec<StoredPorts>,
+}
+
+/// Felix takes a number, or a text `first:last` of at least two ports (`validate_rule_port` in calico/common.py).
+#[derive(PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum StoredPorts {
+    One(u16),
+    Range(String),
+}
+
+impl StoredPorts {
+    fn new(ports: &Ports) -> Self {
+        if ports.first == ports.last { Self::One(ports.first) } else { Self::Range(ports.to_string()) }
+    }
+
+    fn ports(&self) -> Option<Ports> {
+        match self {
+            Self::One(port) => Some(Ports::one(*port)),
+            Self::Range(text) => port_range(text).filter(|ports| Self::new(ports) == *self),
+        }
+    }
+}
+
+impl StoredRule {
+    pub(super) fn new(rule: &Rule) -> Self {
+        let Rule { action, protocol, icmp_type, icmp_code, .. } = *rule;
+        let [src_tag, dst_tag] = rule.sides().map(|side| side.tag.as_ref().map(tag_name));
+        let [src_net, dst_net] = rule.sides().map(|side| side.cidr.map(|cidr| cidr.to_string()));
+        let [src_ports, dst_ports] =
+            rule.sides().map(|side| side.ports.iter().map(StoredPorts::new).collect());
+        Self {
+            action,
+            protocol,
+            icmp_type,
+            icmp_code,
+            src_tag,
+            src_net,
+            src_ports,
+            dst_tag,
+            dst_net,
+            dst_ports,
+        }
+    }
+
+    /// The rule, if an inventory can express it.
+    fn into_rule(self) -> Option<Rule> {
+        let side = |tag: Option<String>, net: Option<String>, ports: &[StoredPorts]| {
+            let cidr = match net {
+                Some(net) => Some(cidr(&net)?),
+                None => None,
+            };
+            let tag = tag.as_deref().map(Tag::new).transpose().ok()?;
+            Some(Side { tag, cidr, ports: ports.iter().map(StoredPorts::ports).collect::<Option<_>>()? })
+        };
+        let Self { action, protocol, icmp_type, icmp_code, .. } = self;
+        let from = side(self.src_tag, self.src_net, &self.src_ports)?;
+        let to = side(self.dst_tag, self.dst_net, &self.dst_ports)?;
+        // The grammar knows which parts go together.
+        Rule { action, protocol, icmp_type, icmp_code, from, to }.to_string().parse().ok()
+    }
+}

@@ -1,0 +1,220 @@
+//! Finds rules that are valid and do not do what they seem to.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ipnet::{IpNet, Ipv4Net};
+
+use super::decide::{Service, Verdict};
+use super::declared::{Declared, DeclaredList};
+use super::group::{Group, Kind, Tag};
+use super::profile::Direction;
+use super::rule::{Ports, Protocol, Rule, Side};
+use model::diagnostic::{Mistake, Mistakes, Place, Spanned, closest};
+
+/// The warnings about a policy, in the order of the file.
+pub fn warnings(declared: &Declared) -> Mistakes {
+    let mut bearers: BTreeMap<&Tag, BTreeSet<Kind>> = BTreeMap::new();
+    for (group, profile) in &declared.policy.profiles {
+        for tag in &profile.tags {
+            bearers.entry(tag).or_default().insert(group.kind());
+        }
+    }
+    let mut found = Mistakes::new();
+    for ((group, direction), list) in &declared.lists {
+        let review = Review { declared, bearers: &bearers, group, direction: *direction };
+        for (index, (text, rules)) in list.rules.iter().enumerate() {
+            found.extend(
+                review
+                    .of_rule(&text.place, rules)
+                    .or_else(|| shadowed(&text.place, rules, &list.rules[..index])),
+            );
+        }
+        found.extend(review.executors(list));
+    }
+    found.sorted()
+}
+
+fn never(place: &Place, why: &str, help: impl Into<String>) -> Mistake {
+    Mistake::new(place, format!("this rule can never match: {why}")).help(help)
+}
+
+/// The review of one list.
+struct Review<'a> {
+    declared: &'a Declared,
+    /// The kinds of the declared groups that have each tag.
+    bearers: &'a BTreeMap<&'a Tag, BTreeSet<Kind>>,
+    group: &'a Group,
+    direction: Direction,
+}
+
+impl Review<'_> {
+    /// What is wrong with a written rule by itself. The `rules` that it stands for differ only in the addresses of hosts.
+    fn of_rule(&self, place: &Place, rules: &[Rule]) -> Option<Mistake> {
+        let Some(rule) = rules.first() else {
+            return Some(never(
+                place,
+                "its selector has no host",
+                "give a host that role or group, or remove the rule",
+            ));
+        };
+        ipv6(place, rule)
+            .or_else(|| rule.tags().find_map(|tag| self.unknown_tag(place, tag)))
+            .or_else(|| self.sides(place, rule))
+            .or_else(|| self.tunnel(place, rule))
+    }
+
+    fn unknown_tag(&self, place: &Place, tag: &Tag) -> Option<Mistake> {
+        let Declared { policy, site, other_profiles, .. } = self.declared;
+        let is_of_host =
+            tag.host().is_some_and(|name| site.hosts.values().any(|host| host.name.as_str() == name));
+        if is_of_host || self.bearers.contains_key(tag) || other_profiles.contains(tag) {
+            return None;
+        }
+        let similar = |name: &str| {
+            let meant = closest(name, policy.profiles.keys().map(Group::name))?;
+            policy
+                .profiles
+                .keys()
+                .find(|group| group.name() == meant)
+                .map(|group| format!("did you mean `{group}`?"))
+        };
+        match tag {
+            Tag::Group(group) if group.is_public() => None,
+            // A net-group works without a table, so only a likely slip is worth a warning.
+            Tag::Group(group) => {
+                let help = format!("{} Otherwise add `{}`", similar(group.name())?, group.header());
+                Some(
+                    Mistake::new(place, format!("this rule names the {group}, which has no table"))
+                        .help(help),
+                )
+            }
+            Tag::Plain(name) => {
+                let help = similar(name).unwrap_or_else(|| {
+                    "declare the network of that name, or add the tag to `tags` of a group".to_owned()
+                });
+                Some(
+                    Mistake::new(
+                        place,
+                        format!("this rule can never match a declared group: none has the tag `{name}`"),
+                    )
+                    .help(help),
+                )
+            }
+        }
+    }
+
+    /// Conditions that no packet of this direction meets.
+    fn sides(&self, place: &Place, rule: &Rule) -> Option<Mistake> {
+        let Self { group, direction, .. } = self;
+        let (own, keyword, other) = match direction {
+            Direction::Inbound => (&rule.to, "to", "from"),
+            Direction::Outbound => (&rule.from, "from", "to"),
+        };
+        let pool = self.declared.site.pool;
+        let is_outside =
+            |side: &Side| side.ipv4().is_some_and(|cidr| !pool.contains(&cidr) && !cidr.contains(&pool));
+        if is_outside(own) || own.tag.as_ref().is_some_and(|tag| !self.may_have(tag)) {
+            let why = format!("{direction} packets always go {keyword} a task of {group}");
+            return Some(never(place, &why, format!("name the other end after `{other}`")));
+        }
+        if rule.sides().into_iter().any(|side| side.tag.is_some() && is_outside(side)) {
+            let why = format!("it asks for a task with an address outside of the pool {pool}");
+            return Some(never(place, &why, "write one rule for the group, and one for the addresses"));
+        }
+        let has_no_port = rule.sides().into_iter().any(|side| side.ports == [Ports::one(0)]);
+        has_no_port.then(|| never(place, "no connection has the port 0", "for all ports, leave `ports` out"))
+    }
+
+    /// Whether a member of the group can have a tag. One of a net-group may be in others as well.
+    fn may_have(&self, tag: &Tag) -> bool {
+        match self.group.kind() {
+            Kind::Network => self.declared.policy.profile(self.group).tags.contains(tag),
+            Kind::Netgroup => self.bearers.get(tag).is_none_or(|kinds| kinds.contains(&Kind::Netgroup)),
+        }
+    }
+
+    fn tunnel(&self, place: &Place, rule: &Rule) -> Option<Mistake> {
+        let site = &self.declared.site;
+        let is_of_hosts =
+            |cidr: Ipv4Net| [cidr.network(), cidr.broadcast()].iter().all(|end| site.hosts.contains_key(end));
+        let why = "with IP-in-IP, the packets of a host come from the address of its tunnel";
+        let help = "write `cidr` with the address that `ip address show tunl0` prints on that host";
+        (site.has_tunnel && rule.from.ipv4().is_some_and(is_of_hosts)).then(|| never(place, why, help))
+    }
+
+    /// An executor shares the network of its task, and connects to its agent. calico-mesos allows that before all rules, but only for
+    /// the first address that `ip addr` lists (`_get_host_ip_net`), and an inventory does not say which one that is.
+    fn executors(&self, list: &DeclaredList) -> Option<Mistake> {
+        let Self { declared, group, direction, .. } = *self;
+        if (group.kind(), direction) != (Kind::Netgroup, Direction::Outbound) {
+            return None;
+        }
+        let task = declared.site.task(std::slice::from_ref(group));
+        let (host, port, cause) = declared.site.hosts.iter().find_map(|(address, host)| {
+            let (agent, port) = (declared.site.machine((*address).into()), host.agent_port?);
+            let ruling = declared.policy.decide(&task, &agent, Service::Tcp(port).into()).outbound;
+            (ruling.verdict == Verdict::Denied).then_some((&host.name, port, ruling.cause))
+        })?;
+        let place = declared.written(direction, &cause).map_or(&list.place, |rule| &rule.place);
+        let message = format!(
+            "this cuts the executors of {group} off from their agent, such as {host}, unless the agent has the address of its \
+             host's first interface"
+        );
+        let help = format!(
+            "on hosts with several interfaces, begin the list with `allow tcp to hosts @agent ports {port}`"
+        );
+        Some(Mistake::new(place, message).help(help))
+    }
+}
+
+fn ipv6(place: &Place, rule: &Rule) -> Option<Mistake> {
+    if rule.protocol == Some(Protocol::Icmpv6) {
+        return Some(never(place, "tasks have IPv4 addresses only", "write `icmp`, or remove the rule"));
+    }
+    let cidr =
+        rule.sides().into_iter().find_map(|side| side.cidr.filter(|cidr| matches!(cidr, IpNet::V6(_))))?;
+    let message = format!("this rule matches every IPv4 address: Felix ignores `cidr {cidr}` for them");
+    Some(Mistake::new(place, message).help("remove the rule: tasks have IPv4 addresses only"))
+}
+
+/// The warning for a written rule whose packets are all decided by the `earlier` ones.
+fn shadowed(place: &Place, rules: &[Rule], earlier: &[(Spanned<String>, Vec<Rule>)]) -> Option<Mistake> {
+    let mut first = None;
+    for rule in rules {
+        let (own, mut decided) = (rule.to.matched_ports(), Vec::new());
+        for (text, others) in earlier {
+            let ports = others
+                .iter()
+                .filter(|other| includes(other, rule))
+                .flat_map(|other| other.to.matched_ports());
+            decided.extend(ports.copied().filter(|range| own.iter().any(|ports| ports.overlaps(*range))));
+            first = first.or((!decided.is_empty()).then_some(&text.place));
+        }
+        if !own.iter().all(|ports| ports.is_within(&decided)) {
+            return None;
+        }
+    }
+    let warning = never(
+        place,
+        "earlier rules decide all its packets",
+        "move it up, or remove it: the first rule that matches decides",
+    );
+    Some(warning.also(first?, "this rule comes first"))
+}
+
+/// Whether `wide` matches every packet that `narrow` matches, apart from the destination port.
+fn includes(wide: &Rule, narrow: &Rule) -> bool {
+    fn is_implied<T: PartialEq>(wide: &Option<T>, narrow: &Option<T>) -> bool {
+        wide.is_none() || wide == narrow
+    }
+    let includes_party = |wide: &Side, narrow: &Side| {
+        is_implied(&wide.tag, &narrow.tag)
+            && wide.ipv4().is_none_or(|cidr| cidr.contains(&narrow.ipv4().unwrap_or_default()))
+    };
+    is_implied(&wide.protocol, &narrow.protocol)
+        && includes_party(&wide.from, &narrow.from)
+        && includes_party(&wide.to, &narrow.to)
+        && is_implied(&wide.icmp_type, &narrow.icmp_type)
+        && is_implied(&wide.icmp_code, &narrow.icmp_code)
+        && narrow.from.matched_ports().iter().all(|ports| ports.is_within(wide.from.matched_ports()))
+}

@@ -1,0 +1,23 @@
+//! The network policy, on the host that applies it.
+
+use super::Work;
+use crate::policy::{DesiredPolicy, Kind, Program};
+use crate::roles::Role;
+
+impl<'a> Work<'_, 'a> {
+    /// The host has it even if nothing is declared: its receipt may name groups to take back.
+    pub(super) fn policy(&mut self, roles: &[&'a Role]) -> Option<DesiredPolicy> {
+        let declared = &self.cluster.policy;
+        if declared.host.as_ref() != Some(&self.host.name) {
+            return None;
+        }
+        let (role, how) = roles.iter().find_map(|role| Some((*role, role.policy.as_ref()?)))?;
+        Some(DesiredPolicy {
+            policy: declared.policy.clone(),
+            site: declared.site.clone(),
+            has_networks: declared.kinds.contains(&Kind::Network),
+            other_profiles: declared.other_profiles.clone(),
+            program: Program(self.text(role, &how.program)?.shared()),
+        })
+    }
+}

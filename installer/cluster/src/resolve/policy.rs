@@ -1,0 +1,244 @@
+//! Resolves the network policy of an inventory: parses its rules, checks the groups that they name, and replaces hosts by addresses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr};
+use std::ops::Range;
+
+use ipnet::{IpNet, Ipv4Net};
+use serde_json::Value as Json;
+
+use super::{Cluster, ClusterHost};
+use crate::inventory::{Inventory, PolicyTable, SelectorError};
+use crate::policy::{
+    Declared, DeclaredList, Direction, Group, Kind, MOST_GROUPS, MOST_RULES, NameError, Profile, Rule, Side,
+    Site, SiteHost, Tag, WrittenRule,
+};
+use crate::roles::RolePolicy;
+use model::diagnostic::{Mistake, Mistakes, Place, Spanned, closest};
+
+/// The number of mistakes after which no similar name is looked for, which takes a comparison with every group.
+const SUGGESTED: usize = 100;
+
+/// The policy of an inventory, without its invalid parts.
+pub(super) fn resolve(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) -> Declared {
+    let role = cluster.roles.iter().find_map(|role| role.policy.as_ref());
+    let mut declared = role.map(|role| without_rules(cluster, role)).unwrap_or_default();
+    let mut tables = Vec::new();
+    for (kind, of_kind) in [(Kind::Netgroup, &inventory.netgroups), (Kind::Network, &inventory.networks)] {
+        for (name, table) in of_kind {
+            mistakes.extend(unsupported(kind, &name.place, role, &declared, inventory));
+            let group = Group::new(kind, name).map_err(|error| mistakes.push(bad_name(&name.place, error)));
+            tables.push((group.ok(), &name.place, table));
+        }
+    }
+    if let Some((_, place, _)) = tables.get(MOST_GROUPS) {
+        let message = format!("the inventory has more than {MOST_GROUPS} netgroups and networks");
+        mistakes.push(Mistake::new(place, message).help("merge groups that have the same rules"));
+        return declared;
+    }
+    let groups = tables.iter().filter_map(|(group, ..)| group.clone()).collect();
+    let mut resolver = Resolver { cluster, inventory, groups, selected: BTreeMap::new(), count: 0, mistakes };
+    for (group, _, table) in tables {
+        resolver.table(group, table, &mut declared);
+    }
+    declared
+}
+
+/// What the policy takes from the hosts and their variables.
+fn without_rules(cluster: &Cluster, role: &RolePolicy) -> Declared {
+    let first = |kind| cluster.with_role(role.plugin(kind).role.as_str()).next();
+    let Some(host) = first(Kind::Network).or_else(|| first(Kind::Netgroup)) else {
+        return Declared::default();
+    };
+    let site_host = |host: &ClusterHost| {
+        let agent_port =
+            host.port(role.agent_port.as_str()).filter(|_| host.has(role.netgroups.role.as_str()));
+        Some((ipv4(host.interface())?, SiteHost { name: host.name.clone(), agent_port }))
+    };
+    let site = Site {
+        pool: host.vars.get(&role.pool).and_then(|pool| pool.as_str()?.parse().ok()).unwrap_or_default(),
+        has_tunnel: host.vars.get(&role.tunnel).and_then(Json::as_bool).unwrap_or_default(),
+        hosts: cluster.hosts.iter().filter_map(site_host).collect(),
+    };
+    let other_profiles = host.vars.get(&role.other_profiles).and_then(Json::as_array).into_iter().flatten();
+    Declared {
+        site,
+        kinds: Kind::ALL.into_iter().filter(|kind| first(*kind).is_some()).collect(),
+        other_profiles: other_profiles.filter_map(|name| Tag::new(name.as_str()?).ok()).collect(),
+        host: Some(host.name.clone()),
+        ..Declared::default()
+    }
+}
+
+fn ipv4(address: IpAddr) -> Option<Ipv4Addr> {
+    match address {
+        IpAddr::V4(address) => Some(address),
+        IpAddr::V6(_) => None,
+    }
+}
+
+/// The mistake of a table whose kind of group no host has.
+fn unsupported(
+    kind: Kind,
+    place: &Place,
+    role: Option<&RolePolicy>,
+    declared: &Declared,
+    inventory: &Inventory,
+) -> Option<Mistake> {
+    let Some(role) = role else {
+        let help = "a copy of a built-in role lacks the table `[policy]`: update the copy, or delete it";
+        return Some(Mistake::new(place, "no role applies a network policy").help(help));
+    };
+    let containerizer = &role.plugin(kind).containerizer;
+    // Another mistake may have removed the agents.
+    let may_have_it =
+        inventory.incomplete && inventory.containerizers_at.iter().any(|named| named.value == *containerizer);
+    (!declared.kinds.contains(&kind) && !may_have_it).then(|| {
+        Mistake::new(place, format!("{kind}s need the containerizer `{containerizer}`, which no agent has"))
+            .help(format!("add \"{containerizer}\" to the `containerizers` of agents, or remove the table"))
+    })
+}
+
+fn bad_name(place: &Place, error: NameError) -> Mistake {
+    Mistake::new(place, error.to_string()).help(error.help)
+}
+
+struct Resolver<'a> {
+    cluster: &'a Cluster,
+    inventory: &'a Inventory,
+    /// The groups that have a table.
+    groups: BTreeSet<Group>,
+    /// The addresses of the selectors so far.
+    selected: BTreeMap<String, Result<Vec<Ipv4Net>, SelectorError>>,
+    /// The number of rules so far.
+    count: usize,
+    mistakes: &'a mut Mistakes,
+}
+
+impl Resolver<'_> {
+    /// Adds a table to the policy. One without a valid name is only checked.
+    fn table(&mut self, group: Option<Group>, table: &PolicyTable, declared: &mut Declared) {
+        let kind = group.as_ref().map_or(Kind::Netgroup, Group::kind);
+        let mut profile = group.as_ref().map(Profile::initial).unwrap_or_default();
+        for name in &table.tags {
+            let tag = Tag::new(name).map_err(|error| self.mistakes.push(bad_name(&name.place, error)));
+            profile.tags.extend(tag.map(|tag| self.meaning(tag, kind)));
+        }
+        for (direction, texts) in
+            [(Direction::Inbound, &table.inbound), (Direction::Outbound, &table.outbound)]
+        {
+            let Some(texts) = texts else { continue };
+            let rules: Vec<_> =
+                texts.iter().map(|text| (with_single_blanks(text), self.rule(text, kind))).collect();
+            *profile.rules_mut(direction) = rules.iter().flat_map(|(_, rules)| rules).cloned().collect();
+            let list = DeclaredList { place: texts.place.clone(), rules };
+            declared.lists.extend(group.clone().map(|group| ((group, direction), list)));
+        }
+        declared.policy.profiles.extend(group.map(|group| (group, profile)));
+    }
+
+    /// What a tag means in a table of this kind. For a network, calicoctl takes it as the name of another (`NetworkMappedProfile`).
+    fn meaning(&self, tag: Tag, kind: Kind) -> Tag {
+        let network =
+            tag.name().filter(|_| kind == Kind::Network).and_then(|name| Group::new(kind, &name).ok());
+        network.filter(|network| self.groups.contains(network)).map_or(tag, Tag::Group)
+    }
+
+    /// The rules that a text stands for.
+    fn rule(&mut self, text: &Spanned<String>, kind: Kind) -> Vec<Rule> {
+        let place = |span: Range<usize>| text.place.part_of_string(text, span);
+        let (WrittenRule { rule, groups, hosts }, errors) = WrittenRule::parse(text);
+        self.mistakes.extend(
+            errors.into_iter().map(|error| Mistake::new(&place(error.span), error.message).help(error.help)),
+        );
+        for (group, span) in &groups {
+            self.check_group(group, &place(span.clone()));
+        }
+        let is_named = |tag: &Tag| groups.iter().any(|(group, _)| tag.group() == Some(group));
+        let rule = rule.with_tags(|tag| if is_named(&tag) { tag } else { self.meaning(tag, kind) });
+        let [of_sender, of_receiver] = hosts;
+        let [senders, receivers] =
+            [(&rule.from, of_sender), (&rule.to, of_receiver)].map(|(side, hosts)| match hosts {
+                Some((selector, span)) => self.with_hosts(side, selector, &place(span)),
+                None => vec![side.clone()],
+            });
+        if !self.has_room(senders.len() * receivers.len(), &text.place) {
+            return Vec::new();
+        }
+        let pairs =
+            senders.iter().flat_map(|from| receivers.iter().map(move |to| (from.clone(), to.clone())));
+        pairs.map(|(from, to)| Rule { from, to, ..rule }).collect()
+    }
+
+    fn check_group(&mut self, group: &Group, place: &Place) {
+        if group.is_public() || self.groups.contains(group) {
+            return;
+        }
+        let names = self.groups.iter().map(Group::name).filter(|_| self.mistakes.len() < SUGGESTED);
+        let similar = closest(group.name(), names);
+        let meant = self
+            .groups
+            .iter()
+            .filter(|other| Some(other.name()) == similar)
+            .max_by_key(|other| other.kind() == group.kind());
+        let help = match meant {
+            Some(meant) => format!("did you mean `{meant}`?"),
+            None => format!("correct the name, or add the table `{}`, which may be empty", group.header()),
+        };
+        self.mistakes
+            .push(Mistake::new(place, format!("unknown {} `{}`", group.kind(), group.name())).help(help));
+    }
+
+    /// A copy of one side of a rule for each block of addresses that the selected hosts have.
+    fn with_hosts(&mut self, side: &Side, selector: String, place: &Place) -> Vec<Side> {
+        let Self { cluster, inventory, .. } = *self;
+        match self
+            .selected
+            .entry(selector)
+            .or_insert_with_key(|selector| addresses(selector, cluster, inventory))
+        {
+            Ok(blocks) => {
+                blocks.iter().map(|block| Side { cidr: Some(IpNet::V4(*block)), ..side.clone() }).collect()
+            }
+            Err(error) => {
+                let text = error.to_string();
+                let (message, help) = text.split_once('\n').unwrap_or((&text, "correct the selector"));
+                self.mistakes.push(Mistake::new(place, message).help(help));
+                Vec::new()
+            }
+        }
+    }
+
+    /// Counts further rules. The first that passes the limit is a mistake.
+    fn has_room(&mut self, more: usize, place: &Place) -> bool {
+        let had_room = self.count <= MOST_RULES;
+        self.count += more;
+        if had_room && self.count > MOST_RULES {
+            let help = "merge rules with lists of ports, `tags` or `cidr`; `hosts` counts once for each block of adjacent addresses";
+            self.mistakes
+                .push(Mistake::new(place, format!("the policy has more than {MOST_RULES} rules")).help(help));
+        }
+        self.count <= MOST_RULES
+    }
+}
+
+/// The fewest CIDRs that have exactly the addresses of the selected hosts.
+fn addresses(
+    selector: &str,
+    cluster: &Cluster,
+    inventory: &Inventory,
+) -> Result<Vec<Ipv4Net>, SelectorError> {
+    let is_defined = |name: &str| cluster.roles.get(name).is_some() || inventory.groups.contains_key(name);
+    let names = match cluster.select(&selector.parse()?) {
+        // A role or a group may get its hosts later, so that is only a warning.
+        Err(_) if selector.strip_prefix('@').is_some_and(is_defined) => BTreeSet::new(),
+        selected => selected?,
+    };
+    let hosts = names.iter().filter_map(|name| cluster.host(name.as_str()));
+    let all = hosts.flat_map(|host| [host.address, host.interface()]).filter_map(ipv4).map(Ipv4Net::from);
+    Ok(Ipv4Net::aggregate(&all.collect()))
+}
+
+fn with_single_blanks(text: &Spanned<String>) -> Spanned<String> {
+    Spanned::new(text.split_whitespace().collect::<Vec<_>>().join(" "), text.place.clone())
+}
