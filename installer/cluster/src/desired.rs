@@ -30,6 +30,8 @@ pub struct DesiredHost {
     pub roles: Vec<RoleName>,
     /// Packages by name; the repository determines their versions.
     pub packages: Vec<DesiredPackage>,
+    /// Whether patching the system leaves those from the repository alone.
+    pub holds_packages: bool,
     /// Files by path.
     pub files: BTreeMap<HostPath, ManagedFile>,
     /// Units in start order.

@@ -39,6 +39,8 @@ pub struct MemoryHost {
     pub packages: BTreeMap<PackageName, InstalledPackage>,
     /// Packages of which an interrupted transaction left several versions.
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
+    /// The held packages.
+    pub held: Option<BTreeSet<PackageName>>,
     /// Files with their content.
     pub files: BTreeMap<HostPath, MemoryFile>,
     /// The files from before the first run that runs have replaced.
@@ -222,6 +224,7 @@ impl MemoryHost {
             free: BTreeMap::from([("/".to_owned(), 1 << 40)]),
             packages: self.packages.clone(),
             duplicates: self.duplicates.clone(),
+            held: self.held.clone(),
             files: stored.chain(files).collect(),
             units: self.units.clone(),
             settings: settings.collect(),

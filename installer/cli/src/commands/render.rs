@@ -193,6 +193,7 @@ mod tests {
             flag_folders: Vec::new(),
             facts: Vec::new(),
             looked_at: Vec::new(),
+            holds_packages: true,
             scripts: BTreeMap::new(),
             keys: Vec::new(),
             mirrors: None,

@@ -42,6 +42,7 @@ machine() {
     for manager in dnf yum; do
         if command -v "$manager" >/dev/null; then record manager "$manager"; break; fi
     done
+    ! read_hold || record held "$held"
     command -v rpm >/dev/null && record rpm yes
 }
 

@@ -34,6 +34,7 @@ const SINGULAR: &[&str] = &[
     "memory",
     "manager",
     "rpm",
+    "held",
     "receipt",
     "requirements",
     "container",
@@ -99,6 +100,10 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 }
             }
             "rpm" => facts.rpm = true,
+            "held" => {
+                facts.held =
+                    Some(record.text()?.split([' ', ',']).filter_map(|name| name.parse().ok()).collect())
+            }
             "fault" => facts.fault = Some(record.text()?),
             "pending" => {
                 let file = record.text()?;

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use crate::desired::{DesiredHost, HealthCheck, HostFact, Setting, SystemSetting, Text};
-use crate::shell::{called_once, joined};
+use crate::shell::{HOLD, called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
 
@@ -20,7 +20,7 @@ const GATHER: &str = include_str!("gather.sh");
 
 /// The whole script.
 static SCRIPT: LazyLock<String> = LazyLock::new(|| {
-    joined([records::SCRIPT, RECEIPT_SCRIPT, ZONE_SCRIPT, SYSTEM_SCRIPT, ENVIRONMENT, GATHER])
+    joined([records::SCRIPT, RECEIPT_SCRIPT, ZONE_SCRIPT, SYSTEM_SCRIPT, ENVIRONMENT, HOLD, GATHER])
 });
 
 /// The operating system's units that the checks need.

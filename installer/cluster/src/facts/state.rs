@@ -67,6 +67,8 @@ pub struct Facts {
     /// The names of the packages that earlier runs installed as requirements of others, separated by spaces. Only `reset`
     /// needs them, so they stay one text.
     pub requirements: Box<str>,
+    /// The packages that the tool's hold protects; `None` if the package manager's configuration has no hold.
+    pub held: Option<BTreeSet<PackageName>>,
     /// The existing files among those requested and those in the receipt.
     pub files: BTreeMap<HostPath, FileFacts>,
     /// The ends of the certificates in these files.

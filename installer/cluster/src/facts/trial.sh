@@ -64,6 +64,8 @@ would_install() {
         printf 'install %s\ndowngrade%s\nrun\n' "$*" "$older" >commands
         set -- shell commands
     fi
+    lifted=$(lift_hold "$folder/unheld.conf")
+    [ -z "$lifted" ] || set -- "$lifted" "$@"
     # yum saves a refused transaction in a temporary file.
     TMPDIR=$folder "$manager" --assumeno --setopt=timeout=15 --setopt=retries=2 "$@" </dev/null 2>&1
     status=$?

@@ -101,6 +101,8 @@ pub struct Packages {
     pub keys: Vec<Spanned<Utf8PathBuf>>,
     /// Where it says that hosts take packages from mirrors; `None` if this machine uploads them to every host.
     pub mirror: Option<Place>,
+    /// Whether patching a host leaves the release's packages alone.
+    pub hold: bool,
 }
 
 /// The common settings of a group that are merged into its hosts later.

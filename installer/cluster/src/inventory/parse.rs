@@ -101,6 +101,10 @@ struct PackagesTable {
     /// How the packages reach the hosts.
     #[schemars(extend("default" = "push"))]
     distribution: Option<Spanned<Distribution>>,
+    /// Whether the release's packages are excluded from `dnf upgrade` and `yum update`. Write `false` if another program manages
+    /// /etc/dnf/dnf.conf or /etc/yum.conf, and exclude them there.
+    #[schemars(extend("default" = true))]
+    hold: Option<bool>,
 }
 
 /// How packages reach the hosts.
@@ -159,6 +163,7 @@ impl Parsed {
             packages: Packages {
                 repo: packages.repo.map_or_else(|| base.resolve("dist"), |repo| path(repo).value),
                 provided: packages.provided,
+                hold: packages.hold.unwrap_or(true),
                 keys: packages.keys.into_iter().map(path).collect(),
                 mirror: mirror.map(|distribution| distribution.place),
             },

@@ -85,6 +85,7 @@ fn replaced(action: &Action) -> Option<Kept> {
         | Action::Upload(_)
         | Action::Publish(_)
         | Action::Packages(_)
+        | Action::Hold(_)
         | Action::PurgeData(_)
         | Action::Forget(_)
         | Action::Arm(_)

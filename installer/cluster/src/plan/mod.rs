@@ -10,6 +10,7 @@ mod drift;
 mod error;
 mod files;
 mod guard;
+mod hold;
 mod identity;
 mod keys;
 mod packages;
@@ -27,8 +28,8 @@ mod update;
 
 pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
-    ImportKey, Invocation, Kept, ManualStep, NoPayload, ON_DISK_SCRIPT, PackageChange, Packages, Payload,
-    Publish, PurgeData, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
+    Hold, ImportKey, Invocation, Kept, ManualStep, NoPayload, ON_DISK_SCRIPT, PackageChange, Packages,
+    Payload, Publish, PurgeData, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
     RestoreFile, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload,
     WriteBlock, WriteFile, cached_name, put_file,
 };
@@ -79,6 +80,7 @@ pub fn plan(
     steps.extend(keys::steps(desired, facts));
     steps.extend(written.extract_if(.., |step| packages::defines_mirrors(step)));
     steps.extend(changes);
+    steps.extend(hold::step(desired, facts, packages));
     let reloads = system::reloads(desired, facts, &written);
     steps.extend(written);
     steps.extend(reloads);

@@ -10,7 +10,7 @@ use super::{
     Action, Forget, HostPlan, PackageChange, Packages, Payload, PurgeData, ReloadSystemd, RemoveBlock,
     RemoveFile, Restart, RestoreFile, Step, Stop, UnsetSystem,
 };
-use super::{keys, system};
+use super::{hold, keys, system};
 use crate::desired::{DesiredHost, ManagedUnit, SystemSetting};
 use crate::facts::{Facts, UnitFacts};
 use crate::receipt::{MOST, Receipt};
@@ -41,6 +41,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
         steps.extend(of_system(desired.address, receipt, facts));
         steps.extend(reloads);
         steps.extend(packages);
+        steps.extend(hold::removal(facts, "an earlier run set it"));
         steps.extend(keys::forget(receipt));
         if reload {
             steps.push(Step::new(Action::ReloadSystemd(ReloadSystemd {}), "units were removed"));

@@ -67,6 +67,7 @@ impl Resolved {
             revoked: None,
             revoked_hosts: BTreeMap::new(),
             tls_notice: inventory.tls.notice(),
+            holds_packages: inventory.packages.hold,
             secrets_file: inventory.access.secrets.clone(),
             drafts: crate::drafts::Drafts::default(),
             places: hosts.iter().zip(0..).map(|(host, place)| (host.name.clone(), place)).collect(),

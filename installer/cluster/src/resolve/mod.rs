@@ -64,6 +64,8 @@ pub struct Cluster {
     pub repo: Utf8PathBuf,
     /// Packages that the hosts' own repositories provide.
     pub provided: BTreeSet<PackageName>,
+    /// Whether patching a host leaves the release's packages alone.
+    pub holds_packages: bool,
     /// The hosts from which others take packages; `None` if the operator's machine uploads them to every host.
     pub mirrors: Option<Mirrors>,
     /// The limits for changes and failures during a run.

@@ -7,6 +7,8 @@ pub(crate) use library::called_once;
 
 /// `enter FOLDER`: changes to a folder whose parents other users can write to.
 pub const ENTER: &str = include_str!("enter.sh");
+/// `read_hold` and `lift_hold FILE`: the hold on packages.
+pub const HOLD: &str = include_str!("hold.sh");
 /// `listens ADDRESS PORT PATH`: whether a service listens on its port, and not another user.
 pub const LISTENS: &str = include_str!("listens.sh");
 /// `has_digest DIGEST FILE`.

@@ -1,9 +1,10 @@
 # shellcheck shell=sh disable=SC2086 # lists are split at blanks, which names and addresses do not contain
 # Has dnf or yum download packages from mirrors into the upload folder, and prints the digest of each that has arrived.
 # $1: the upload folder, $2: the repository's id, $3: the mirrors as `ADDRESS:PORT`, $4: the packages as
-# `DIGEST=NAME-VERSION-RELEASE.ARCH`, $5: their size in bytes. Requires arrived.sh.
+# `DIGEST=NAME-VERSION-RELEASE.ARCH`, $5: their size in bytes. Requires arrived.sh and hold.sh.
 uploads=$1 repository=$2 mirrors=$3 missing=$4 size=$5 begun=$(date +%s)
 manager=$(command -v dnf || command -v yum) || exit 127
+lifted=$(lift_hold "$uploads/unheld.conf") || exit
 # shellcheck disable=SC2016 # the folder ends before variables such as $basearch
 caches="/var/cache/dnf /var/cache/libdnf5 /var/cache/yum $(sed -n 's/^cachedir *= *\([^$]*\).*/\1/p' /etc/dnf/dnf.conf /etc/yum.conf 2>/dev/null)"
 
@@ -18,7 +19,7 @@ download() (
     for package in $missing; do names="$names ${package#*=}"; done
     export no_proxy="${1%:*},${no_proxy-${NO_PROXY-}}"
     ulimit -f "$((size / 512 + 1048576))" &&
-        exec timeout -k 10 "$((120 + size / 1000000))" "$manager" -q -y --enablerepo="$repository" --setopt=strict=0 \
+        exec timeout -k 10 "$((120 + size / 1000000))" "$manager" $lifted -q -y --enablerepo="$repository" --setopt=strict=0 \
             --setopt="$repository.baseurl=http://$1/" "$2" --downloadonly $names </dev/null >&2
 )
 
@@ -50,4 +51,5 @@ for mirror in $mirrors; do
     done
     cached -name "$repository*" -prune -exec rm -rf -- {} +
 done
+rm -f -- "$uploads/unheld.conf"
 exit 0

@@ -20,7 +20,7 @@ use cluster::plan::{
     Action, Invocation, NoPayload, ON_DISK_SCRIPT, Remote, ScriptRecord, Transfer, cached_name, put_file,
 };
 use cluster::receipt::Receipt;
-use cluster::shell::with_functions;
+use cluster::shell::{HOLD, with_functions};
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
 use transport::{Command, Connector, Output, Session, Upload};
 
@@ -145,7 +145,7 @@ impl<'c> RemoteHost<'c> {
             packages.push(format!("{}={name}-{version}-{release}.{arch}", upload.digest));
             size = size.saturating_add(upload.size);
         }
-        let script = with_functions(&format!("{ARRIVED_SCRIPT}\n{FETCH_SCRIPT}"));
+        let script = with_functions(&format!("{HOLD}\n{ARRIVED_SCRIPT}\n{FETCH_SCRIPT}"));
         let command = Command::script(&script, [CACHE_DIR, Mirrors::REPOSITORY]).args([
             first.mirrors.join(" "),
             packages.join(" "),

@@ -377,6 +377,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         flag_folders: Vec::new(),
         facts: Vec::new(),
         looked_at: Vec::new(),
+        holds_packages: true,
         scripts: BTreeMap::new(),
         keys: Vec::new(),
         mirrors: None,

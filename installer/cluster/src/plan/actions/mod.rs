@@ -11,6 +11,7 @@ mod drain;
 mod enable;
 mod files;
 mod forget;
+mod hold;
 mod import_key;
 mod manual_step;
 mod packages;
@@ -42,6 +43,7 @@ pub use drain::Drain;
 pub use enable::Enable;
 pub use files::put_file;
 pub use forget::Forget;
+pub use hold::Hold;
 pub use import_key::ImportKey;
 pub use manual_step::ManualStep;
 pub use packages::{PackageChange, Packages};
@@ -96,6 +98,8 @@ pub enum Action {
     Publish(Publish),
     /// Changes packages in a single transaction.
     Packages(Packages),
+    /// Keeps `dnf upgrade` and `yum update` from replacing packages.
+    Hold(Hold),
     /// Writes a file, atomically.
     WriteFile(WriteFile),
     /// Removes a file of an earlier run that the inventory no longer requires.
@@ -243,6 +247,7 @@ macro_rules! kind {
             Action::Upload($kind) => $kind,
             Action::Publish($kind) => $kind,
             Action::Packages($kind) => $kind,
+            Action::Hold($kind) => $kind,
             Action::WriteFile($kind) => $kind,
             Action::RemoveFile($kind) => $kind,
             Action::RestoreFile($kind) => $kind,

@@ -15,7 +15,7 @@ use crate::facts::InstalledPackage;
 use crate::facts::STATE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::shell::with_functions;
+use crate::shell::{HOLD, with_functions};
 
 const SCRIPT: &str = include_str!("packages.sh");
 
@@ -268,7 +268,7 @@ impl ActionKind for Packages {
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
         let records: Result<String, NoPayload> = self.changes.iter().map(PackageChange::record).collect();
-        let command = Command::script(&with_functions(SCRIPT), [STATE_DIR])
+        let command = Command::script(&with_functions(&format!("{HOLD}\n{SCRIPT}")), [STATE_DIR])
             .args(self.restarts.get()?.iter().map(UnitName::as_str))
             .stdin(if self.signed { "signed\n" } else { "" }.to_owned() + &records? + "end\n")
             .limit(LIMIT);

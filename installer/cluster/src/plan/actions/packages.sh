@@ -8,7 +8,7 @@
 #   drop NAME-VERSION-RELEASE.ARCH  removes one of several installed versions of a package, replaced by another one
 #   expect NAME SHA1  the header digest that rpm must report afterwards; any build if SHA1 is `-`
 #   end  the last record, without which nothing is changed
-# Requires enter.sh and has_digest.sh.
+# Requires enter.sh, has_digest.sh and shell/hold.sh.
 # $1: the state folder, the rest: units that must be restarted, even if this run is interrupted.
 state=$1
 shift
@@ -119,6 +119,9 @@ install_all() {
     rpm -q $(rpm -qp --nodigest --nosignature $older) >/dev/null || { echo "yum's transaction failed" >&2 && return 1; }
 }
 
+lifted=$(lift_hold "$state/unheld.conf") || fail "$state cannot be written"
+[ -z "$lifted" ] || set -- "$@" "$lifted"
+
 # Names and paths of uploads contain no blanks.
 # shellcheck disable=SC2086
 (
@@ -136,6 +139,7 @@ install_all() {
     if [ -n "$reinstalls" ]; then "$manager" -y "$@" reinstall $reinstalls </dev/null || exit; fi
 )
 status=$?
+rm -f -- "$state/unheld.conf"
 put_back
 if [ "$status" != 0 ]; then
     holder=$(holder)

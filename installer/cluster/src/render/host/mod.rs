@@ -229,6 +229,7 @@ impl<'a> Work<'_, 'a> {
             units: self.units.drain(..).map(|(unit, _)| unit).collect(),
             left: Vec::new(),
             policy: self.policy(&roles).map(Into::into),
+            holds_packages: self.cluster.holds_packages,
             address: self.host.interface(),
             blocks: std::mem::take(&mut self.blocks),
             system,

@@ -1,0 +1,72 @@
+//! The action that keeps `dnf upgrade` and `yum update` from replacing packages.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use model::diagnostic::commas;
+use model::{HostName, PackageName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use transport::Command;
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, ON_DISK_SCRIPT, Remote, Sign};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+use crate::shell::{HOLD, joined};
+
+const SCRIPT: &str = include_str!("hold.sh");
+
+/// Keeps `dnf upgrade` and `yum update` from replacing packages.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Hold {
+    /// All packages that are held afterwards; none to remove the hold.
+    pub packages: BTreeSet<PackageName>,
+}
+
+impl Hold {
+    fn names(&self) -> Vec<&str> {
+        self.packages.iter().map(PackageName::as_str).collect()
+    }
+}
+
+impl fmt::Display for Hold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.packages.is_empty() {
+            true => f.write_str("remove the hold on packages"),
+            false => write!(f, "hold {}", commas(&self.packages)),
+        }
+    }
+}
+
+impl ActionKind for Hold {
+    fn sign(&self) -> Sign {
+        if self.packages.is_empty() { Sign::Remove } else { Sign::Add }
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        let command = Command::script(&joined([HOLD, ON_DISK_SCRIPT, SCRIPT]), self.names());
+        Ok(Remote::Run(Invocation::new("change the package manager's list of excluded packages", command)))
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        let marked = |names: &str| format!("BEGIN-calico-mesos-install {names} END-calico-mesos-install");
+        if self.packages.is_empty() {
+            let command = format!("sed -i 's/{}//' /etc/dnf/dnf.conf", marked(".*"));
+            return Ok(ManualStep::new("Remove the hold on packages", command)
+                .text("With yum, the file is /etc/yum.conf."));
+        }
+        let command = format!(
+            r"sed -i '/^\[main\]/a excludepkgs={}' /etc/dnf/dnf.conf",
+            marked(&self.names().join(" "))
+        );
+        Ok(ManualStep::new("Hold the packages", command).text(
+            "With yum, the key is `exclude` in /etc/yum.conf. If the file has the key already, add the words to its line.",
+        ))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        host.held = (!self.packages.is_empty()).then(|| self.packages.clone());
+        Ok(())
+    }
+}

@@ -1,0 +1,30 @@
+//! Plans the hold on the release's packages. It follows from the desired packages, so neither receipts nor records store it.
+
+use std::collections::BTreeSet;
+
+use super::{Action, Hold, Step};
+use crate::desired::DesiredHost;
+use crate::facts::Facts;
+use crate::repository::PackageSet;
+use model::PackageName;
+
+/// The step that holds the packages which come from the repository. Those that the host's own repositories provide are patched with
+/// the host.
+pub(super) fn step(desired: &DesiredHost, facts: &Facts, set: Option<&PackageSet>) -> Option<Step> {
+    if !desired.holds_packages {
+        return removal(facts, "`[packages] hold` is false");
+    }
+    let own = desired.packages.iter().filter(|package| !package.provided).map(|package| &package.name);
+    let packages: BTreeSet<PackageName> =
+        own.filter(|name| set.is_some_and(|set| set.find(name).is_some())).cloned().collect();
+    if packages.is_empty() {
+        return removal(facts, "the host needs no package of the release");
+    }
+    (facts.held.as_ref() != Some(&packages))
+        .then(|| Step::new(Action::Hold(Hold { packages }), "patching the system must not replace them"))
+}
+
+/// The step that removes the hold, if the host has one.
+pub(super) fn removal(facts: &Facts, reason: &str) -> Option<Step> {
+    facts.held.is_some().then(|| Step::new(Action::Hold(Hold { packages: BTreeSet::new() }), reason))
+}
