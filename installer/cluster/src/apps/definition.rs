@@ -26,7 +26,12 @@ impl AppDefinition {
     /// The app's id with a leading `/`.
     pub fn id(&self) -> String {
         let id = self.0["id"].as_str().unwrap_or_default();
-        format!("/{}", id.trim_matches('/'))
+        format!("/{}", parts_of_id(id).join("/"))
+    }
+
+    /// The keys that Marathon ignores, such as comments.
+    pub fn ignored_keys(&self) -> impl Iterator<Item = &str> {
+        unknown_keys(&self.0)
     }
 
     /// The definition as a version of Marathon needs it.
@@ -76,6 +81,31 @@ impl TryFrom<Value> for AppDefinition {
     }
 }
 
+/// The keys of an app that no version of Marathon reads.
+fn unknown_keys(app: &Value) -> impl Iterator<Item = &str> {
+    let given = app.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+    given.map(|(key, _)| key.as_str()).filter(|key| !KEYS.contains(key))
+}
+
+/// The parts of an id, which Marathon resolves like a path (`PathId.canonicalPath`).
+fn parts_of_id(id: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    for part in id.split('/') {
+        match part {
+            "" | "." => {}
+            ".." => parts.truncate(parts.len().saturating_sub(1)),
+            part => parts.push(part),
+        }
+    }
+    parts
+}
+
+/// Whether a value is a whole number from 0 to `most`. Marathon judges the value and not its spelling: `2.0` and `2e0` are 2.
+fn is_whole(value: &Value, most: i32) -> bool {
+    value.as_f64().is_some_and(|number| number.fract() == 0.0 && (0.0..=f64::from(most)).contains(&number))
+}
+
+/// Collects mistakes by the rules of `Formats.scala` in Marathon 1.1.7, where null means the same as a missing field.
 struct Judge {
     wrong: Vec<String>,
 }
@@ -86,16 +116,24 @@ impl Judge {
     }
 
     fn app(&mut self, app: &Value) {
-        let Some(fields) = app.as_object() else { return self.wrong("/", "an app is a JSON object") };
-        for key in fields.keys().filter(|key| !KEYS.contains(&key.as_str())) {
-            let near = model::diagnostic::closest(key, KEYS.iter().copied());
-            let hint = near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default();
-            self.wrong(&format!("/{key}"), format!("Marathon does not know this key{hint}"));
+        if !app.is_object() {
+            return self.wrong("/", "an app is a JSON object");
+        }
+        // Marathon would ignore a misspelt key too, and launch the app without the setting.
+        for key in unknown_keys(app) {
+            if let Some(near) =
+                model::diagnostic::closest(key, KEYS.iter().copied()).filter(|near| app[*near].is_null())
+            {
+                self.wrong(
+                    &format!("/{key}"),
+                    format!("Marathon does not know this key; did you mean `{near}`?"),
+                );
+            }
         }
         self.id(&app["id"]);
         for key in ["cpus", "mem", "disk", "instances"] {
             let value = &app[key];
-            let whole = key != "instances" || value.as_u64().is_some();
+            let whole = key != "instances" || is_whole(value, i32::MAX);
             if !value.is_null() && (!whole || value.as_f64().is_none_or(|number| number < 0.0)) {
                 let number = if key == "instances" { "a whole number" } else { "a number" };
                 self.wrong(&format!("/{key}"), format!("must be {number}, 0 or more, not {value}"));
@@ -153,14 +191,15 @@ impl Judge {
     }
 
     fn id(&mut self, id: &Value) {
-        let Some(text) = id.as_str().map(|id| id.trim_matches('/')).filter(|id| !id.is_empty()) else {
+        let parts = parts_of_id(id.as_str().unwrap_or_default());
+        if parts.is_empty() {
             return self.wrong("/id", "is missing: write for example \"/shop/web\"");
-        };
+        }
         let good = |label: &str| {
             let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
             !label.is_empty() && label.chars().all(inner) && !label.starts_with('-') && !label.ends_with('-')
         };
-        for part in text.split('/').filter(|part| !part.split('.').all(good)) {
+        for part in parts.into_iter().filter(|part| !part.split('.').all(good)) {
             let allowed = "lower-case letters, digits and inner `-` and `.`";
             self.wrong("/id", format!("`{part}` cannot be a part of an id: use {allowed}"));
         }
@@ -186,7 +225,8 @@ impl Judge {
             return;
         }
         let docker = &container["docker"];
-        match container["type"].as_str() {
+        let kind = if container["type"].is_null() { Some("DOCKER") } else { container["type"].as_str() };
+        match kind {
             Some("DOCKER") if !docker.is_object() => self.wrong("/container/docker", "is missing"),
             Some("DOCKER" | "MESOS") => {}
             _ => self.wrong("/container/type", "must be \"DOCKER\" or \"MESOS\""),
@@ -216,14 +256,15 @@ impl Judge {
     fn discovery(&mut self, ports: &Value) {
         for (index, port) in ports.as_array().map(Vec::as_slice).unwrap_or_default().iter().enumerate() {
             let path = format!("/ipAddress/discovery/ports/{index}");
-            if port["number"].as_u64().is_none_or(|number| number > 65535) {
+            if !is_whole(&port["number"], 65535) {
                 self.wrong(&path, "needs a `number` from 0 to 65535");
             }
             if !matches!(port["protocol"].as_str(), Some("tcp" | "udp")) {
                 self.wrong(&path, "needs a `protocol`: \"tcp\" or \"udp\"");
             }
-            if port["name"].as_str().is_none_or(|name| !name.starts_with(|c: char| c.is_ascii_lowercase())) {
-                self.wrong(&path, "needs a `name` that begins with a lower-case letter");
+            let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+            if port["name"].as_str().is_none_or(|name| name.is_empty() || !name.chars().all(is_allowed)) {
+                self.wrong(&path, "needs a `name` of lower-case letters, digits and `-`");
             }
         }
     }
@@ -300,7 +341,7 @@ mod tests {
           /container/docker/network: must be "BRIDGE", "HOST", "NONE" or "USER"
           /container/docker/parameters/0: needs the text `value`
           /ipAddress/discovery/ports/0: needs a `protocol`: "tcp" or "udp"
-          /ipAddress/discovery/ports/0: needs a `name` that begins with a lower-case letter
+          /ipAddress/discovery/ports/0: needs a `name` of lower-case letters, digits and `-`
         "#);
         for (app, wrong) in [
             (json!({"id": "x"}), "needs `cmd`"),

@@ -25,22 +25,25 @@ const STATUS: [&str; 11] = [
 /// The mistakes of all its apps and groups.
 pub fn definitions(file: Value) -> Result<Vec<AppDefinition>, Vec<BadDefinition>> {
     let mut found = Vec::new();
-    collect(file, "", &mut found);
+    collect(file, "", false, &mut found);
     let bad: Vec<BadDefinition> = found.iter().filter_map(|app| app.as_ref().err().cloned()).collect();
     if bad.is_empty() { Ok(found.into_iter().flatten().collect()) } else { Err(bad) }
 }
 
 type Found = Vec<Result<AppDefinition, BadDefinition>>;
 
-fn collect(value: Value, parent: &str, found: &mut Found) {
+/// Adds the apps in `value`. `is_group` is set for the entries of `groups`, which need neither apps nor groups of their own.
+fn collect(value: Value, parent: &str, is_group: bool, found: &mut Found) {
     let mut fields = match value {
-        Value::Array(items) => return items.into_iter().for_each(|item| collect(item, parent, found)),
+        Value::Array(items) => {
+            return items.into_iter().for_each(|item| collect(item, parent, is_group, found));
+        }
         Value::Object(fields) => fields,
         other => return found.push(other.try_into()),
     };
     // The answer to `GET /v2/apps/ID`.
     if let (1, Some(app)) = (fields.len(), fields.get_mut("app")) {
-        return collect(app.take(), parent, found);
+        return collect(app.take(), parent, false, found);
     }
     if let Some(Value::String(id)) = fields.get_mut("id")
         && !(parent.is_empty() || id.is_empty() || id.starts_with('/'))
@@ -48,12 +51,16 @@ fn collect(value: Value, parent: &str, found: &mut Found) {
         *id = format!("{}/{id}", parent.trim_end_matches('/'));
     }
     fields.retain(|key, _| !STATUS.contains(&key.as_str()));
-    if fields.contains_key("apps") || fields.contains_key("groups") {
+    if is_group || fields.contains_key("apps") || fields.contains_key("groups") {
         return group(fields, parent, found);
     }
     // Marathon shows both, and accepts only one, even if they are empty.
-    if fields.get("fetch").is_some_and(Value::is_array) && has_same_uris(&fields) {
-        fields.retain(|key, _| key != "uris");
+    if let (Some(fetch @ Value::Array(_)), Some(uris)) = (fields.get("fetch"), fields.get("uris")) {
+        if is_empty(uris) || has_same_uris(&fields) {
+            fields.retain(|key, _| key != "uris");
+        } else if is_empty(fetch) {
+            fields.retain(|key, _| key != "fetch");
+        }
     }
     found.push(Value::Object(fields).try_into());
 }
@@ -63,8 +70,9 @@ fn group(fields: Map<String, Value>, parent: &str, found: &mut Found) {
     let mut wrong = Vec::new();
     for (key, value) in fields {
         match key.as_str() {
+            _ if value.is_null() => {}
             "id" if value.is_string() => {}
-            "apps" | "groups" if value.is_array() => collect(value, &id, found),
+            "apps" | "groups" if value.is_array() => collect(value, &id, key == "groups", found),
             "apps" | "groups" | "dependencies" | "pods" if is_empty(&value) => {}
             "dependencies" => {
                 wrong.push("  /dependencies: apps are launched one by one; write it into them".to_owned())

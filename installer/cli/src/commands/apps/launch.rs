@@ -25,6 +25,11 @@ const PAUSE: Duration = Duration::from_secs(2);
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Invalid definitions are refused before a host is contacted.
     let own = args.file.iter().map(|file| read(file)).collect::<Result<Vec<_>, _>>()?.concat();
+    for app in &own {
+        for key in app.ignored_keys() {
+            crate::report::eprintln!("note: Marathon ignores the key `{key}` of the app {}", app.id());
+        }
+    }
     let catalogue = catalogue(common)?;
     with_marathon(common, &args.hosts, "apps launch", |prepared, marathon| {
         let mut apps = Vec::new();
