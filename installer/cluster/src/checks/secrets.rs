@@ -50,7 +50,10 @@ fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&
         let is_same = *written == file.digest() || now.is_some_and(|now| now.digest == Some(file.digest()));
         // A file that was changed by hand says nothing.
         let there = now.filter(|now| now.digest == Some(*written)).and_then(|now| now.content.as_deref());
-        for (name, secret) in &cluster.secrets {
+        // Several clusters can have the same password of a registry, so only the roles' secrets tell them apart.
+        for (name, secret) in
+            cluster.secrets.iter().filter(|(name, _)| cluster.roles.variable(name.as_str()).is_some())
+        {
             let secret = secret.expose_secret();
             let in_json = secret.replace('\\', r"\\").replace('"', r#"\""#);
             let is_in = |text: &str| text.contains(secret) || text.contains(&in_json);

@@ -20,6 +20,7 @@ mod path;
 mod places;
 mod policy;
 mod range;
+mod registries;
 mod rollout;
 mod selector;
 mod spread;
@@ -35,6 +36,7 @@ pub use offer::Offer;
 pub use parse::{InventoryFile, Parsed};
 pub use policy::{PolicyTable, PolicyTables};
 pub use range::{Pattern, RangeError};
+pub use registries::{DEFAULT_SECRET as REGISTRY_SECRET, Registry, RegistryLogin};
 pub use rollout::{AgentsAtOnce, Drain, Rollout};
 pub use selector::{Candidate, Selector, SelectorError};
 pub(crate) use spread::only_for_hosts;
@@ -74,6 +76,8 @@ pub struct Inventory {
     pub access: Access,
     /// The TLS mode, with the source of the certificates.
     pub tls: Tls,
+    /// Private registries, by the host and port that the names of their images begin with.
+    pub registries: BTreeMap<String, Registry>,
     /// Variables for all hosts.
     pub vars: Vars,
     /// External services, by role.

@@ -14,6 +14,7 @@ use super::listen::Everywhere;
 use super::other_words::of_ansible;
 use super::path::{LocalPath, resolve};
 use super::policy::PolicyTables;
+use super::registries::{self, RegistryTable};
 use super::ssh::SshTable;
 use super::tls::TlsTable;
 use super::{Inventory, Packages, PathBase, Rollout, Ssh, Tls, Vars};
@@ -42,6 +43,9 @@ pub struct InventoryFile {
     access: AccessTable,
     /// The TLS mode of the services, with the source of their certificates.
     tls: Option<Spanned<TlsTable>>,
+    /// Private registries of Docker images, by the host and port that the names of their images begin with.
+    #[serde(default)]
+    registries: BTreeMap<Spanned<String>, RegistryTable>,
     /// Values of the roles' variables for all hosts.
     #[serde(default)]
     #[schemars(extend("x-known-as" = of_ansible()))]
@@ -151,6 +155,7 @@ impl Parsed {
         let defaults = Defaults { ssh: &ssh, containerizers: &containerizers, listen: cluster.listen };
         let hosts = hosts::check(tables, &defaults, &mut groups, base, &mut document);
         containerizers_at.extend(groups.containerizers().cloned().chain(containerizers.iter().cloned()));
+        let access = file.access.check(base, &mut document);
         let mut path = |path| resolve(path, base, &mut document);
         let mirror = packages.distribution.filter(|distribution| distribution.value == Distribution::Mirror);
         let inventory = Inventory {
@@ -168,7 +173,8 @@ impl Parsed {
                 mirror: mirror.map(|distribution| distribution.place),
             },
             rollout: file.rollout.unwrap_or_default(),
-            access: file.access.check(base, &mut document),
+            registries: registries::check(file.registries, &access, base, &mut document),
+            access,
             tls: file
                 .tls
                 .map_or_else(Tls::default, |table| table.value.check(&table.place, base, &mut document)),

@@ -7,7 +7,7 @@ use secrecy::ExposeSecret as _;
 use serde::Serialize;
 use serde_json::Value as Json;
 
-use crate::resolve::{self, Cluster, ClusterContext, ClusterHost, HostContext};
+use crate::resolve::{self, Cluster, ClusterContext, ClusterHost, HostContext, LoginContext};
 use crate::roles::{Catalogue, Role, VarKind};
 use crate::template::Shape;
 
@@ -23,6 +23,8 @@ pub struct RoleContext<'a> {
     pub vars: BTreeMap<&'a str, &'a Json>,
     /// The variables of type secret; empty texts without a value.
     pub secrets: BTreeMap<&'a str, &'a str>,
+    /// The logins to the private registries of the inventory.
+    pub registry_logins: Vec<LoginContext<'a>>,
     /// The current entry of the map, for files with `each`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub item: Option<Item<'a>>,

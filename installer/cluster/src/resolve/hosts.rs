@@ -68,6 +68,8 @@ impl Resolved {
             revoked_hosts: BTreeMap::new(),
             tls_notice: inventory.tls.notice(),
             holds_packages: inventory.packages.hold,
+            registries: inventory.registries.clone(),
+            registry_cas: BTreeMap::new(),
             secrets_file: inventory.access.secrets.clone(),
             drafts: crate::drafts::Drafts::default(),
             places: hosts.iter().zip(0..).map(|(host, place)| (host.name.clone(), place)).collect(),

@@ -13,6 +13,7 @@ mod former;
 mod hosts;
 mod mirrors;
 mod policy;
+mod registries;
 mod rights;
 mod settings;
 mod vars;
@@ -26,6 +27,7 @@ pub use exports::Exports;
 pub(crate) use exports::shape as shape_of_exports;
 pub use former::FormerRoles;
 pub use hosts::Resolved;
+pub use registries::LoginContext;
 pub use rights::Rights;
 pub use settings::unchecked_settings;
 pub use vars::HostVars;
@@ -41,7 +43,7 @@ use secrecy::SecretString;
 
 use crate::desired::Mirrors;
 use crate::drafts::Drafts;
-use crate::inventory::{Candidate, Inventory, Rollout, Selector, SelectorError, Ssh, Vars};
+use crate::inventory::{Candidate, Inventory, Registry, Rollout, Selector, SelectorError, Ssh, Vars};
 use crate::policy::Declared;
 use crate::receipt::Origin;
 use crate::release::Packages;
@@ -102,6 +104,10 @@ pub struct Cluster {
     pub(crate) written: WrittenVars,
     /// The certificates for external services, by role; empty before they are read.
     pub external: BTreeMap<RoleName, ExternalCredentials>,
+    /// The private registries, by name.
+    pub registries: BTreeMap<String, Registry>,
+    /// The certificates of their CAs in PEM format; empty before they are read.
+    pub registry_cas: BTreeMap<String, String>,
     /// The values of secret variables, as far as there are any; they come from elsewhere, like certificates.
     pub secrets: BTreeMap<VarName, SecretString>,
     /// The version of the tool, and the digest of the files that the cluster was resolved from once the loader has set it.

@@ -20,7 +20,7 @@ pub struct RoleFile {
     /// The path on the host; with `each`, `{{ item.key }}` in it is replaced by the entry's key.
     #[schemars(extend("examples" = ["/etc/web.conf"]))]
     pub path: Spanned<PathPattern>,
-    /// Writes a file for each entry of a map: `host.attributes`, or `vars.NAME` of type map.
+    /// Writes a file for each entry of a map: `host.attributes`, `registry_cas`, or `vars.NAME` of type map.
     pub each: Option<Spanned<Each>>,
     /// The owner.
     #[schemars(extend("default" = "root"))]
@@ -61,10 +61,12 @@ pub struct RoleFile {
 /// A map; a file is written for each entry, and its template sees the entry as `item.key` and `item.value`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(try_from = "String")]
-#[schemars(extend("pattern" = r"^(host\.attributes|vars\.[a-z][a-z0-9_]*)$"))]
+#[schemars(extend("pattern" = r"^(host\.attributes|registry_cas|vars\.[a-z][a-z0-9_]*)$"))]
 pub enum Each {
     /// `host.attributes`: the host's attributes.
     HostAttributes,
+    /// `registry_cas`: the certificates of the CAs of private registries, by registry.
+    RegistryCas,
     /// `vars.NAME`: a variable of type map.
     Var(VarName),
 }
@@ -75,6 +77,9 @@ impl TryFrom<String> for Each {
     fn try_from(text: String) -> Result<Self, String> {
         if text == "host.attributes" {
             return Ok(Self::HostAttributes);
+        }
+        if text == "registry_cas" {
+            return Ok(Self::RegistryCas);
         }
         let var = text.strip_prefix("vars.").and_then(|name| name.parse().ok());
         var.map(Self::Var)
@@ -87,6 +92,7 @@ impl fmt::Display for Each {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::HostAttributes => f.write_str("host.attributes"),
+            Self::RegistryCas => f.write_str("registry_cas"),
             Self::Var(name) => write!(f, "vars.{name}"),
         }
     }

@@ -43,6 +43,7 @@ pub fn load(
     now: Timestamp,
 ) -> Result<Mistakes, TlsError> {
     let mut mistakes = provided::external(inventory, cluster);
+    mistakes.extend(provided::of_registries(inventory, cluster));
     match &inventory.tls {
         Tls::Off => {}
         Tls::Generate(settings) => issued::load(settings, cluster, access, now)?,

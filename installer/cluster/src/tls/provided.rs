@@ -68,6 +68,18 @@ pub(super) fn external(inventory: &Inventory, cluster: &mut Cluster) -> Mistakes
     mistakes
 }
 
+/// Reads the CAs of private registries. Docker trusts any certificate that it is given, so none has to be a root.
+pub(super) fn of_registries(inventory: &Inventory, cluster: &mut Cluster) -> Mistakes {
+    let mut mistakes = Mistakes::new();
+    for (name, registry) in &inventory.registries {
+        let Some(path) = &registry.ca else { continue };
+        if let Some((_, pem)) = certificates(path, &path.value, "CA certificate", &mut mistakes) {
+            cluster.registry_cas.insert(name.clone(), pem);
+        }
+    }
+    mistakes
+}
+
 /// Certificates with their source text.
 type Read = (Vec<X509>, String);
 

@@ -22,6 +22,9 @@ impl<'a> Work<'_, 'a> {
             Some(Each::HostAttributes) => {
                 self.host.attributes.iter().map(|(key, value)| Some(Item { key, value })).collect()
             }
+            Some(Each::RegistryCas) => {
+                self.cluster.registry_cas.iter().map(|(key, value)| Some(Item { key, value })).collect()
+            }
             Some(Each::Var(name)) => {
                 let map = self.host.vars.get(name).and_then(serde_json::Value::as_object);
                 let entries = map.into_iter().flatten();

@@ -47,7 +47,8 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
         true => Shared::new("cluster", &former_names::cluster(cluster)),
         false => Shared::new("cluster", &ClusterContext::new(cluster)),
     };
-    let context = [of_cluster, Shared::new("ensembles", &cluster.ensembles)];
+    let logins = Shared::new("registry_logins", &Vec::from_iter(cluster.registry_logins()));
+    let context = [of_cluster, logins, Shared::new("ensembles", &cluster.ensembles)];
     let mut first: BTreeMap<&RoleName, &HostName> = BTreeMap::new();
     for host in cluster.hosts.iter().rev() {
         first.extend(host.roles.iter().map(|role| (&role.value, &host.name)));
@@ -296,12 +297,14 @@ impl<'a> Work<'_, 'a> {
 
     /// Whether the text of a template contains a secret of the cluster.
     fn has_secret(&self, reads: &Reads, content: &str) -> bool {
-        self.cluster.secrets.iter().any(|(name, secret)| {
-            let secret = secret.expose_secret();
-            let is_printed =
-                reads.printed_secrets.as_ref().is_none_or(|printed| printed.contains(name.as_str()));
-            (is_printed || secret.len() >= TELLING) && content.contains(secret)
-        })
+        let has_login = self.cluster.registry_logins().any(|login| content.contains(&login.auth));
+        has_login
+            || self.cluster.secrets.iter().any(|(name, secret)| {
+                let secret = secret.expose_secret();
+                let is_printed =
+                    reads.printed_secrets.as_ref().is_none_or(|printed| printed.contains(name.as_str()));
+                (is_printed || secret.len() >= TELLING) && content.contains(secret)
+            })
     }
 
     fn rendered(

@@ -1,0 +1,117 @@
+//! `[registries]`: private registries of Docker images, with their CAs and logins.
+
+use std::collections::BTreeMap;
+
+use camino::Utf8PathBuf;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::path::{LocalPath, resolve};
+use super::{Access, PathBase};
+use model::VarName;
+use model::diagnostic::{Document, Mistake, Spanned};
+
+/// The secret with the password of a registry that names no other.
+pub const DEFAULT_SECRET: &str = "registry_password";
+
+/// A private registry.
+#[derive(Debug, Clone)]
+pub struct Registry {
+    /// The file with the CA of its certificate, unless the hosts trust that already.
+    pub ca: Option<Spanned<Utf8PathBuf>>,
+    /// The login, if it needs one.
+    pub login: Option<RegistryLogin>,
+}
+
+/// The login to a registry.
+#[derive(Debug, Clone)]
+pub struct RegistryLogin {
+    /// The user.
+    pub user: Spanned<String>,
+    /// The name of the password in the file of `[access] secrets`.
+    pub secret: VarName,
+}
+
+/// A private registry of Docker images.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct RegistryTable {
+    /// The file with the CA of the registry's certificate, relative to the inventory. Leave it out for a public CA.
+    #[schemars(extend("examples" = ["pki/registry-ca.pem"]))]
+    ca: Option<Spanned<LocalPath>>,
+    /// The user that hosts log in as. Leave it out if the registry needs no login.
+    #[schemars(extend("examples" = ["puller"]))]
+    user: Option<Spanned<String>>,
+    /// The name of the user's password in the file of `[access] secrets`.
+    #[schemars(extend("default" = DEFAULT_SECRET))]
+    password_secret: Option<Spanned<VarName>>,
+}
+
+/// The registries by name, with resolved paths.
+pub(super) fn check(
+    tables: BTreeMap<Spanned<String>, RegistryTable>,
+    access: &Access,
+    base: &PathBase,
+    document: &mut Document,
+) -> BTreeMap<String, Registry> {
+    let mut registries = BTreeMap::new();
+    for (name, table) in tables {
+        if !is_registry(&name.value) {
+            let mistake =
+                Mistake::new(&name.place, format!("`{}` is not the name of a registry", name.value));
+            document.push(mistake.help(
+                "write what the names of its images begin with, which has a dot or a port: `[registries.\"registry.example.org:5000\"]`",
+            ));
+        }
+        let login = table.login(access).unwrap_or_else(|mistake| {
+            document.push(mistake);
+            None
+        });
+        let ca = table.ca.map(|path| resolve(path, base, document));
+        registries.insert(name.value, Registry { ca, login });
+    }
+    registries
+}
+
+impl RegistryTable {
+    fn login(&self, access: &Access) -> Result<Option<RegistryLogin>, Mistake> {
+        let user = match (&self.user, &self.password_secret) {
+            (Some(user), _) => user,
+            (None, None) => return Ok(None),
+            (None, Some(secret)) => {
+                return Err(
+                    Mistake::new(&secret.place, "this password has no user").help("add `user = \"NAME\"`")
+                );
+            }
+        };
+        if user.is_empty() || user.contains(|c: char| c == ':' || c.is_control()) {
+            let help = "write the name alone, without a colon; the password belongs in the file of `[access] secrets`";
+            return Err(Mistake::new(&user.place, "this is not the name of a user").help(help));
+        }
+        if access.secrets.is_none() {
+            let help =
+                "add `secrets = \"secrets.toml\"` to `[access]`, and write the password into that file";
+            return Err(Mistake::new(
+                &user.place,
+                "a login needs a password, and the cluster has no secrets",
+            )
+            .help(help));
+        }
+        let named = self.password_secret.as_ref().map(|secret| secret.value.clone());
+        let secret = named.or_else(|| DEFAULT_SECRET.parse().ok());
+        Ok(secret.map(|secret| RegistryLogin { user: user.clone(), secret }))
+    }
+}
+
+/// Whether Docker takes this beginning of an image's name for a registry, and not for a user of Docker Hub.
+fn is_registry(name: &str) -> bool {
+    let is_label =
+        |label: &str| !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    let is_host = |host: &str| host.split('.').all(is_label);
+    match name.split_once(':') {
+        Some((host, port)) => {
+            is_host(host) && is_label(port) && port.parse::<u16>().is_ok_and(|port| port > 0)
+        }
+        None => is_host(name) && (name.contains('.') || name == "localhost"),
+    }
+}
