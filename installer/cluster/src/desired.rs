@@ -263,6 +263,9 @@ pub struct ManagedUnit {
     pub cleanup: Option<Text>,
     /// The time limit from start to healthy.
     pub patience: Duration,
+    /// Whether a wait ends before that limit if the service keeps crashing.
+    #[serde(skip)]
+    pub gives_up_on_crashes: bool,
     /// The identity that its service stores, if it does.
     #[serde(default)]
     pub identity: Option<Identity>,

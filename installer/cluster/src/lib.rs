@@ -31,6 +31,7 @@ pub mod plan;
 pub mod policy;
 pub mod proof;
 pub mod receipt;
+pub mod redact;
 pub mod release;
 pub mod render;
 pub mod repository;

@@ -192,6 +192,8 @@ pub enum Phase {
     Execute,
     /// Gathering facts again, to confirm that no change is pending.
     Confirm,
+    /// Collecting logs.
+    Logs,
 }
 
 /// The result of a run for one host.
@@ -227,6 +229,9 @@ pub struct Service {
     pub healthy: bool,
     /// The problem of an unhealthy service.
     pub problem: Option<String>,
+    /// The last lines of the journal of an unhealthy service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub log: Vec<String>,
 }
 
 /// The outcome of a run for a host.

@@ -64,6 +64,13 @@ Examples:
   calico-mesos-install status inventory.toml
   calico-mesos-install status inventory.toml --limit @master --json";
 
+pub(super) const LOGS: &str = "\
+Examples:
+  calico-mesos-install logs inventory.toml --out logs
+  calico-mesos-install logs inventory.toml --out night --since 12h --limit @master
+
+Hosts that do not answer are named, and the exit status is 1 then.";
+
 pub(super) const VERIFY: &str = "\
 Examples:
   calico-mesos-install verify inventory.toml

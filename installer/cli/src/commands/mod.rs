@@ -20,6 +20,7 @@ mod interrupt;
 mod journals;
 mod lab;
 mod load;
+mod logs;
 mod man;
 mod mistakes;
 mod mixed_builds;
@@ -169,6 +170,9 @@ pub enum Command {
     /// Show the current state of every host's services.
     #[command(after_long_help = examples::STATUS)]
     Status(status::Args),
+    /// Collect journals, log files, configuration and status in a folder, without secrets.
+    #[command(after_long_help = examples::LOGS)]
+    Logs(logs::Args),
     /// Verify that the cluster works.
     #[command(after_long_help = examples::VERIFY)]
     Verify(verify::Args),
@@ -225,6 +229,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Status(args) => with_summary(&cli.common, "status", |common| status::run(common, args)),
         Command::Verify(args) => with_summary(&cli.common, "verify", |common| verify::run(common, args)),
         Command::Policy(args) => with_summary(&cli.common, "policy", |common| policy::run(common, args)),
+        Command::Logs(args) => with_summary(&cli.common, "logs", |common| logs::run(common, args)),
         Command::Explain(args) => explain::run(&cli.common, args),
         Command::Report(args) => report::run(args),
         Command::Apps(args) => with_summary(&cli.common, "apps", |common| apps::run(common, args)),

@@ -1,6 +1,6 @@
 //! `status`: shows the current state of every host's services.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
@@ -10,10 +10,17 @@ use crate::report::{
     Format, HostStatus, count_services, json_line, print, show_findings, show_services, show_summary_as,
 };
 use cluster::facts::problems;
+use cluster::finding::Finding;
+use cluster::redact::Redactor;
+use cluster::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
-use deploy::run::HostRun;
-use model::HostName;
+use deploy::host::{telling_lines, until_last_failure};
+use deploy::run::{HostRun, Run};
 use model::diagnostic::with_causes;
+use model::{HostName, UnitName};
+
+/// An unhealthy service that is younger than this may be between two crashes.
+const JUST_STARTED: Duration = Duration::from_secs(15);
 
 /// Arguments of `status`.
 #[derive(Debug, clap::Args)]
@@ -27,25 +34,66 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     let reporter = common.reporter()?;
     let mut run = prepared.look(&reporter)?;
-    run.plan(&prepared.converge());
-    let hosts: Vec<(HostName, Result<HostStatus, String>)> =
-        run.hosts.iter().map(|host| (host.name().clone(), of_host(host))).collect();
-    let findings = run.standing();
+    let status = ClusterStatus::of(&prepared, &mut run)?;
     drop(run);
     let format = reporter.finish();
     if format == Format::Json {
-        hosts.iter().for_each(|(name, status)| json_line(&Event::Host(report(name, status))));
-        findings.into_iter().for_each(|finding| json_line(&Event::Check(finding)));
+        status.events().for_each(|event| json_line(&event));
     } else {
-        let address_of = |host: &str| prepared.address_of(host);
-        print!("{}{}", show_services(&hosts, &address_of), show_findings(&findings, &address_of));
+        print!("{}", status.text(&prepared));
     }
+    let hosts = status.hosts;
     let totals = Totals::count(hosts.iter().map(|(_, status)| outcome(status)));
     let drift = |status: &Result<HostStatus, String>| status.as_ref().ok()?.drift.as_ref().ok().copied();
     let changes = hosts.iter().filter_map(|(_, status)| drift(status)).sum();
     let summary = Summary::new("status", totals, changes, begun);
     show_summary_as(format, &summary, &count_services(&hosts, changes));
     Ok(finish::exit(&prepared, totals.all_well()))
+}
+
+/// The services of all hosts, and the problems of the cluster.
+pub(super) struct ClusterStatus {
+    hosts: Vec<(HostName, Result<HostStatus, String>)>,
+    findings: Vec<Finding>,
+}
+
+impl ClusterStatus {
+    /// Judges the facts of a run, and reads the journals of the services that are not healthy.
+    pub(super) fn of(prepared: &Prepared, run: &mut Run<'_>) -> Result<Self, Failure> {
+        run.plan(&prepared.converge());
+        let cluster = &prepared.cluster;
+        let hosts = run.on_all(|host| {
+            let mut status = of_host(host);
+            let services = status.iter_mut().flat_map(|status| &mut status.services);
+            for service in services.filter(|service| !service.healthy) {
+                service.log = last_lines(cluster, host, &service.name).unwrap_or_default();
+            }
+            (host.name().clone(), status)
+        })?;
+        Ok(Self { hosts, findings: run.standing() })
+    }
+
+    /// The status for people.
+    pub(super) fn text(&self, prepared: &Prepared) -> String {
+        let address_of = |host: &str| prepared.address_of(host);
+        show_services(&self.hosts, &address_of) + &show_findings(&self.findings, &address_of)
+    }
+
+    fn events(&self) -> impl Iterator<Item = Event> {
+        let hosts = self.hosts.iter().map(|(name, status)| Event::Host(report(name, status)));
+        hosts.chain(self.findings.iter().cloned().map(Event::Check))
+    }
+}
+
+/// The end of the journal of an installed unit, without secrets.
+fn last_lines(cluster: &Cluster, host: &mut HostRun<'_>, unit: &UnitName) -> Option<Vec<String>> {
+    let facts = host.facts()?;
+    let now = facts.units.get(unit).filter(|now| now.load != "not-found")?;
+    let is_new = now.is_up() && facts.uptime.saturating_sub(now.started) < JUST_STARTED;
+    let may_keep_crashing = is_new || now.has_crashed();
+    let redactor = Redactor::for_host(cluster, host.desired(), facts);
+    let journal = redactor.redact(&host.connection.as_mut().ok()?.host.journal(unit)?);
+    Some(telling_lines(if may_keep_crashing { until_last_failure(&journal) } else { &journal }))
 }
 
 /// The services of one host, and the number of changes that `apply` would make.
@@ -60,6 +108,7 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
             version: package.map(|package| package.nevra.evr()),
             healthy: problem.is_none(),
             problem,
+            log: Vec::new(),
         }
     });
     let services = services.collect();

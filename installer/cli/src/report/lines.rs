@@ -78,6 +78,7 @@ pub(super) fn phase_line(phase: Phase, hosts: usize) -> String {
         Phase::Facts => format!("gathering facts from {hosts}"),
         Phase::Survey => format!("testing the connections of {hosts}"),
         Phase::Execute => format!("changing {hosts}"),
+        Phase::Logs => format!("collecting the logs of {hosts}"),
         Phase::Confirm => format!("confirming the state of {hosts}"),
     }
 }

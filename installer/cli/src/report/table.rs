@@ -141,7 +141,13 @@ fn problems_of(status: &Result<HostStatus, String>) -> Vec<String> {
         Ok(status) => status,
         Err(error) => return vec![error.clone()],
     };
-    let of_service = |service: &Service| Some(format!("{}: {}", service.name, service.problem.as_ref()?));
+    let of_service = |service: &Service| {
+        let problem = format!("{}: {}", service.name, service.problem.as_ref()?);
+        Some(match service.log.is_empty() {
+            true => problem,
+            false => format!("{problem}; its journal ends:\n{}", service.log.join("\n")),
+        })
+    };
     let unknown = drift.as_ref().err().map(|error| format!("its drift cannot be told: {error}"));
     services.iter().filter_map(of_service).chain(unknown).collect()
 }
@@ -332,6 +338,7 @@ mod tests {
     #[test]
     fn the_drift_of_a_host_is_shown_once() {
         let service = |name: &&str| Service {
+            log: Vec::new(),
             name: name.parse().unwrap(),
             state: "active".to_owned(),
             version: None,

@@ -12,6 +12,7 @@ use super::common;
 #[test]
 fn status_counts_services_and_mentions_what_else_is_wrong() {
     let service = |healthy: &bool| Service {
+        log: Vec::new(),
         name: "a.service".parse().unwrap(),
         state: "active".to_owned(),
         version: None,

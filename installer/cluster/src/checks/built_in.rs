@@ -79,7 +79,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "disk-space",
         about: "the file systems have enough free space for uploads, packages, data and logs",
-        looks_at: "free space, compared with the sizes of the packages to upload and install",
+        looks_at: "free space, compared with the sizes of the packages to upload and install; free space and inodes of the data folders",
         why: "a transaction that runs out of disk space leaves packages partly installed",
         remedy: "free some space, or enlarge the file system",
         level: Level::Excluded,

@@ -84,7 +84,7 @@ fn unwritable(subject: &Subject<'_>) -> Option<Problem> {
 }
 
 pub(super) fn disk_space(input: &Input<'_>) -> Vec<Problem> {
-    input.hosts.iter().flat_map(room).collect()
+    input.hosts.iter().flat_map(room).chain(super::data_space::nearly_full(input)).collect()
 }
 
 /// Compares the space that plan and services need on each file system with the free space.

@@ -8,6 +8,7 @@
 //! its own claim, which must not prevent changes to the other hosts. Only problems of the cluster refuse the run.
 
 mod built_in;
+mod data_space;
 mod downgrade;
 mod flags;
 mod host;
@@ -95,6 +96,12 @@ struct Problem {
     remedy: String,
 }
 
+impl Problem {
+    fn finding(self, check: &str) -> Finding {
+        Finding::new(check, self.host.as_ref(), self.level, self.seen).with_remedy(beginning(self.remedy))
+    }
+}
+
 /// All checks with these roles, in the order of their output; those defined by requirements follow `versions`.
 pub fn all(roles: &Catalogue) -> Vec<Check> {
     let mut checks: Vec<Check> = BUILT_IN.iter().map(Check::from).collect();
@@ -160,10 +167,7 @@ pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
             let seen = format!("no problems on {}", quantity(looked_at, "host"));
             findings.push(Finding::new(&check.name, None, Level::Passed, seen));
         }
-        findings.extend(first_of_each_host(problems).into_iter().map(|problem| {
-            let Problem { host, level, seen, remedy } = problem;
-            Finding::new(&check.name, host.as_ref(), level, seen).with_remedy(beginning(remedy))
-        }));
+        findings.extend(first_of_each_host(problems).into_iter().map(|problem| problem.finding(&check.name)));
     }
     findings
 }
@@ -199,7 +203,10 @@ pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
 
 /// The problems that a cluster has without any run, for `verify` and `status`.
 pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
-    run_some(input, |requirement| requirement.verified, &["tls-authority", "tls-expiry"])
+    let mut findings = run_some(input, |requirement| requirement.verified, &["tls-authority", "tls-expiry"]);
+    // The rest of that check is about what a run would install.
+    findings.extend(data_space::nearly_full(input).into_iter().map(|problem| problem.finding("disk-space")));
+    findings
 }
 
 /// The problems that the checks with one of these requirements find, and those that are named.

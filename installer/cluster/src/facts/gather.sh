@@ -4,7 +4,7 @@
 # $1: the delay in seconds, $2: `all` to include the receipt and everything that it names, else `only`, $3: the length in bytes of
 # the records on standard input, one for each requested fact:
 #   package NAME | unit NAME | file PATH DIGEST | block PATH DIGEST | label TYPE PATH | module NAME | sysctl KEY
-#   flags FOLDER | address ADDRESS | ports PORT|PORT…
+#   flags FOLDER | data FOLDER | address ADDRESS | ports PORT|PORT…
 # $4: the length of the questions that follow them, $5: the script that asks these (questions.sh).
 [ "$1" = 0 ] || sleep "$1"
 extent=$2 questions=$4 ask=$5
@@ -47,7 +47,7 @@ machine() {
 }
 
 # add KIND NAME: adds a name to $all_KIND, unless it is there.
-all_package='' all_unit='' all_file='' all_block='' all_label='' address='' expected=$newline
+all_package='' all_unit='' all_file='' all_block='' all_label='' all_data='' address='' expected=$newline
 add() {
     eval "all=\$all_$1"
     case $newline$all in *"$newline$2$newline"*) ;; *) eval "all_$1=\$all\$2\$newline" ;; esac
@@ -67,6 +67,12 @@ for entry in $(head -c "$3"); do
     file | block) expected="$expected$3  $2$newline" && add "$1" "$2" ;;
     module | sysctl) "$1" "$2" ;;
     flags) files flag-file "$2" ;;
+    data)
+        # A folder that does not exist yet will be on the file system of its parent.
+        folder=$2
+        until [ -d "$folder/" ]; do folder=${folder%/*}; done
+        add data "${folder:-/}"
+        ;;
     address) address=$2 ;;
     ports) listeners "$2" ;;
     *) add "$1" "$2" ;;
@@ -114,7 +120,9 @@ done
 # What other programs print becomes records here. An unreadable database of rpm must not look like an empty one.
 [ "$extent$all_file$all_package" = only ] || records=$records$({
     if [ "$extent" = all ]; then
-        df -Pk / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state" $all_block
+        # The percentage separates the two paths, which can have blanks.
+        df -k --output=avail,size,iavail,itotal,file,pcent,target \
+            / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state" $all_block $all_data
         ip -o addr show
         # The receipt determines what is stopped and deleted, so only root may be able to change it.
         [ ! -d "$state" ] || stat -Lc "above$tab%u$tab%a$tab%n" -- "$state/receipt.json" "$state" /var/lib /var /
@@ -125,7 +133,7 @@ done
     requires='[requires\t%{=NAME}\t%{REQUIRENAME}\t%{REQUIREFLAGS:depflags}\t%{REQUIREVERSION}\n]'
     [ -z "$all_package" ] || rpm -q --qf "$package$requires" $all_package 2>&1
 } 2>/dev/null | sed -n -e '/^\(above\|stat\|package\)\t/p' \
-    -e 's|^[^\t]* \([0-9][0-9]*\)  *[0-9]*% \(/[ -~]*\)$|free\t\1\t\2|p' \
+    -e 's|^ *\([0-9]\+\) \+\([0-9]\+\) \+\([0-9-]\+\) \+\([0-9-]\+\) \(/[ -~]*\) [0-9]\+% \(/[ -~]*\)$|free\t\1\t\6\nspace\t\1\t\2\t\3\t\4\t\5|p' \
     -e 's/^[0-9]*: \([!-~]*\)  *inet6\{0,1\} \([!-~]*\) .*/network\t\1\t\2/p' \
     -e 's/^cached\tregular[a-z ]*\t\([0-9]*\)\t.*\//cached\t\1\t/p' \
     -e 's/^error: /fault\t/p' \

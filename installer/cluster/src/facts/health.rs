@@ -96,6 +96,11 @@ impl UnitFacts {
         self.active == "activating"
     }
 
+    /// Whether its process has ended, and systemd is going to start it again.
+    pub fn has_crashed(&self) -> bool {
+        self.sub.starts_with("auto-restart")
+    }
+
     /// Whether any process of the unit may be running.
     pub fn is_up(&self) -> bool {
         !["inactive", "failed", ""].contains(&self.active.as_str())

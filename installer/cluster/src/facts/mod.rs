@@ -7,6 +7,8 @@
 //! - `trial`: the package manager's objections to an installation
 //! - `compact`: less memory for the facts of many hosts
 //! - `health`: the evaluation of health checks
+//! - `space`: the free space of data folders
+//! - `logs`: journals, log files and configuration, for the command `logs`
 //! - `json`: JSON from hosts
 //! - `images`: the digests of images
 //! - `keys`: the package keys in rpm's keyring
@@ -22,6 +24,7 @@ mod health;
 mod images;
 mod json;
 mod keys;
+mod logs;
 pub(crate) mod mirror;
 mod parse;
 mod paths;
@@ -29,6 +32,7 @@ mod policy;
 mod query;
 mod questions;
 mod records;
+mod space;
 mod state;
 mod system;
 mod trial;
@@ -38,11 +42,13 @@ pub use environment::{Environment, Listener, ModuleState, Network, Process};
 pub use health::{leads, problems};
 pub use images::ImageDigests;
 pub use json::json;
+pub use logs::{Excerpt, Logs, LogsQuery};
 pub use parse::parse;
 pub use paths::{CACHE_DIR, STATE_DIR};
 pub use query::FactsQuery;
 pub use questions::{Answer, HttpRequest, Question, Reached, http_answer};
 pub use records::{Nonce, ParseFactsError};
+pub use space::{Space, Supply};
 pub use state::{Facts, FileFacts, InstalledPackage, PackageManager, SettingFacts, UnitFacts};
 pub use system::{ACCESS_SET, Effect, Firewall, SeLinux, Sysctl, System};
 pub use trial::{NewPackage, RefusalKind, Trial};

@@ -8,7 +8,7 @@ use super::environment::Reader;
 use super::records::{Record, records};
 use super::{
     Answer, Facts, FactsQuery, FileFacts, InstalledPackage, Nonce, PackageManager, ParseFactsError, Question,
-    SettingFacts, System, UnitFacts, questions,
+    SettingFacts, System, UnitFacts, questions, space,
 };
 use crate::receipt::Receipt;
 use model::{HostPath, Mode, Nevra, UnitName};
@@ -57,6 +57,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
     let mut seen = BTreeSet::new();
     let questions: Vec<Question> = query.probes.iter().map(Question::of_health).collect();
     let mut short = 0;
+    let mut measured = BTreeMap::new();
     for mut record in records {
         if !LONG.contains(&record.kind) {
             short += record.length();
@@ -113,6 +114,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 let bytes = record.kib()?;
                 facts.free.insert(record.text()?, bytes);
             }
+            "space" => measured.extend([space::read(&mut record)?]),
             "cached" => {
                 let size = record.parsed()?;
                 facts.cache.insert(record.text()?, size);
@@ -215,6 +217,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
     }
     unit(&mut facts.units, &mut properties);
     facts.environment = environment.end();
+    facts.data_space = space::of_folders(&query.data, &measured);
     only_asked(query, &mut facts);
     compact(query, &mut facts);
     Ok(facts)

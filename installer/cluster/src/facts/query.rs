@@ -52,6 +52,8 @@ pub struct FactsQuery {
     pub settings: Vec<Setting>,
     /// The folders to list.
     pub flag_folders: Vec<HostPath>,
+    /// The data folders whose free space to measure.
+    pub data: Vec<HostPath>,
     /// The facts of roles, with their scripts.
     pub facts: Vec<HostFact>,
     /// The delay before the host answers.
@@ -97,6 +99,7 @@ impl FactsQuery {
                 .chain(mirror)
                 .chain(super::data::fact(&desired.data))
                 .collect(),
+            data: desired.data.clone(),
             pause: Duration::ZERO,
             with_receipt: true,
             ports: Vec::new(),
@@ -149,6 +152,9 @@ impl FactsQuery {
         }
         for path in &self.flag_folders {
             let _ = writeln!(text, "flags\t{path}");
+        }
+        for path in &self.data {
+            let _ = writeln!(text, "data\t{path}");
         }
         for (path, block) in &self.blocks {
             let _ = writeln!(text, "block\t{path}\t{}", block.digest());

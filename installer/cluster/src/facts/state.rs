@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Answer, Environment, System};
+use super::{Answer, Environment, Space, System};
 use crate::policy::Stored;
 use crate::receipt::Receipt;
 use model::{Digest, FactName, HostPath, Mode, Nevra, OsRelease, PackageName, SettingName, UnitName};
@@ -59,6 +59,8 @@ pub struct Facts {
     pub swapped: u64,
     /// Free bytes by mount point, for the file systems that the tool writes to.
     pub free: BTreeMap<String, u64>,
+    /// The requested data folders, each with the space that it has left.
+    pub data_space: Vec<(HostPath, Space)>,
     /// The requested packages that are installed.
     pub packages: BTreeMap<PackageName, InstalledPackage>,
     /// The versions of packages that are installed more than once for one architecture,

@@ -421,6 +421,7 @@ impl RecordedUnit {
             patience: PATIENCE,
             identity: None,
             tasks: None,
+            gives_up_on_crashes: false,
             ends_tasks: None,
             image: None,
         });

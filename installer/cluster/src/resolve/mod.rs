@@ -47,7 +47,7 @@ use crate::inventory::{Candidate, Inventory, Registry, Rollout, Selector, Select
 use crate::policy::Declared;
 use crate::receipt::Origin;
 use crate::release::Packages;
-use crate::roles::{Catalogue, PathRef, Role, RolePort};
+use crate::roles::{Catalogue, PathRef, Role, RolePort, VarKind};
 use model::diagnostic::{Kind, Mistakes, Place, Spanned, Value};
 use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, PortRange, RoleName, VarName};
 
@@ -167,6 +167,11 @@ impl Cluster {
         let included: BTreeSet<&RoleName> =
             self.roles_of(host).flat_map(|role| &role.includes).map(|include| &include.role.value).collect();
         host.roles.iter().map(|role| &role.value).filter(|role| !included.contains(role)).cloned().collect()
+    }
+
+    /// The log files of a host's services, and the folders of such files.
+    pub fn log_places(&self, host: &ClusterHost) -> Vec<HostPath> {
+        self.roles_of(host).flat_map(|role| &role.logs).filter_map(|place| host.folder(place)).collect()
     }
 
     /// The data folders of a host's services, without duplicates. Variables that are set to a system folder are
@@ -300,6 +305,14 @@ impl Cluster {
     /// The ensemble of a role; `None` if the role defines none.
     pub fn ensemble(&self, role: &str) -> Option<&Ensemble> {
         self.ensembles.get(role)
+    }
+
+    /// Whether a role of its hosts or a registry has a secret.
+    pub fn uses_secrets(&self) -> bool {
+        self.roles
+            .variables()
+            .any(|(_, variable)| variable.kind == VarKind::Secret && self.has(variable.role.as_str()))
+            || self.registries.values().any(|registry| registry.login.is_some())
     }
 
     /// Whether the role is an external service.

@@ -269,6 +269,11 @@ impl Catalogue {
                 mistakes.extend(misused(name, &port.place, kinds));
             }
         }
+        for log in &role.logs {
+            if let PathRef::Var(name) = &log.value {
+                mistakes.extend(misused(name, &log.place, &[VarKind::Path]));
+            }
+        }
         for folder in &role.data {
             match &folder.value {
                 PathRef::Var(name) => mistakes.extend(misused(name, &folder.place, &[VarKind::Path])),

@@ -71,6 +71,10 @@ pub struct Definition {
     /// path.
     #[serde(default)]
     pub data: Vec<Spanned<PathRef>>,
+    /// Log files of its services, or folders of them, which `logs` collects besides the journals of its units: paths, or names of
+    /// variables of type path.
+    #[serde(default)]
+    pub logs: Vec<Spanned<PathRef>>,
     /// The port at which its hosts serve `repository` in their upload folder, for `distribution = "mirror"` in the inventory: a number, or
     /// the name of a variable of type port.
     #[schemars(extend("examples" = ["web_port"]))]

@@ -141,23 +141,9 @@ impl HostError {
 pub struct Tail(String);
 
 impl Tail {
-    /// The end of a journal. Of lines that differ only in numbers, such as their times, it has the last one: a service may log
-    /// each health check, which would hide the cause of its failure.
+    /// The end of a journal.
     pub fn of_journal(text: &str) -> Self {
-        let mut alike: BTreeMap<String, (usize, usize, &str)> = BTreeMap::new();
-        for (age, line) in text.lines().rev().filter(|line| !line.trim().is_empty()).take(JOURNAL).enumerate()
-        {
-            let (_, count, _) =
-                alike.entry(line.replace(|c: char| c.is_ascii_digit(), "")).or_insert((age, 0, line));
-            *count += 1;
-        }
-        let mut lines: Vec<_> = alike.into_values().collect();
-        lines.sort_unstable();
-        let lines = lines.into_iter().rev().map(|(_, count, line)| match count {
-            1 => line.to_owned(),
-            count => format!("({count} lines like this) {line}"),
-        });
-        Self::of("its journal ends", lines.collect::<Vec<_>>().join("\n"))
+        Self::of("its journal ends", telling_lines(text).join("\n"))
     }
 
     /// The last lines of `bytes`, under the title `what`.
@@ -172,6 +158,31 @@ impl Tail {
         let tail: String = last.iter().map(|line| format!("\n    {}", short(line))).collect();
         Self(format!("; {what}:{tail}"))
     }
+}
+
+/// The last lines of a journal, without those that would hide the cause of a failure: the frames of stack traces, and all but the last
+/// of lines that differ only in numbers, such as one for each health check.
+pub fn telling_lines(journal: &str) -> Vec<String> {
+    let is_telling = |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with("at ");
+    let mut alike: BTreeMap<String, (usize, usize, &str)> = BTreeMap::new();
+    for (age, line) in journal.lines().rev().filter(is_telling).take(JOURNAL).enumerate() {
+        let (_, count, _) =
+            alike.entry(line.replace(|c: char| c.is_ascii_digit(), "")).or_insert((age, 0, line));
+        *count += 1;
+    }
+    let mut lines: Vec<_> = alike.into_values().collect();
+    lines.sort_unstable();
+    let lines = lines.into_iter().take(TAIL).rev().map(|(_, count, line)| match count {
+        1 => line.to_owned(),
+        count => format!("({count} lines like this) {line}"),
+    });
+    lines.map(|line| line.chars().take(WIDTH).collect()).collect()
+}
+
+/// The journal of a unit up to its last failure. The first lines of the next start do not say why a service keeps crashing.
+pub fn until_last_failure(journal: &str) -> &str {
+    let Some(at) = journal.to_ascii_lowercase().rfind("main process exited, code=") else { return journal };
+    journal[at..].find('\n').map_or(journal, |end| &journal[..at + end])
 }
 
 impl fmt::Display for Tail {

@@ -11,7 +11,7 @@ mod procedure;
 mod remote;
 mod wait;
 
-pub use error::HostError;
+pub use error::{HostError, telling_lines, until_last_failure};
 pub use guard::Reconnect;
 pub use remote::{RemoteHost, RemoteHosts};
 pub use wait::{Reminder, await_healthy};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cluster::facts::{Answer, Facts, FactsQuery, Question};
+use cluster::facts::{Answer, Facts, FactsQuery, Logs, LogsQuery, Question};
 use cluster::history::StoredRecord;
 use cluster::plan::Action;
 use cluster::receipt::Receipt;
@@ -95,6 +95,14 @@ pub trait Host: Send {
     /// # Errors
     /// The host's answer.
     fn history(&mut self) -> Result<Vec<StoredRecord>, HostError>;
+
+    /// Collects journals, log files and configuration in one round trip. Hosts in memory have none.
+    ///
+    /// # Errors
+    /// The connection failed, or the answer is invalid.
+    fn logs(&mut self, _query: &LogsQuery) -> Result<Logs, HostError> {
+        Ok(Logs::default())
+    }
 
     /// The last lines of a unit's journal, if available.
     fn journal(&mut self, unit: &UnitName) -> Option<String>;

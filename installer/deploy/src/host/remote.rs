@@ -13,7 +13,7 @@ use super::procedure::{AtWork, Work};
 use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
 use cluster::desired::Mirrors;
 use cluster::facts::{
-    self, Answer, CACHE_DIR, Facts, FactsQuery, Nonce, ParseFactsError, Question, STATE_DIR,
+    self, Answer, CACHE_DIR, Facts, FactsQuery, Logs, LogsQuery, Nonce, ParseFactsError, Question, STATE_DIR,
 };
 use cluster::history::StoredRecord;
 use cluster::plan::{
@@ -364,6 +364,16 @@ impl Host for RemoteHost<'_> {
         let surplus = text.lines().count().saturating_sub(2 * RECORDS);
         let records: Option<Vec<_>> = text.lines().skip(surplus).map(decode).collect();
         records.ok_or(HostError::Facts(ParseFactsError::Incomplete))
+    }
+
+    fn logs(&mut self, query: &LogsQuery) -> Result<Logs, HostError> {
+        let nonce = nonce();
+        let output = self.connection.run(&query.command(&nonce))?;
+        if !output.success() {
+            // Its standard output may have secrets.
+            return Err(HostError::command("collect logs", &Output { stdout: Vec::new(), ..output }));
+        }
+        query.parse(&nonce, &String::from_utf8_lossy(&output.stdout)).map_err(HostError::Facts)
     }
 
     fn journal(&mut self, unit: &UnitName) -> Option<String> {

@@ -1,5 +1,6 @@
 //! The wait for a healthy unit, with a time limit.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::error::Tail;
@@ -13,6 +14,9 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from
 
 /// The longest pause on a host so busy that the checks themselves are slow.
 const BUSY_PAUSE: Duration = Duration::from_secs(3);
+
+/// A service that has crashed more than once, and is down again after this time, keeps crashing.
+const CRASHING: Duration = Duration::from_secs(10);
 
 /// When a wait says what it waits for: after 10 s, and then every 20 s.
 #[derive(Debug)]
@@ -46,6 +50,7 @@ pub fn await_healthy(
     let (mut pause, longest) = PAUSES;
     let mut query =
         FactsQuery { units: vec![unit.name.clone()], probes: unit.health.clone(), ..FactsQuery::default() };
+    let mut crashed_starts = BTreeSet::new();
     loop {
         let asked = Instant::now();
         let facts = host.facts(&query)?;
@@ -57,7 +62,10 @@ pub fn await_healthy(
         if cancel.is_cancelled() {
             return Err(HostError::Interrupted);
         }
-        if final_ || started.elapsed() >= unit.patience {
+        let crashed = facts.units.get(&unit.name).filter(|now| unit.gives_up_on_crashes && now.has_crashed());
+        crashed_starts.extend(crashed.map(|now| now.started));
+        let keeps_crashing = crashed.is_some() && crashed_starts.len() > 1 && started.elapsed() >= CRASHING;
+        if final_ || keeps_crashing || started.elapsed() >= unit.patience {
             let seconds = started.elapsed().as_secs();
             let other = displaced_by(host, unit);
             // The next member of a quorum may not restart while one is away for any reason.

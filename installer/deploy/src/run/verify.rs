@@ -1,6 +1,6 @@
 //! Verifies that a cluster works: the hosts by their facts, and the services by their answers about each other.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -29,9 +29,9 @@ const RECOVERY: Duration = Duration::from_secs(40);
 /// The pause between two rounds of questions.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The wait for a healthy unit that takes at most `limit`.
+/// The wait for a healthy unit that takes at most `limit`. Nothing is repaired meanwhile, so it ends if the service keeps crashing.
 fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
-    let brief = ManagedUnit { patience: unit.patience.min(limit), ..unit.clone() };
+    let brief = ManagedUnit { patience: unit.patience.min(limit), gives_up_on_crashes: true, ..unit.clone() };
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
 }
 
@@ -83,18 +83,47 @@ impl Run<'_> {
     ) -> Result<(), RunError> {
         let started: BTreeSet<RoleName> =
             self.hosts.iter().flat_map(|host| host.roles_started(RECENT)).cloned().collect();
-        self.await_all(mission, |host, plan| {
-            let allowed = |wait: &AwaitHealthy| {
-                let unit = host.desired().units.iter().find(|unit| unit.name == wait.unit && which(unit))?;
-                if unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role)) {
-                    return Some(wait.clone());
-                }
-                unit.quorum.then(|| brief_wait(unit, ELECTION))
-            };
-            let waits = plan.waits_for_running();
-            waits.filter_map(|(wait, reason)| Some((allowed(wait)?, reason.to_owned()))).collect()
-        })?;
-        self.ask_unknown_again(mission)
+        let mut awaited = BTreeSet::new();
+        loop {
+            let next = self.next_to_await(&awaited, &which);
+            if next.is_empty() {
+                return self.ask_unknown_again(mission);
+            }
+            self.await_all(mission, |_, plan| {
+                let allowed = |wait: &AwaitHealthy| {
+                    let unit = wait.managed.get().ok().filter(|unit| next.contains(&unit.name))?;
+                    if unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role)) {
+                        return Some(brief_wait(unit, unit.patience));
+                    }
+                    unit.quorum.then(|| brief_wait(unit, ELECTION))
+                };
+                let waits = plan.waits_for_running();
+                waits.filter_map(|(wait, reason)| Some((allowed(wait)?, reason.to_owned()))).collect()
+            })?;
+            awaited.extend(next);
+        }
+    }
+
+    /// The unhealthy units in `which` that were not `awaited` yet and can recover: each role that they need is healthy on some host.
+    /// So a service that stays down costs one wait, and not one for each service that relies on it.
+    fn next_to_await(
+        &self,
+        awaited: &BTreeSet<UnitName>,
+        which: impl Fn(&ManagedUnit) -> bool,
+    ) -> BTreeSet<UnitName> {
+        let mut is_healthy: BTreeMap<&RoleName, bool> = BTreeMap::new();
+        let mut waiting: Vec<&ManagedUnit> = Vec::new();
+        for host in &self.hosts {
+            let Some(plan) = host.steps() else { continue };
+            for unit in &host.desired().units {
+                *is_healthy.entry(&unit.role).or_default() |= !plan.unhealthy.contains(&unit.name);
+            }
+            waiting.extend(plan.waits_for_running().filter_map(|(wait, _)| wait.managed.get().ok()));
+        }
+        let can_recover =
+            |unit: &ManagedUnit| unit.needs.iter().all(|role| is_healthy.get(role) != Some(&false));
+        waiting.retain(|unit| which(unit) && !awaited.contains(&unit.name) && can_recover(unit));
+        waiting.into_iter().map(|unit| unit.name.clone()).collect()
     }
 
     /// Gathers facts once more from hosts with unknown settings or facts. Their service, often on another host, may have been busy

@@ -359,6 +359,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
             kept_in: "/var/lib/kept".parse().unwrap(),
         }),
         tasks: None,
+        gives_up_on_crashes: false,
         ends_tasks: None,
         image: None,
     };

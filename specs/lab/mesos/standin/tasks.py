@@ -209,6 +209,8 @@ class Tasks(dict):
         line += [f"--property=StandardError=append:{record['sandbox']}/stderr"]
         line += ["--property=PrivateNetwork=yes"] if record["own_network"] else []
         if record["docker"]:
+            # Docker's client looks for its logins there.
+            line += [f"--setenv=HOME={record['sandbox']}"]
             words = docker_line(self.flags, record)
         else:
             line += [f"--setenv={key}={value}" for key, value in record["environment"].items()]

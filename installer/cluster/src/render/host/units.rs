@@ -105,6 +105,7 @@ impl<'a> Work<'_, 'a> {
                 listed_by: tasks.listed_by.value.clone(),
                 ended_by: tasks.ended_by.clone(),
             }),
+            gives_up_on_crashes: false,
             ends_tasks: unit.ends_tasks.as_ref().map(|fact| fact.value.clone()),
             image: unit.image.as_ref().and_then(|image| self.image(image)),
         };

@@ -1,0 +1,152 @@
+//! `logs`: collects journals, log files, configuration and status in a folder, without secrets.
+
+use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::time::{Duration, Instant};
+
+use bytesize::ByteSize;
+use camino::{Utf8Path, Utf8PathBuf};
+
+use super::host_args::HostArgs;
+use super::hosts::Prepared;
+use super::status::ClusterStatus;
+use super::{Common, Exit, Failure, finish};
+use crate::escape::blank;
+use crate::line::Summary;
+use crate::report::{Format, plain, print, show_paragraphs, show_summary_as};
+use cluster::facts::{Logs, LogsQuery};
+use cluster::redact::Redactor;
+use cluster::resolve::Cluster;
+use deploy::event::{Event, HostReport, Outcome, Phase, Totals};
+use deploy::host::{Cancel, HostError};
+use deploy::run::{HostRun, outcome_of};
+use model::diagnostic::{parse_duration, quantity, with_causes};
+
+/// The number of hosts whose logs are in memory at once, unless `--forks` says otherwise.
+const FORKS: usize = 8;
+
+/// The smallest `--max-size`.
+const SMALLEST: u64 = 100_000;
+
+/// Arguments of `logs`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    hosts: HostArgs,
+    /// The folder to write, which must be new or empty.
+    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath)]
+    out: Utf8PathBuf,
+    /// Take the journals of this time, for example 30m or 2d, and the log files that were written in it.
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = parse_duration)]
+    since: Duration,
+    /// The most that is taken from each host, up to 40MiB. Longer logs lose their oldest lines.
+    #[arg(long, value_name = "SIZE", default_value = "16MiB", value_parser = size)]
+    max_size: u64,
+}
+
+fn size(text: &str) -> Result<u64, String> {
+    let bytes = text.parse::<ByteSize>().ok().map(|size| size.as_u64());
+    let bytes = bytes.filter(|bytes| (SMALLEST..=LogsQuery::LARGEST).contains(bytes));
+    bytes.ok_or_else(|| "write a size from 100kB to 40MiB".to_owned())
+}
+
+pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    let begun = Instant::now();
+    let mut prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    if args.hosts.forks.is_none() {
+        prepared.forks = prepared.forks.min(FORKS);
+    }
+    let (cluster, cancel, out) = (&prepared.cluster, &prepared.interrupts.cancel, &args.out);
+    require_secrets(cluster)?;
+    let unwritable = |error| {
+        Failure::usage(format!(
+            "cannot write the logs to {out}: {error}\nName a new or empty folder with `--out`."
+        ))
+    };
+    make_folder(out).map_err(unwritable)?;
+
+    let reporter = common.reporter()?;
+    let mut run = prepared.look(&reporter)?;
+    let status = ClusterStatus::of(&prepared, &mut run)?;
+    reporter.send(Event::Phase { phase: Phase::Logs, hosts: run.hosts.len() });
+    let reports = run.on_all(|host| report(cluster, host, args, cancel))?;
+    drop(run);
+
+    let errors = reports.iter().filter_map(|report| Some((report.name.as_str(), report.error.as_deref()?)));
+    let missing = show_paragraphs(errors, &|host| prepared.address_of(host));
+    let redactor = Redactor::new(cluster);
+    let of_cluster = [
+        ("inventory.toml", prepared.inventory.source.text().to_owned()),
+        ("status.txt", plain(&status.text(&prepared))),
+        ("missing-hosts.txt", plain(&missing)),
+    ];
+    for (name, text) in of_cluster.iter().filter(|(_, text)| !text.is_empty()) {
+        write(&out.join(name), text, &redactor).map_err(unwritable)?;
+    }
+
+    let totals = Totals::count(reports.iter().map(|report| report.outcome));
+    let counted = format!("{} of {} collected into {out}", totals.unchanged, quantity(reports.len(), "host"));
+    reports.into_iter().for_each(|report| reporter.send(Event::Host(report)));
+    let format = reporter.finish();
+    if format != Format::Json {
+        print!("{missing}");
+    }
+    show_summary_as(format, &Summary::new("logs", totals, 0, begun), &counted);
+    Ok(finish::exit(&prepared, totals.all_well()))
+}
+
+/// Refuses to collect logs from which the secrets could not be removed.
+fn require_secrets(cluster: &Cluster) -> Result<(), Failure> {
+    match &cluster.secrets_file {
+        Some(file) if !file.exists() && cluster.uses_secrets() => Err(Failure::usage(format!(
+            "{file} is missing, so the cluster's secrets cannot be removed from its logs\n\
+             Get the file from its backup or from another operator."
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Makes an empty folder that only its owner can read.
+fn make_folder(folder: &Utf8Path) -> io::Result<()> {
+    fs_err::create_dir_all(folder)?;
+    if fs_err::read_dir(folder)?.next().is_some() {
+        return Err(io::ErrorKind::DirectoryNotEmpty.into());
+    }
+    fs_err::set_permissions(folder, std::fs::Permissions::from_mode(0o700))
+}
+
+/// Collects the logs of one host, and says how that went.
+fn report(cluster: &Cluster, host: &mut HostRun<'_>, args: &Args, cancel: &Cancel) -> HostReport {
+    let (name, desired) = (host.name().clone(), host.desired().clone());
+    let described = |error: &HostError| (outcome_of(error), Some(with_causes(error)));
+    let (outcome, error) = match &mut host.connection {
+        Err(error) => described(error),
+        Ok(_) if cancel.is_cancelled() => described(&HostError::Interrupted),
+        Ok(connected) => {
+            let places = cluster.log_places(host.resolved);
+            let query = LogsQuery::new(&desired, &connected.facts, places, args.since, args.max_size);
+            let redactor = Redactor::for_host(cluster, &desired, &connected.facts);
+            let saved = connected.host.logs(&query).and_then(|logs| {
+                save(&args.out.join(name.as_str()), &logs, &redactor).map_err(|source| HostError::Local {
+                    what: "its logs cannot be saved".to_owned(),
+                    source,
+                })
+            });
+            saved.map_or_else(|error| described(&error), |()| (Outcome::Unchanged, None))
+        }
+    };
+    HostReport { name, outcome, changes: 0, error, services: None, drift: None }
+}
+
+fn save(folder: &Utf8Path, logs: &Logs, redactor: &Redactor) -> io::Result<()> {
+    if !logs.gaps.is_empty() {
+        write(&folder.join("incomplete.txt"), &(logs.gaps.join("\n") + "\n"), redactor)?;
+    }
+    logs.excerpts.iter().try_for_each(|excerpt| write(&folder.join(&excerpt.name), &excerpt.text, redactor))
+}
+
+/// Writes a file of the collection: without secrets, and without characters that act on the reader's terminal.
+fn write(file: &Utf8Path, text: &str, redactor: &Redactor) -> io::Result<()> {
+    file.parent().map_or(Ok(()), fs_err::create_dir_all)?;
+    fs_err::write(file, blank(&redactor.redact(&text.replace("\r\n", "\n"))).as_bytes())
+}

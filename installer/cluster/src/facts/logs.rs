@@ -1,0 +1,186 @@
+//! The journals, log files and configuration of a host: the query for `logs.sh`, and the parser of its answer.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use transport::Command;
+
+use super::{Facts, Nonce, ParseFactsError, records};
+use crate::desired::DesiredHost;
+use crate::shell::joined;
+use model::{HostPath, UnitName};
+
+const SCRIPT: &str = include_str!("logs.sh");
+
+/// The most log files of a host.
+const MOST_FILES: usize = 200;
+
+/// The journals besides those of units.
+const OF_SYSTEM: [&str; 2] = ["kernel", "warnings"];
+
+/// The time limit of the answer.
+const LIMIT: Duration = Duration::from_secs(15 * 60);
+
+/// What to collect from one host.
+#[derive(Debug, Clone, Default)]
+pub struct LogsQuery {
+    units: BTreeSet<UnitName>,
+    /// Log files, and folders of them.
+    places: Vec<HostPath>,
+    config: BTreeSet<HostPath>,
+    /// Files that are left out even if they are in a folder of logs.
+    secret: BTreeSet<HostPath>,
+    since: Duration,
+    most_bytes: u64,
+}
+
+/// What a host has sent. It may contain secrets.
+#[derive(Debug, Default)]
+pub struct Logs {
+    /// The journals and files.
+    pub excerpts: Vec<Excerpt>,
+    /// What is missing from them, in words.
+    pub gaps: Vec<String>,
+}
+
+/// A journal or a file, or its end.
+#[derive(Debug)]
+pub struct Excerpt {
+    /// Its place in the collection of its host: a relative path without `..`.
+    pub name: Utf8PathBuf,
+    /// Its text.
+    pub text: String,
+}
+
+impl LogsQuery {
+    /// The largest collection whose answer, in base64, is within the limit of a session.
+    pub const LARGEST: u64 = 40 << 20;
+
+    /// Asks for the journals of the host's units, its log files in `places`, and its managed files that are not secret.
+    pub fn new(
+        desired: &DesiredHost,
+        facts: &Facts,
+        places: Vec<HostPath>,
+        since: Duration,
+        most_bytes: u64,
+    ) -> Self {
+        let files = |secret: bool| {
+            desired.files.iter().filter(move |(_, file)| file.secret == secret).map(|(path, _)| path.clone())
+        };
+        let earlier = facts.receipt.iter().flat_map(|receipt| &receipt.units);
+        let units = desired.units.iter().map(|unit| &unit.name).chain(earlier).cloned().collect();
+        let config = files(false).chain(desired.blocks.keys().cloned()).collect();
+        Self { units, places, config, secret: files(true).collect(), since, most_bytes }
+    }
+
+    /// The command for the query; its answer starts and ends with `nonce`.
+    pub fn command(&self, nonce: &Nonce) -> Command {
+        let config = self.config.iter().map(|path| ("config", path.as_str()));
+        let units = self.units.iter().map(|unit| ("unit", unit.as_str()));
+        let places = self.places.iter().map(|path| ("logs", path.as_str()));
+        let mut input = format!("{nonce}\n");
+        for (kind, name) in config.chain(units).chain(places) {
+            let _ = writeln!(input, "{kind}\t{name}");
+        }
+        Command::new("bash")
+            .args(["-c", &joined([records::SCRIPT, SCRIPT]), "bash"])
+            .args([self.since.as_secs().to_string(), self.most_bytes.to_string(), MOST_FILES.to_string()])
+            .stdin(input)
+            .limit(LIMIT)
+            .long_answer()
+    }
+
+    /// Parses the answer.
+    ///
+    /// # Errors
+    /// It is incomplete, invalid, or larger than the query allows.
+    pub fn parse(&self, nonce: &Nonce, answer: &str) -> Result<Logs, ParseFactsError> {
+        // Each excerpt can come with a remark.
+        let most_records = 2 * (self.config.len() + self.units.len() + OF_SYSTEM.len() + MOST_FILES);
+        let (mut logs, mut size) = (Logs::default(), 0);
+        for (index, mut record) in records::records(answer, nonce)?.enumerate() {
+            if index > most_records {
+                return Err(record.wrong("the answer has more logs than were asked for"));
+            }
+            if record.kind == "missing" {
+                logs.gaps.push(record.text()?);
+                continue;
+            }
+            let (source, limit, bytes) = (record.text()?, record.parsed::<usize>()?, record.bytes()?);
+            size += bytes.len() as u64;
+            if size > self.most_bytes {
+                return Err(ParseFactsError::Record {
+                    record: source,
+                    why: "the logs are larger than was asked for".to_owned(),
+                });
+            }
+            let Some(name) = self.name_of(record.kind, &source) else {
+                logs.gaps.push(format!("{source} is left out"));
+                continue;
+            };
+            let mut text = String::from_utf8_lossy(&bytes).replace(char::REPLACEMENT_CHARACTER, "?");
+            if bytes.len() >= limit {
+                // The cut may have left half a secret, which would not be recognised.
+                text.drain(..text.find('\n').map_or(text.len(), |end| end + 1));
+                logs.gaps.push(format!("{name} lacks its beginning, because of the size limit"));
+            }
+            logs.excerpts.push(Excerpt { name, text });
+        }
+        Ok(logs)
+    }
+
+    /// The place of an excerpt in the collection; `None` unless it was asked for.
+    fn name_of(&self, kind: &str, source: &str) -> Option<Utf8PathBuf> {
+        if kind == "journal" {
+            let is_asked = OF_SYSTEM.contains(&source) || self.units.contains(source);
+            return is_asked.then(|| format!("journal/{source}.log").into());
+        }
+        let path: HostPath = source.parse().ok().filter(|path| !self.secret.contains(path))?;
+        let is_log = self.places.iter().any(|place| Utf8Path::new(source).starts_with(place.as_str()));
+        match kind {
+            "config" if self.config.contains(&path) => Some(format!("config{path}").into()),
+            "file" if is_log => Some(format!("files{path}").into()),
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(records: &str) -> Result<Logs, ParseFactsError> {
+        let query = LogsQuery {
+            places: vec!["/var/log/web".parse().unwrap()],
+            secret: ["/var/log/web/key".parse().unwrap()].into(),
+            most_bytes: 20,
+            ..LogsQuery::default()
+        };
+        let nonce = Nonce::new(1);
+        query.parse(&nonce, &format!("begin\t{nonce}\n{records}\nend\t{nonce}\t0\n"))
+    }
+
+    #[test]
+    fn only_what_was_asked_for_is_taken() {
+        assert_eq!(parse("file\t/var/log/web/a\t9\tx").unwrap().excerpts[0].name, "files/var/log/web/a");
+        for other in [
+            "file\t/var/log/web/../../x",
+            "file\t/etc/shadow",
+            "file\t/var/log/web/key",
+            "journal\t../x",
+            "config\t/etc/x",
+        ] {
+            assert!(parse(&format!("{other}\t9\tx")).unwrap().excerpts.is_empty(), "{other}");
+        }
+        assert!(parse(&format!("journal\tkernel\t99\t{}", "x".repeat(21))).is_err());
+        assert!(parse(&["missing\tx"; 1000].join("\n")).is_err());
+    }
+
+    #[test]
+    fn a_log_that_was_cut_begins_with_a_whole_line() {
+        let logs = parse("journal\tkernel\t11\t=aGFsZgp3aG9sZQo=").unwrap();
+        assert_eq!((logs.excerpts[0].text.as_str(), logs.gaps.len()), ("whole\n", 1));
+    }
+}

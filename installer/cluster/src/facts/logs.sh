@@ -1,0 +1,65 @@
+# shellcheck shell=bash
+# Prints configuration, journals and log files as records (records.sh). It writes no file, so it works on a full disk.
+# $1: the age in seconds of the oldest entries, $2: the most bytes in all, $3: the most log files. Standard input:
+#   config PATH | unit NAME | logs PATH
+# Records: `config|journal|file NAME LIMIT BYTES`, which were cut if they have LIMIT bytes, and `missing WHAT`.
+seconds=$1 left=$2 most_files=$3
+set -o pipefail
+begin
+
+configs=() units=() places=()
+while IFS=$'\t' read -r kind name; do
+    case $kind in
+    config) configs+=("$name") ;;
+    unit) units+=("$name") ;;
+    logs) [ ! -e "$name" ] || places+=("$name") ;;
+    esac
+done
+
+# excerpt KIND NAME LIMIT COMMAND…: prints the record with the last LIMIT bytes of the command's output.
+excerpt() {
+    local kind=$1 name=$2 limit=$3 encoded
+    shift 3
+    encoded=$("$@" </dev/null 2>/dev/null | tail -c "$limit" | base64 -w0) || record missing "$name could not be read in full"
+    printf '%s\t=%s\t%s\t=%s\n' "$kind" "$(printf %s "$name" | base64 -w0)" "$limit" "$encoded"
+    left=$((left - ${#encoded} * 3 / 4))
+    left=$((left < 0 ? 0 : left))
+}
+
+# read_from OFFSET PATH: prints a file. Services own their folders, and could put a link to a private key or a pipe there.
+read_from() {
+    timeout 60 dd if="$2" iflag=nofollow,nonblock,skip_bytes skip="$1" bs=64K
+}
+
+journal() { timeout 120 journalctl --no-pager --quiet --all --output=short-iso --since="-${seconds}s" "$@"; }
+
+for path in "${configs[@]}"; do
+    [ ! -f "$path" ] || excerpt config "$path" "$((left / 8))" read_from 0 "$path"
+done
+
+# Each as `TIME SIZE PATH`, the newest first. Secrets could not be removed from compressed files.
+files=()
+if [ ${#places[@]} -gt 0 ]; then
+    while IFS= read -r -d '' file; do
+        [ ${#files[@]} -lt "$most_files" ] || { record missing "only the newest $most_files log files were taken" && break; }
+        files+=("$file")
+    done < <(find -H "${places[@]}" -type f ! -empty -newermt "$seconds seconds ago" \
+        ! -regex '.*\.\(gz\|xz\|bz2\|zst\|zip\|lz4\)' -printf '%T@ %s %p\0' 2>/dev/null | sort -z -r -u)
+fi
+
+# Each log gets an equal share of what is left, so a noisy one displaces no other. The files together count like all journals.
+shares=$((${#units[@]} + 2))
+[ ${#files[@]} = 0 ] || shares=$((shares * 2))
+excerpt journal kernel "$((left / shares--))" journal _TRANSPORT=kernel
+excerpt journal warnings "$((left / shares--))" journal --priority=warning
+for unit in "${units[@]}"; do
+    excerpt journal "$unit" "$((left / shares--))" journal --unit="$unit"
+done
+
+# The small ones come first, and leave the rest of their shares to the large ones.
+shares=${#files[@]}
+[ "$shares" = 0 ] || while read -r -d '' _ size path; do
+    limit=$((left / shares--))
+    excerpt file "$path" "$limit" read_from "$((size > limit ? size - limit : 0))" "$path"
+done < <(printf '%s\0' "${files[@]}" | sort -z -n -k 2,2)
+end

@@ -1,0 +1,164 @@
+//! Removes secrets from what hosts have logged.
+//!
+//! The cluster's secrets are found by their values. A log can be older than these, or have the secrets of others, so the usual forms of
+//! passwords and private keys are removed as well.
+
+use std::cmp::Reverse;
+use std::sync::LazyLock;
+
+use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
+use regex::{Captures, Regex};
+use secrecy::ExposeSecret as _;
+
+use crate::desired::DesiredHost;
+use crate::facts::Facts;
+use crate::resolve::Cluster;
+
+/// What stands in the place of a secret.
+const MARK: &str = "[redacted]";
+
+/// The fewest characters of a part of a secret file that is searched for. Shorter ones are common words.
+const TELLING: usize = 8;
+
+/// The length of the secrets that the tool generates: 32 bytes in base64.
+const GENERATED: usize = 43;
+
+/// Texts that are secret by their form. The groups `before` and `after` stay.
+const FORMS: [&str; 7] = [
+    // A private key. In a journal, each of its lines follows a time and a name.
+    r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----.*?-----END [A-Z ]*PRIVATE KEY[A-Z ]*-----",
+    // One without its end, and one without its beginning.
+    r"(?m)-----BEGIN [A-Z ]*PRIVATE KEY.*(\n.*[A-Za-z0-9+/=]{16}$)*",
+    r"(?m)(^.*[A-Za-z0-9+/=]{16}\n)*(^.*\n)?.*-----END [A-Z ]*PRIVATE KEY[A-Z ]*-----",
+    r#"(?<before>://[^\s/:@"]*:)[^\s/"]+(?<after>@)"#,
+    r#"(?i)(?<before>authorization"?[:=] *"?(basic|bearer) +|"auth": *")[^\s"]+"#,
+    r#"(?i)(?<before>(password|passwd|secret|token|(secret|access|api)[_-]?key|http_credentials)["']? *[:=] *)("[^"\n]+"|'[^'\n]+'|[^\s"']+)"#,
+    r"(?<before>--[a-z_-]*(password|http_credentials) +)[^\s-]\S*",
+];
+
+static PATTERNS: LazyLock<Vec<Regex>> =
+    LazyLock::new(|| FORMS.iter().filter_map(|form| Regex::new(form).ok()).collect());
+
+static LONG_WORD: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(&format!("[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
+
+/// Removes the secrets of a cluster from texts.
+pub struct Redactor {
+    /// The longest come first, because one can contain another.
+    known: Vec<String>,
+}
+
+impl std::fmt::Debug for Redactor {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Redactor").finish_non_exhaustive()
+    }
+}
+
+impl Redactor {
+    /// For texts about the whole cluster.
+    pub fn new(cluster: &Cluster) -> Self {
+        Self::of(cluster.secrets.values().flat_map(|secret| spellings(secret.expose_secret())).collect())
+    }
+
+    /// For the logs of a host. It also knows the lines of the host's secret files, and the words that these have only on the host:
+    /// the secrets there, if they were replaced on this machine.
+    pub fn for_host(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> Self {
+        let mut known = Self::new(cluster).known;
+        for (path, file) in desired.files.iter().filter(|(_, file)| file.secret) {
+            let there = facts.files.get(path).and_then(|now| now.content.as_deref());
+            let there = String::from_utf8_lossy(there.unwrap_or_default());
+            let words = there.split(|c: char| c.is_whitespace() || "\"':=@".contains(c));
+            let others = words.filter(|word| !file.content.contains(word)).take(1000);
+            // The lines around a key must stay, so that other keys are recognised.
+            let lines = file.content.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+            let telling = lines.chain(others).filter(|text| text.len() >= TELLING && !text.contains("-----"));
+            known.extend(telling.map(str::to_owned));
+        }
+        Self::of(known)
+    }
+
+    fn of(mut known: Vec<String>) -> Self {
+        known.retain(|secret| !secret.is_empty());
+        known.sort_by_key(|secret| Reverse(secret.len()));
+        Self { known }
+    }
+
+    /// The text without secrets.
+    pub fn redact(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        for secret in &self.known {
+            if text.contains(secret) {
+                text = text.replace(secret, MARK);
+            }
+        }
+        for pattern in PATTERNS.iter() {
+            text = pattern.replace_all(&text, format!("${{before}}{MARK}${{after}}")).into_owned();
+        }
+        let Some(long_word) = &*LONG_WORD else { return text };
+        let judge = |word: &Captures<'_>| if looks_generated(&word[0]) { MARK } else { &word[0] }.to_owned();
+        long_word.replace_all(&text, judge).into_owned()
+    }
+}
+
+/// Whether a word has the form of a generated secret. Ids and names of that length have hardly any letters of one of the two cases.
+fn looks_generated(word: &str) -> bool {
+    let count = |is_it: fn(&u8) -> bool| word.bytes().filter(is_it).count();
+    word.len() == GENERATED && count(u8::is_ascii_uppercase) > 2 && count(u8::is_ascii_lowercase) > 2
+}
+
+/// The ways in which programs write a secret: as it is, in JSON, in a URL, and in base64.
+fn spellings(secret: &str) -> Vec<String> {
+    let in_json = secret.replace('\\', r"\\").replace('"', r#"\""#);
+    let in_url = secret.bytes().map(|byte| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    });
+    // base64 encodes groups of three bytes, and the name of a user before the secret can shift them.
+    let in_base64 = (0..3).filter_map(|shift| {
+        let rest = secret.as_bytes().get(shift..)?;
+        Some(BASE64_STANDARD_NO_PAD.encode(&rest[..rest.len() / 3 * 3])).filter(|text| text.len() >= TELLING)
+    });
+    [secret.to_owned(), in_json, in_url.collect()].into_iter().chain(in_base64).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_known_secret_is_removed_in_every_spelling() {
+        let secret = r#"open "sesame"/1001"#;
+        let redactor = Redactor::of(spellings(secret));
+        for spelt in [secret, r#"open \"sesame\"/1001"#, "open%20%22sesame%22%2F1001"] {
+            assert_eq!(redactor.redact(&format!("a {spelt} b")), "a [redacted] b");
+        }
+        for user in ["a", "ab", "abc"] {
+            assert!(
+                redactor.redact(&BASE64_STANDARD_NO_PAD.encode(format!("{user}:{secret}"))).contains(MARK)
+            );
+        }
+    }
+
+    #[test]
+    fn unknown_secrets_are_removed_by_their_form() {
+        assert_eq!(PATTERNS.len(), FORMS.len());
+        let [begin, end] = ["BEGIN", "END"].map(|word| format!("-----{word} EC PRIVATE KEY-----"));
+        let body = "12:00 web: MHcCAQEEIIrYSSNQFaA2Hwf1duRSxKtLYX5CB04fSeQ6tF1aY";
+        for (text, left) in [
+            (format!("a\n{begin}\n{body}\n{end}\nb").as_str(), "a\n[redacted]\nb"),
+            (&format!("a\n{begin}\n{body}\nb"), "a\n[redacted]\nb"),
+            (&format!("{body}\nAw==\n{end}\nb"), "[redacted]\nb"),
+            ("zk://user:older@10.0.0.1:2181/x", "zk://user:[redacted]@10.0.0.1:2181/x"),
+            ("Authorization: Basic YTpi", "Authorization: Basic [redacted]"),
+            ("-e DB_PASSWORD=older -e A=b", "-e DB_PASSWORD=[redacted] -e A=b"),
+            (r#"{"secret": "two words"}"#, r#"{"secret": [redacted]}"#),
+            ("--http_credentials a:b --port 1", "--http_credentials [redacted] --port 1"),
+            ("was Zk3vQ-8hT_pLw0aXy7RbN2mCs5DfGj9KuE1oIq4HtYc.", "was [redacted]."),
+        ] {
+            assert_eq!(Redactor::of(Vec::new()).redact(text), left);
+        }
+        let harmless =
+            "http://10.0.0.1:5050/x from master@10.0.0.1 for 5f1b2c3d-aaaa-4bbb-8ccc-0123456789ab-S12345";
+        assert_eq!(Redactor::of(Vec::new()).redact(harmless), harmless);
+    }
+}
