@@ -31,6 +31,8 @@ pub type MemoryError = Box<dyn std::error::Error + Send + Sync>;
 pub struct MemoryHost {
     /// The kernel's host name.
     pub hostname: String,
+    /// The number of its reboots.
+    pub boots: u32,
     /// Its facts for the checks.
     pub environment: Environment,
     /// The names that it resolves, as from /etc/hosts or DNS.
@@ -213,6 +215,7 @@ impl MemoryHost {
         Facts {
             hostname: self.hostname.clone(),
             machine_id: Digest::of(&self.hostname).to_string()[..32].to_owned(),
+            boot_id: self.boots.to_string(),
             kernel: "6.0".to_owned(),
             arch: "x86_64".to_owned(),
             os_id: "memory".to_owned(),

@@ -46,6 +46,14 @@ Examples:
 A terminal is asked before anything is changed. Run it again after an interruption: it goes on where it stopped.
 `report last` shows the run afterwards.";
 
+pub(super) const REBOOT: &str = "\
+Examples:
+  calico-mesos-install reboot inventory.toml --dry-run
+  calico-mesos-install reboot inventory.toml --limit @agent
+  calico-mesos-install reboot inventory.toml --yes --run 'dnf -y upgrade'
+
+Agents are drained and come first, leaders last. The first host that fails stops the run.";
+
 pub(super) const RESET: &str = "\
 Examples:
   calico-mesos-install reset inventory.toml --limit agent-3

@@ -29,6 +29,8 @@ pub(super) struct Prepared {
     pub(super) cluster: Cluster,
     /// The desired states of the selected hosts.
     pub(super) desired: Vec<Arc<DesiredHost>>,
+    /// Those among them that `--limit` leaves out, and that are only asked about their quorums.
+    pub(super) bystanders: BTreeSet<HostName>,
     /// Renders them anew.
     render: Box<Render>,
     pub(super) repository: Option<Repository>,
@@ -46,7 +48,7 @@ impl Prepared {
     /// plans need them.
     pub(super) fn load(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
         let loaded = load::load_and_issue(common, &args.inventory)?;
-        let (prepared, closed) = Self::of(loaded, args)?;
+        let (prepared, closed) = Self::of(loaded, args, false)?;
         let mut sets = prepared.repository.iter().flat_map(Repository::sets);
         if prepared.cluster.mirrors.is_some()
             && let Some(set) = sets.find(|set| set.manifest.repodata.is_empty())
@@ -59,16 +61,29 @@ impl Prepared {
     /// Like [`Prepared::load`], but drafts nothing and works without a package repository: for commands that only inspect
     /// hosts.
     pub(super) fn load_for_inspection(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::of(load::load(common, &args.inventory)?, args).map(|(prepared, _)| prepared)
+        Self::of(load::load(common, &args.inventory)?, args, false).map(|(prepared, _)| prepared)
+    }
+
+    /// Like [`Prepared::load_for_inspection`], with all hosts that share a quorum with a selected one.
+    pub(super) fn load_with_quorums(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
+        Self::of(load::load(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
     }
 
     /// The prepared run, and the error if the repository cannot be used.
-    fn of(loaded: load::Loaded, args: &HostArgs) -> Result<(Self, Option<Failure>), Failure> {
+    fn of(
+        loaded: load::Loaded,
+        args: &HostArgs,
+        with_quorums: bool,
+    ) -> Result<(Self, Option<Failure>), Failure> {
         let load::Loaded { inventory, cluster, hosts: mut desired, templates } = loaded;
+        let mut bystanders = BTreeSet::new();
         if let Some(limit) = &args.limit {
             let selector: Selector = limit.parse().map_err(Failure::usage)?;
             let picked = cluster.select(&selector).map_err(Failure::usage)?;
-            desired.retain(|host| picked.contains(&host.host));
+            if with_quorums {
+                bystanders = fellow_members(&desired, &picked);
+            }
+            desired.retain(|host| picked.contains(&host.host) || bystanders.contains(&host.host));
         }
         let keys = signature::read_keys(inventory.packages.keys.iter().map(|key| &key.value));
         let keys = keys.map_err(Failure::usage)?;
@@ -102,6 +117,7 @@ impl Prepared {
             inventory,
             cluster,
             desired,
+            bystanders,
             render,
             repository,
             forks,
@@ -175,6 +191,19 @@ impl Prepared {
     pub(super) fn converge(&self) -> Converge<'_> {
         Converge { repository: self.repository.as_ref() }
     }
+}
+
+/// The other hosts that share a quorum with one of the `picked` ones.
+fn fellow_members(hosts: &[DesiredHost], picked: &BTreeSet<HostName>) -> BTreeSet<HostName> {
+    let (inside, outside): (Vec<_>, Vec<_>) = hosts.iter().partition(|host| picked.contains(&host.host));
+    let quorums: BTreeSet<_> = inside
+        .iter()
+        .flat_map(|host| &host.units)
+        .filter(|unit| unit.quorum)
+        .map(|unit| &unit.name)
+        .collect();
+    let fellows = outside.iter().filter(|host| host.units.iter().any(|unit| quorums.contains(&unit.name)));
+    fellows.map(|host| host.host.clone()).collect()
 }
 
 /// Opens the repository, unless the hosts' own repositories provide all packages. A package that no set contains is

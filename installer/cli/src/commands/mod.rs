@@ -26,6 +26,7 @@ mod mistakes;
 mod mixed_builds;
 mod plan;
 mod policy;
+mod reboot;
 mod refusal;
 mod render;
 mod report;
@@ -161,6 +162,9 @@ pub enum Command {
     /// Bring every host to the state that the inventory describes.
     #[command(after_long_help = examples::APPLY)]
     Apply(apply::Args),
+    /// Reboot hosts in turn, while the cluster keeps serving; optionally patch each one first.
+    #[command(after_long_help = examples::REBOOT)]
+    Reboot(reboot::Args),
     /// Remove everything that the tool installed, and nothing else.
     #[command(after_long_help = examples::RESET)]
     Reset(reset::Args),
@@ -222,6 +226,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Build(args) => build::run(&cli.common, args),
         Command::Plan(args) => with_summary(&cli.common, "plan", |common| plan::run(common, args)),
         Command::Apply(args) => with_summary(&cli.common, "apply", |common| apply::run(common, args)),
+        Command::Reboot(args) => with_summary(&cli.common, "reboot", |common| reboot::run(common, args)),
         Command::Reset(args) => with_summary(&cli.common, "reset", |common| reset::run(common, args)),
         Command::Rollback(args) => {
             with_summary(&cli.common, "rollback", |common| rollback::run(common, args))

@@ -15,6 +15,10 @@ impl From<RunError> for Failure {
                 Self::new(Exit::Refused, error)
             }
             RunError::Checks(failed) => refusal(&failed),
+            RunError::Whole(ref failed) => Self::new(
+                Exit::Refused,
+                format!("{error}:\n{}Fix this and run again.", show_findings(failed, &|_| None)),
+            ),
             RunError::Locked(_) => Self::new(Exit::Locked, error),
         }
     }

@@ -60,6 +60,15 @@ impl Call {
         Self { method: "PUT", path: format!("/v2/apps{}", app.id()), body: app.to_line() }
     }
 
+    /// Changes the number of an app's tasks; with `force`, even during a deployment.
+    pub fn scale(id: &str, instances: u64, force: bool) -> Self {
+        Self {
+            method: "PUT",
+            path: format!("/v2/apps{id}?force={force}"),
+            body: json!({"instances": instances}).to_string(),
+        }
+    }
+
     /// Removes an app with its tasks.
     pub fn remove(id: &str) -> Self {
         Self { method: "DELETE", path: format!("/v2/apps{id}"), body: String::new() }

@@ -20,6 +20,7 @@ mod named_files;
 mod peers;
 mod policy;
 mod ports;
+mod reboot;
 mod remaining;
 mod requirements;
 mod secrets;
@@ -30,6 +31,7 @@ mod update;
 
 pub use membership::other_members;
 pub use peers::Surroundings;
+pub use reboot::before_reboots;
 
 use std::collections::{BTreeMap, BTreeSet};
 

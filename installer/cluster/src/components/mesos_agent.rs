@@ -8,6 +8,8 @@
 
 mod places;
 mod room;
+mod serving;
+mod vacate;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -46,6 +48,19 @@ impl Component for MesosAgent {
     }
 
     fn move_tasks(&self, on: &ServiceOnHost<'_>, lists: Vec<String>) -> Option<Arc<dyn Procedure>> {
+        Some(Arc::new(Move::new(on, lists)?))
+    }
+
+    fn vacate(&self, on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
+        Some(Arc::new(vacate::Vacate {
+            agent: Move::new(on, Vec::new())?,
+            rejoined: on.unit.rejoined.clone(),
+        }))
+    }
+}
+
+impl Move {
+    fn new(on: &ServiceOnHost<'_>, lists: Vec<String>) -> Option<Self> {
         let ServiceOnHost { cluster, desired, unit } = on;
         let own = &unit.tasks.as_ref()?.listed_by;
         let health = unit.health.first()?;
@@ -69,7 +84,7 @@ impl Component for MesosAgent {
             let port = marathon.port("marathon_port")?;
             Some((marathon.name.clone(), HttpRequest::get(marathon.interface(), port, "/")))
         });
-        Some(Arc::new(Move {
+        Some(Self {
             unit: unit.name.clone(),
             lists,
             tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
@@ -77,7 +92,7 @@ impl Component for MesosAgent {
             masters: masters.collect(),
             marathons: marathons.collect(),
             agent: Question::of_health(&agent),
-        }))
+        })
     }
 }
 
@@ -131,6 +146,13 @@ impl Procedure for Move {
             }
             on.ask(&[Question::Script(":".to_owned())], PAUSE)?;
         };
+        self.leave(on, &load)
+    }
+}
+
+impl Move {
+    /// Has the agent end its tasks, and waits until they run elsewhere. Their room must be reserved in [`moving`].
+    fn leave(&self, on: &mut dyn OnHost, load: &Load) -> Result<(), Stop> {
         let until = on.elapsed() + self.within;
         let seconds = self.within.as_secs().to_string();
         // Others may wait for the room that this agent has.
@@ -138,18 +160,19 @@ impl Procedure for Move {
         let leave = Command::script(LEAVE, [self.unit.as_str(), &seconds]).limit(limit);
         let left = on.run("have the agent end its tasks and leave the cluster", leave);
         moving().has_left(load.usage);
-        let moved = left.and_then(|()| self.wait(on, &load, until));
+        let moved = left.and_then(|()| self.wait(on, load, until));
         moving().end(load.usage);
         if moved.is_err() {
             // The tasks can then run here again. The first error is the one to report.
-            let start = Command::new("systemctl").args(["start", "--", self.unit.as_str()]);
-            let _ = on.run("start the agent again", start);
+            let _ = self.start(on);
         }
         moved
     }
-}
 
-impl Move {
+    fn start(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
+        on.run("start the agent again", Command::new("systemctl").args(["start", "--", self.unit.as_str()]))
+    }
+
     /// What has to be moved; `None` if there is nothing. No task is ended before it is known that others can take over.
     fn load(&self, on: &mut dyn OnHost, moving: &Moving) -> Result<Option<Load>, Stop> {
         let scripts =
@@ -167,12 +190,8 @@ impl Move {
         }
         let (usage, leader) = self.check_room(on, moving)?;
         let apps = self.apps(on, &tasks, Duration::ZERO)?;
-        if let Question::Http(leader) = leader
-            && !apps.is_empty()
-        {
-            let agents = Question::Http(HttpRequest { path: "/master/slaves".to_owned(), ..leader.clone() });
-            let answer = on.ask(&[agents], Duration::ZERO)?.pop();
-            let list = answer.and_then(|answer| json(&answer.body().ok()?)).unwrap_or_default();
+        if !apps.is_empty() {
+            let list = agents(on, leader)?;
             let ended = |task: &Value| task["id"].as_str().is_some_and(|id| tasks.contains(id));
             if let Some(why) =
                 apps.values().find_map(|app| places::obstacle(app, ended, list["slaves"].as_array()?))
@@ -317,6 +336,14 @@ impl Move {
             on.waits("its tasks to run on other agents", &few(&lacking));
         }
     }
+}
+
+/// The elected master's list of agents; null if it gives none. `leader` is any question to it.
+fn agents(on: &mut dyn OnHost, leader: &Question) -> Result<Value, Stop> {
+    let Question::Http(leader) = leader else { return Ok(Value::Null) };
+    let agents = Question::Http(HttpRequest { path: "/master/slaves".to_owned(), ..leader.clone() });
+    let answer = on.ask(&[agents], Duration::ZERO)?.pop();
+    Ok(answer.and_then(|answer| json(&answer.body().ok()?)).unwrap_or_default())
 }
 
 fn because(why: &str, remedy: &str) -> Stop {

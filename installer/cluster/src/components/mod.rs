@@ -43,6 +43,11 @@ pub trait Component: Sync {
     fn move_tasks(&self, _on: &ServiceOnHost<'_>, _lists: Vec<String>) -> Option<Arc<dyn Procedure>> {
         None
     }
+
+    /// Moves all tasks of its service to other hosts, and leaves it stopped, so that it gets no new ones before a reboot.
+    fn vacate(&self, _on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
+        None
+    }
 }
 
 /// A service on a host of a cluster.
@@ -83,6 +88,11 @@ pub trait OnHost {
         questions: &[Question],
         pause: Duration,
     ) -> Result<Vec<Answer>, Stop>;
+
+    /// Sends a request from another host that takes back a change of the procedure, even if the operator has interrupted the run.
+    fn undo_on_other(&mut self, host: &HostName, request: Question, pause: Duration) -> Option<Answer> {
+        self.ask_other(host, &[request], pause).ok()?.pop()
+    }
 
     /// Runs a command that must succeed; `what` describes it in errors.
     ///

@@ -25,6 +25,8 @@ machine() {
     record boot-name "$boot_name"
     first /etc/machine-id
     record machine-id "$first"
+    first /proc/sys/kernel/random/boot_id
+    record boot-id "$first"
     # shellcheck disable=SC2046 # two words: release, architecture
     record kernel $(uname -rm)
     first /proc/1/comm

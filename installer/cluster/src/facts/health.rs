@@ -15,9 +15,11 @@ pub fn problems<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<(&'a Managed
     with_answers(units, &facts.answers).map(judged).collect()
 }
 
-/// Whether a unit is the leader of its ensemble. The facts must contain the answers to its health checks only.
-pub fn leads(unit: &ManagedUnit, facts: &Facts) -> bool {
-    says(&facts.answers, unit.leader.as_ref())
+/// The units that lead their ensembles. The facts must contain the answers to the checks of `units`, in the same order.
+pub fn leaders<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<&'a ManagedUnit> {
+    let leading =
+        with_answers(units, &facts.answers).filter(|(unit, answers)| says(answers, unit.leader.as_ref()));
+    leading.map(|(unit, _)| unit).collect()
 }
 
 /// Each unit with the answers to its health checks.

@@ -39,12 +39,12 @@ mod trial;
 mod unknown;
 
 pub use environment::{Environment, Listener, ModuleState, Network, Process};
-pub use health::{leads, problems};
+pub use health::{leaders, problems};
 pub use images::ImageDigests;
 pub use json::json;
 pub use logs::{Excerpt, Logs, LogsQuery};
 pub use parse::parse;
-pub use paths::{CACHE_DIR, STATE_DIR};
+pub use paths::{BOOT_ID, CACHE_DIR, STATE_DIR};
 pub use query::FactsQuery;
 pub use questions::{Answer, HttpRequest, Question, Reached, http_answer};
 pub use records::{Nonce, ParseFactsError};

@@ -29,6 +29,7 @@ const SINGULAR: &[&str] = &[
     "hostname",
     "boot-name",
     "machine-id",
+    "boot-id",
     "kernel",
     "init",
     "memory",
@@ -74,6 +75,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
             "hostname" => facts.hostname = record.text()?,
             "boot-name" => facts.boot_name = record.text()?.trim().to_owned(),
             "machine-id" => facts.machine_id = record.text()?,
+            "boot-id" => facts.boot_id = record.text()?,
             "kernel" => (facts.kernel, facts.arch) = (record.text()?, record.text()?),
             "init" => facts.init = record.text()?,
             "os" => {

@@ -4,3 +4,5 @@
 pub const CACHE_DIR: &str = "/var/cache/calico-mesos-install";
 /// The folder on a host that holds the receipt, the lock and the backups; owned by root.
 pub const STATE_DIR: &str = "/var/lib/calico-mesos-install";
+/// The file in which Linux has the id of the current boot.
+pub const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";

@@ -20,6 +20,8 @@ pub struct Facts {
     pub boot_name: String,
     /// `/etc/machine-id`.
     pub machine_id: String,
+    /// The kernel's id of the current boot.
+    pub boot_id: String,
     /// The kernel's release, as `uname -r` prints it.
     pub kernel: String,
     /// The machine's architecture, as `uname -m` prints it.
@@ -116,6 +118,11 @@ impl Facts {
     /// The distribution of the host.
     pub fn os(&self) -> OsRelease<'_> {
         OsRelease { id: &self.os_id, id_like: &self.os_like, version_id: &self.os_version }
+    }
+
+    /// Whether systemd has a file for the unit.
+    pub fn is_installed(&self, unit: &UnitName) -> bool {
+        self.units.get(unit).is_some_and(|now| now.load != "not-found")
     }
 
     /// Whether the unit is in the host's receipt.

@@ -96,6 +96,8 @@ fn replaced(action: &Action) -> Option<Kept> {
         | Action::SetPolicy(_)
         | Action::Enable(_)
         | Action::Drain(_)
+        | Action::RunCommand(_)
+        | Action::Reboot(_)
         | Action::Start(_)
         | Action::Restart(_)
         | Action::Stop(_)

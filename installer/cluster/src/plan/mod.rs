@@ -17,6 +17,7 @@ mod packages;
 mod peers;
 mod policy;
 mod preview;
+pub mod reboot;
 mod reset;
 mod revocation;
 mod step;
@@ -29,9 +30,9 @@ mod update;
 pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
     Hold, ImportKey, Invocation, Kept, ManualStep, NoPayload, ON_DISK_SCRIPT, PackageChange, Packages,
-    Payload, Publish, PurgeData, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
-    RestoreFile, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload,
-    WriteBlock, WriteFile, cached_name, put_file,
+    Payload, Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey,
+    Restart, RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
+    UnsetSystem, Upload, WriteBlock, WriteFile, cached_name, put_file,
 };
 pub use diff::unified_diff;
 pub use drift::drift;

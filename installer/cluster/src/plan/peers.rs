@@ -5,7 +5,7 @@ use crate::desired::DesiredHost;
 use crate::ensemble::Peers;
 use model::UnitName;
 
-/// The plan with the health checks of other members: in each restart, in the files that wait for it, and in the wait before a member
+/// The plan with the health checks of other members: in each restart and reboot, in the files that wait for it, and in the wait before a member
 /// leaves.
 pub fn with_peers(mut plan: HostPlan, desired: &DesiredHost, peers: &Peers) -> HostPlan {
     let before_restart = |name: &UnitName, steps_down: bool| {
@@ -16,6 +16,11 @@ pub fn with_peers(mut plan: HostPlan, desired: &DesiredHost, peers: &Peers) -> H
         match (step.action.held_by().cloned(), &mut step.action) {
             (_, Action::Restart(restart)) => {
                 restart.others = before_restart(&restart.unit, restart.steps_down)
+            }
+            (_, Action::Reboot(reboot)) => {
+                let serving = desired.units.iter().filter(|unit| !plan.unhealthy.contains(&unit.name));
+                let others = serving.filter_map(|unit| peers.before_restart(&desired.host, unit, false));
+                reboot.others = Payload::new(Vec::from_iter(others));
             }
             (Some(unit), Action::WriteFile(file)) => file.others = before_restart(&unit, false),
             (_, Action::AwaitHealthy(wait)) if desired.units.iter().all(|unit| unit.name != wait.unit) => {

@@ -142,7 +142,7 @@ fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> 
 }
 
 /// The tasks that a fact lists.
-fn listed(facts: &Facts, fact: &FactName) -> String {
+pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     let mut words = facts.values.get(fact).map_or("", String::as_str).split_whitespace();
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {
         return "the host does not say which".to_owned();

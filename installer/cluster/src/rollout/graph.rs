@@ -41,8 +41,8 @@ pub struct Node {
 /// steps of the run can change the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IfLeader {
-    /// The member, with the health checks whose answers show a leader.
-    pub unit: ManagedUnit,
+    /// The members that the node restarts, with the health checks whose answers show a leader.
+    pub units: Vec<ManagedUnit>,
     /// The additional gate for the first member that claims to lead.
     pub gate: GateId,
 }
@@ -81,8 +81,8 @@ pub enum Opens {
 /// The limits for restarts of a role.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Window {
-    /// The role.
-    pub role: RoleName,
+    /// What restarts: a role, or `host` for whole hosts.
+    pub name: String,
     /// The maximum number of concurrent restarts.
     pub at_once: usize,
     /// The number of tolerated failures: after one more, no other restart begins.

@@ -7,12 +7,14 @@ mod clients;
 mod graph;
 mod nodes;
 mod parts;
+mod reboots;
 mod rules;
 mod stages;
 mod teardown;
 
 pub use graph::{Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
 pub use nodes::PlannedHost;
+pub use reboots::reboots;
 pub use teardown::teardown;
 
 use crate::inventory::Rollout;

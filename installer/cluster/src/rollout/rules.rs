@@ -87,7 +87,7 @@ impl Work<'_> {
             let last = self.order.last_together().filter(|_| self.order.together.contains(&unit.role));
             let window =
                 last.map_or_else(|| self.own_window(unit, rollout), |it| self.agents_window(it, rollout));
-            let known = self.graph.windows.iter().position(|known| known.role == window.role);
+            let known = self.graph.windows.iter().position(|known| known.name == window.name);
             let place = known.unwrap_or(self.graph.windows.len());
             self.graph.windows.extend(known.is_none().then_some(window));
             nodes.into_iter().for_each(|id| self.graph.nodes[id].window = Some(place));
@@ -100,7 +100,7 @@ impl Work<'_> {
             Rolling::AgentsAtOnce => rollout.agents_at_once.of(self.voters[&unit.name].members),
         };
         let max_failures = if unit.quorum { 0 } else { rollout.max_failures as usize };
-        Window { role: unit.role.clone(), at_once, max_failures, unavailable: 0, returning: Vec::new() }
+        Window { name: unit.role.to_string(), at_once, max_failures, unavailable: 0, returning: Vec::new() }
     }
 
     /// The window of the hosts that restart several units together. Those that are out of service already count against it.
@@ -114,7 +114,7 @@ impl Work<'_> {
         let agents = with_role(self.hosts, |role| together.contains(role));
         let back = self.by_host(together.iter().flat_map(|role| self.of_role(role, SETTLING)).collect());
         Window {
-            role: role.clone(),
+            name: role.to_string(),
             at_once: rollout.agents_at_once.of(agents.len()),
             max_failures: rollout.max_failures as usize,
             unavailable: agents.iter().filter(is_unavailable).count(),
@@ -154,7 +154,7 @@ impl Work<'_> {
             for id in self.of(unit, &[Restart]) {
                 let node = &mut self.graph.nodes[id];
                 let own = self.hosts[node.host].desired.units.iter().find(|own| own.name == unit.name);
-                node.if_leader = own.map(|own| Box::new(IfLeader { unit: own.clone(), gate }));
+                node.if_leader = own.map(|own| Box::new(IfLeader { units: vec![own.clone()], gate }));
             }
         }
     }

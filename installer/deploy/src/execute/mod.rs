@@ -25,7 +25,8 @@ pub struct HostTask<'a> {
     /// Its plan.
     pub plan: &'a HostPlan,
     /// The receipt to keep during execution: everything that may be on the host if the run is cut off.
-    pub intent: Receipt,
+    /// `None` if the run installs nothing.
+    pub intent: Option<Receipt>,
     /// The digests of the uploads that the host needs, for itself or for others.
     pub needed: Vec<Digest>,
     /// What the nodes of the plan use and change, one at a time.
@@ -147,11 +148,12 @@ impl NodeResult {
     }
 }
 
-/// Whether the member that a node restarts is the leader now. A lost connection is reported by the node's first step.
+/// Whether a member that a node restarts is the leader now. A lost connection is reported by the node's first step.
 fn leads(node: &Node, task: &HostTask<'_>) -> bool {
-    node.if_leader.as_deref().is_some_and(|IfLeader { unit, .. }| {
-        let query = FactsQuery { probes: unit.health.clone(), ..FactsQuery::default() };
-        task.state().host.facts(&query).is_ok_and(|facts| facts::leads(unit, &facts))
+    node.if_leader.as_deref().is_some_and(|IfLeader { units, .. }| {
+        let probes = units.iter().flat_map(|unit| unit.health.clone()).collect();
+        let query = FactsQuery { probes, ..FactsQuery::default() };
+        task.state().host.facts(&query).is_ok_and(|facts| !facts::leaders(units, &facts).is_empty())
     })
 }
 
@@ -191,10 +193,8 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
 /// Keeps the receipt of what the run may leave on the host, and deletes uploads that are no
 /// longer needed before new ones.
 fn prepare(host: &mut dyn Host, task: &HostTask<'_>) -> Result<(), HostError> {
-    if task.plan.changes() == 0 {
-        return Ok(());
-    }
-    host.keep(&task.intent)?;
+    let Some(intent) = task.intent.as_ref().filter(|_| task.plan.changes() > 0) else { return Ok(()) };
+    host.keep(intent)?;
     if task.plan.steps.iter().any(|step| matches!(step.action, Action::Upload(_))) {
         host.prune(&task.needed)?;
     }

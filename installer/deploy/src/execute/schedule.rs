@@ -269,7 +269,7 @@ impl<'g> Schedule<'g> {
         if failures > limit.max_failures {
             let why = format!(
                 "{failures} of the {} restarts before it failed, so this one is left running",
-                limit.role
+                limit.name
             );
             return self.close(id, &why, turn);
         }
@@ -366,8 +366,13 @@ mod tests {
     }
 
     fn window(at_once: usize, max_failures: usize) -> Window {
-        let role = "mesos-agent".parse().unwrap();
-        Window { role, at_once, max_failures, unavailable: 0, returning: Vec::new() }
+        Window {
+            name: "mesos-agent".to_owned(),
+            at_once,
+            max_failures,
+            unavailable: 0,
+            returning: Vec::new(),
+        }
     }
 
     #[test]
@@ -462,7 +467,8 @@ mod tests {
     fn a_leader_is_postponed_unless_a_follower_waits_for_it() {
         let unit = r#"{"name": "a.service", "role": "a", "packages": [], "reads": [], "needs": [], "quorum": true, "health": [],
             "patience": {"secs": 1, "nanos": 0}}"#;
-        let if_leader = Some(Box::new(IfLeader { unit: serde_json::from_str(unit).unwrap(), gate: 0 }));
+        let if_leader =
+            Some(Box::new(IfLeader { units: vec![serde_json::from_str(unit).unwrap()], gate: 0 }));
         let member = |gates| Node { if_leader: if_leader.clone(), ..node(None, gates, Some(0)) };
         let gates = vec![Gate { nodes: vec![0, 1], opens: Opens::AllButOne }, role(vec![0], 1)];
         for (of_follower, order) in [(vec![], [1, 0]), (vec![1], [0, 1])] {

@@ -94,6 +94,17 @@ impl<'a> Connection<'a> {
         }
     }
 
+    /// Runs a command that must not be repeated if the connection is lost.
+    pub(super) fn run_once(&mut self, command: &Command) -> Result<Output, TransportError> {
+        self.session()?.run(command)
+    }
+
+    /// Continues with a session on the rebooted host, and takes the lock again if the run held it.
+    pub(super) fn resume(&mut self, session: Box<dyn Session>) -> Result<(), HostError> {
+        let session = &mut **self.session.insert(session);
+        self.holder.as_ref().map_or(Ok(()), |holder| lock(session, holder, LOCK_SECONDS.1, None).map(drop))
+    }
+
     /// Runs a command that changes the host. It may be silent for any time. If the connection is lost it continues,
     /// and no other run starts before it has ended.
     pub(super) fn work(

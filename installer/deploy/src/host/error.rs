@@ -103,6 +103,18 @@ pub enum HostError {
         /// The error of the first attempt.
         why: String,
     },
+    /// The host has not returned from a reboot.
+    #[error(
+        "it has not returned with a new boot after {within}: {why}\n\
+         Look at its console. Once it is back, reboot the remaining hosts with `--limit`; a slow host needs a longer `--timeout`.\n\
+         More: docs/maintenance.md#when-a-run-stops"
+    )]
+    NotBack {
+        /// The time limit.
+        within: String,
+        /// The result of the last attempt to connect.
+        why: String,
+    },
     /// An internal error.
     #[error("the tool itself failed here; what it printed says where\nPlease report that, and run again.")]
     Internal,

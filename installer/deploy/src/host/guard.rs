@@ -78,6 +78,6 @@ fn confirm_anew(reconnect: &Reconnect<'_>) -> Result<bool, String> {
     clippy::disallowed_methods,
     reason = "a host that cannot be reached gives no sign of when it can be"
 )]
-fn pause(time: Duration) {
+pub(super) fn pause(time: Duration) {
     std::thread::sleep(time);
 }

@@ -8,6 +8,7 @@ mod guard;
 #[cfg(feature = "test-support")]
 pub mod memory;
 mod procedure;
+mod reboot;
 mod remote;
 mod wait;
 

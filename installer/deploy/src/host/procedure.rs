@@ -98,6 +98,10 @@ impl OnHost for AtWork<'_> {
         Ok(vec![Answer::Nothing; questions.len()])
     }
 
+    fn undo_on_other(&mut self, host: &HostName, request: Question, pause: Duration) -> Option<Answer> {
+        self.answers_of(host, &[request], pause)?.pop()
+    }
+
     fn run(&mut self, what: &str, command: Command) -> Result<(), Stop> {
         let done = self.host.invoke(&Invocation::new(what, command));
         self.keep(done)

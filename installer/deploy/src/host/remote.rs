@@ -10,6 +10,7 @@ use super::connection::{Connection, Locked, nonce};
 use super::error::Tail;
 use super::guard::{Armed, Reconnect};
 use super::procedure::{AtWork, Work};
+use super::reboot::reboot;
 use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
 use cluster::desired::Mirrors;
 use cluster::facts::{
@@ -299,6 +300,12 @@ impl Host for RemoteHost<'_> {
                     self.invoke(&invocation)
                 }
                 Remote::Confirm => self.confirm(),
+                Remote::Reboot { others, within } => {
+                    let cancel = self.cancel.clone();
+                    let awaited =
+                        others.iter().try_for_each(|unit| await_healthy(self, unit, &cancel, progress));
+                    awaited.and_then(|()| reboot(&mut self.connection, within, &cancel, progress))
+                }
                 Remote::Procedure(procedure) => {
                     let cancel = self.cancel.clone();
                     let others = self.others;

@@ -1,13 +1,16 @@
-//! Missions: the differences between `apply`, `reset` and `rollback`.
+//! Missions: the differences between the commands that change hosts.
 
 mod converge;
+mod reboot;
 mod reset;
 mod rollback;
 
 use std::sync::Arc;
 
+use cluster::checks::Input;
 use cluster::desired::DesiredHost;
 use cluster::facts::Facts;
+use cluster::finding::Finding;
 use cluster::inventory::Rollout;
 use cluster::plan::{self, HostPlan, PlanError};
 use cluster::receipt::{Origin, Receipt};
@@ -16,6 +19,7 @@ use cluster::rollout::{self, Graph, PlannedHost};
 use model::{HostName, HostPath};
 
 pub use converge::Converge;
+pub use reboot::Reboot;
 pub use reset::Reset;
 pub use rollback::{EarlierRun, Histories, NoTarget, Rollback, earlier_runs};
 
@@ -83,6 +87,16 @@ pub trait Mission: Sync {
     /// The checks that run before any change.
     fn checked(&self) -> Checked {
         Checked::No
+    }
+
+    /// The results of its own checks, which cannot be skipped. One that fails refuses the run.
+    fn findings(&self, _input: &Input<'_>) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    /// Whether it changes what is installed. If not, the receipts and records of hosts stay as they are.
+    fn installs(&self) -> bool {
+        true
     }
 
     /// Whether it ends tasks on purpose, so that none are moved before.

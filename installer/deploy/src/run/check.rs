@@ -94,6 +94,25 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Refuses to continue if one of the mission's own checks fails, and shows their warnings.
+    pub(super) fn check_for_mission(
+        &mut self,
+        mission: &dyn Mission,
+        operator: &impl Operator,
+    ) -> Result<(), RunError> {
+        let mut findings = mission.findings(&self.input());
+        if findings.iter().any(Finding::fails) && self.await_running_members(mission)? {
+            findings = mission.findings(&self.input());
+        }
+        findings.iter().for_each(|finding| self.options.events.send(Event::Check(finding.clone())));
+        if findings.iter().any(Finding::fails) {
+            findings.retain(Finding::fails);
+            return Err(RunError::Whole(findings));
+        }
+        operator.warned(&findings);
+        Ok(())
+    }
+
     /// Reports commands of earlier runs that continued after the connection was lost.
     fn report_orphans(&mut self, operator: &impl Operator) {
         let remedy = "Nothing: this run's plan contains the remaining steps.";

@@ -78,7 +78,7 @@ impl Confirm<'_> {
         let is_affected = host.is_affected(&self.started);
         let Ok(connected) = &mut host.connection else { return };
         let confirmed = self.left(&target, connected, is_affected).and_then(|left| match left {
-            None => self.keep(&target, connected, changes).map(|()| None),
+            None if self.mission.installs() => self.keep(&target, connected, changes).map(|()| None),
             left => Ok(left),
         });
         match confirmed {

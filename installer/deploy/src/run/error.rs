@@ -23,6 +23,9 @@ pub enum RunError {
     /// Checks failed.
     #[error("checks failed, and nothing was changed")]
     Checks(Vec<Finding>),
+    /// Checks failed in a run that cannot leave hosts out.
+    #[error("checks failed, and nothing was changed")]
+    Whole(Vec<Finding>),
     /// The order of the plans has a cycle, in or behind which these steps are.
     #[error(
         "the plan cannot be executed, because its steps wait for each other: {0}\n\

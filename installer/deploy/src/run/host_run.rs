@@ -273,7 +273,7 @@ impl HostRun<'_> {
 
     /// The task of executing the plan; `None` without a plan.
     pub(super) fn task(&mut self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<HostTask<'_>> {
-        let intent = self.intent(mission, cluster, run)?;
+        let intent = self.intent(mission, cluster, run).filter(|_| mission.installs());
         let plan = self.plan.as_ref()?.as_ref().ok()?;
         let installed = plan.package_changes().filter_map(PackageChange::digest).copied();
         let mirrored = self.packages().into_iter().flat_map(|set| set.digests(&self.desired().mirrored));

@@ -131,6 +131,7 @@ impl<'a> Run<'a> {
         self.plan(mission);
         self.refuse_inputs()?;
         self.check_before_changes(mission, operator)?;
+        self.check_for_mission(mission, operator)?;
         self.verify_packages(mission.takes_uploaded())?;
         self.rehearse(mission)
     }

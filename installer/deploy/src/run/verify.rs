@@ -35,6 +35,10 @@ fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
 }
 
+fn is_up(host: &HostRun<'_>, _: &HostPlan, unit: &UnitName) -> bool {
+    host.stopped().all(|name| name != unit)
+}
+
 impl Run<'_> {
     /// Verifies all hosts, after they were planned for `mission`. Waits for services that were just started, and, if all
     /// are healthy, for checks that may still pass after a change, for example because of an election.
@@ -147,9 +151,12 @@ impl Run<'_> {
 
     /// Waits for members of quorums that may recover by themselves, even if the plan restarts them. Returns whether there were any.
     pub(super) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
-        let is_up =
-            |host: &HostRun<'_>, _: &HostPlan, unit: &UnitName| host.stopped().all(|name| name != unit);
         self.await_unhealthy(mission, RECOVERY, "a change of members needs it", is_up)
+    }
+
+    /// Waits briefly for the members of quorums that run and are unhealthy. Returns whether there were any.
+    pub(super) fn await_running_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
+        self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_up)
     }
 
     /// Waits at most `limit` for the unhealthy members of quorums in `which`. Returns whether there were any.

@@ -18,6 +18,7 @@ mod packages;
 mod payload;
 mod publish;
 mod purge_data;
+mod reboot;
 mod reload;
 mod reload_systemd;
 mod remote;
@@ -26,6 +27,7 @@ mod remove_file;
 mod remove_key;
 mod restart;
 mod restore_file;
+mod run_command;
 mod set;
 mod set_policy;
 mod set_system;
@@ -50,6 +52,7 @@ pub use packages::{PackageChange, Packages};
 pub use payload::{NoPayload, Payload};
 pub use publish::Publish;
 pub use purge_data::PurgeData;
+pub use reboot::Reboot;
 pub use reload::Reload;
 pub use reload_systemd::ReloadSystemd;
 pub use remote::{Invocation, Remote, ScriptRecord, Transfer};
@@ -58,6 +61,7 @@ pub use remove_file::RemoveFile;
 pub use remove_key::RemoveKey;
 pub use restart::Restart;
 pub use restore_file::RestoreFile;
+pub use run_command::RunCommand;
 pub use set::Set;
 pub use set_policy::SetPolicy;
 pub use set_system::SetSystem;
@@ -134,6 +138,10 @@ pub enum Action {
     Enable(Enable),
     /// Moves the tasks of a unit's service to other hosts before a restart that would end them.
     Drain(Drain),
+    /// Runs the operator's command before a reboot.
+    RunCommand(RunCommand),
+    /// Reboots the host, and waits until it answers from a new boot.
+    Reboot(Reboot),
     /// Starts a unit that is not running.
     Start(Start),
     /// Restarts a running unit after a change of a file or package that it uses.
@@ -265,6 +273,8 @@ macro_rules! kind {
             Action::SetPolicy($kind) => $kind,
             Action::Enable($kind) => $kind,
             Action::Drain($kind) => $kind,
+            Action::RunCommand($kind) => $kind,
+            Action::Reboot($kind) => $kind,
             Action::Start($kind) => $kind,
             Action::Restart($kind) => $kind,
             Action::Stop($kind) => $kind,

@@ -29,6 +29,13 @@ pub enum Remote<'a> {
     },
     /// Confirms these changes by a new connection.
     Confirm,
+    /// Reboots the host, and connects to it again.
+    Reboot {
+        /// The health checks that must pass before.
+        others: &'a [ManagedUnit],
+        /// The time within which it must be back.
+        within: Duration,
+    },
     /// Executes steps that depend on what services answer.
     Procedure(&'a dyn Procedure),
 }

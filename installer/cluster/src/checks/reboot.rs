@@ -1,0 +1,70 @@
+//! The checks before hosts are rebooted.
+
+use super::{Input, Problem, Subject};
+use crate::desired::ManagedUnit;
+use crate::finding::{Finding, Level};
+use crate::plan::reboot::{installed, is_indispensable, outages};
+use crate::resolve::{ClusterHost, majority};
+use model::diagnostic::{commas, few};
+
+/// The reasons to refuse the planned reboots, and warnings of the outages that they cause. `own_boot` is the boot id of the machine
+/// that the tool runs on.
+pub fn before_reboots(input: &Input<'_>, own_boot: Option<&str>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for subject in input.hosts.iter().filter(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0)) {
+        let Subject { desired, facts, host, .. } = subject;
+        let lost = installed(desired, facts).filter_map(|unit| lost_quorum(input, subject, unit));
+        findings.extend(lost.map(|problem| problem.finding("quorum")));
+        findings.extend(unapplied(subject).map(|problem| problem.finding("applied")));
+        if own_boot == Some(facts.boot_id.as_str()) {
+            let remedy = format!("Run the tool on another machine, or add `--limit '!{}'`.", host.name);
+            findings.push(
+                subject
+                    .problem(Level::Failed, "the tool runs on it, and would end with its reboot", remedy)
+                    .finding("own-host"),
+            );
+        }
+        let outages = outages(input.cluster, desired, facts).into_iter();
+        findings
+            .extend(outages.map(|outage| Finding::new("outage", Some(&host.name), Level::Warned, outage)));
+    }
+    findings
+}
+
+/// The problem of a member without which the others are no majority.
+fn lost_quorum(input: &Input<'_>, subject: &Subject<'_>, unit: &ManagedUnit) -> Option<Problem> {
+    if !unit.quorum || is_indispensable(input.cluster, unit) {
+        return None;
+    }
+    let serves = |host: &&ClusterHost| {
+        input
+            .subject(&host.name)
+            .is_some_and(|member| member.plan.is_ok_and(|plan| !plan.unhealthy.contains(&unit.name)))
+    };
+    let members = || input.cluster.with_role(unit.role.as_str());
+    let (serving, absent): (Vec<_>, Vec<_>) =
+        members().filter(|host| host.name != subject.host.name).partition(serves);
+    (serving.len() < majority(members().count())).then(|| {
+        let absent = few(absent.iter().map(|host| &host.name));
+        subject.problem(
+            Level::Failed,
+            format!("{} would have no quorum during the reboot, because it is unhealthy or unreachable on {absent}", unit.role),
+            "Repair that first: `status` shows the cause, and `apply` starts what is stopped. With `--limit`, a single unhealthy member \
+             can be rebooted alone.",
+        )
+    })
+}
+
+/// The problem of a host with services that would not come back, or with members and agents that the inventory does not count.
+fn unapplied(subject: &Subject<'_>) -> Option<Problem> {
+    let Subject { desired, facts, .. } = subject;
+    let is_disabled = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(|now| !now.is_enabled());
+    let disabled = commas(installed(desired, facts).filter(is_disabled).map(|unit| &unit.name));
+    let left = commas(desired.left.iter().map(|unit| &unit.name).filter(|unit| facts.is_running(unit)));
+    let seen = match (disabled.is_empty(), left.is_empty()) {
+        (false, _) => format!("{disabled} would not start at boot"),
+        (true, false) => format!("it still runs {left}, which the inventory has taken from it"),
+        (true, true) => return None,
+    };
+    Some(subject.problem(Level::Failed, seen, "Run `apply` first."))
+}

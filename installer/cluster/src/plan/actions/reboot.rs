@@ -1,0 +1,54 @@
+//! The action that reboots a host.
+
+use std::fmt;
+use std::time::Duration;
+
+use model::HostName;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
+use crate::desired::ManagedUnit;
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Reboots the host, and waits until it answers from a new boot.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Reboot {
+    /// The time within which it must be back, in seconds.
+    pub seconds: u64,
+    /// Its members of quorums, each with the health checks of the other members, which must pass before.
+    #[serde(skip)]
+    pub others: Payload<[ManagedUnit]>,
+}
+
+impl fmt::Display for Reboot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("reboot")
+    }
+}
+
+impl ActionKind for Reboot {
+    fn sign(&self) -> Sign {
+        Sign::Restart
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        Ok(Remote::Reboot { others: self.others.get()?, within: Duration::from_secs(self.seconds) })
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new("Reboot", "systemctl reboot"))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        self.others.get()?;
+        host.boots += 1;
+        host.lost.append(&mut host.tasks);
+        for (name, unit) in host.units.clone() {
+            if unit.is_enabled() { host.start(&name) } else { host.stop(&name) }
+        }
+        Ok(())
+    }
+}

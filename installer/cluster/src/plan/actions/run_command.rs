@@ -1,0 +1,60 @@
+//! The action that runs the operator's command before a reboot.
+
+use std::fmt;
+use std::time::Duration;
+
+use model::{HostName, UnitName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use transport::Command;
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+const SCRIPT: &str = include_str!("run_command.sh");
+
+/// The time limit, which allows for the upgrade of a whole system from a slow mirror.
+const LIMIT: Duration = Duration::from_secs(2 * 3600);
+
+/// Runs the operator's command before a reboot.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunCommand {
+    /// The command, for bash.
+    pub command: String,
+    /// The drained units, which are started again if it fails.
+    #[serde(skip)]
+    pub drained: Payload<[UnitName]>,
+}
+
+impl fmt::Display for RunCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "run `{}`", self.command)
+    }
+}
+
+impl ActionKind for RunCommand {
+    fn sign(&self) -> Sign {
+        Sign::Add
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        let drained = self.drained.get()?.iter().map(UnitName::as_str);
+        let command = Command::script(SCRIPT, [&self.command]).args(drained).limit(LIMIT);
+        // An upgrade may restart sshd.
+        Ok(Remote::Run(Invocation {
+            is_apart: true,
+            ..Invocation::new(self.command.replace('\n', "; "), command)
+        }))
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new("Run the command", &self.command))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        self.drained.get()?;
+        Ok(())
+    }
+}

@@ -1,0 +1,9 @@
+# shellcheck shell=sh
+# Runs the operator's command. If it fails, the host is not rebooted, so it takes tasks again.
+# $1: the command, the rest: the units that were stopped when the host was drained.
+command=$1
+shift
+bash -c "$command" </dev/null 2>&1 && exit
+status=$?
+[ $# = 0 ] || systemctl start -- "$@" 2>&1
+exit "$status"

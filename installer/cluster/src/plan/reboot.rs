@@ -1,0 +1,120 @@
+//! Plans the reboot of a host: its tasks move away, the operator's command runs, and its services are healthy again afterwards.
+
+use std::time::Duration;
+
+use super::tasks::listed;
+use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Reboot, RunCommand, Step};
+use crate::components::{self, ServiceOnHost};
+use crate::desired::{DesiredHost, ManagedUnit};
+use crate::facts::{Facts, leaders, problems};
+use crate::inventory;
+use crate::resolve::{Cluster, majority};
+use model::UnitName;
+use model::diagnostic::commas;
+
+/// What the operator has asked for.
+#[derive(Debug, Clone)]
+pub struct RebootOptions {
+    /// The command to run on each drained host.
+    pub command: Option<String>,
+    /// The time within which a host must be back.
+    pub within: Duration,
+}
+
+/// The plan of a host that has yet to reboot.
+pub fn before(cluster: &Cluster, desired: &DesiredHost, facts: &Facts, options: &RebootOptions) -> HostPlan {
+    let mut steps: Vec<Step> = installed(desired, facts)
+        .filter_map(|unit| drain(&ServiceOnHost { cluster, desired, unit }, facts))
+        .collect();
+    if let Some(command) = options.command.clone() {
+        let drained: Vec<UnitName> =
+            steps.iter().filter_map(|step| step.action.starts_unit().cloned()).collect();
+        steps.push(Step::new(
+            Action::RunCommand(RunCommand { command, drained: Payload::new(drained) }),
+            "`--run` names it",
+        ));
+    }
+    let turn = match commas(leaders(&desired.units, facts).iter().map(|unit| &unit.role)) {
+        led if led.is_empty() => "in its turn".to_owned(),
+        led => format!("it leads {led}, and leaders come last"),
+    };
+    let reasons: Vec<String> = [turn].into_iter().chain(outages(cluster, desired, facts)).collect();
+    let reboot = Reboot { seconds: options.within.as_secs(), others: Payload::default() };
+    steps.push(Step::new(Action::Reboot(reboot), reasons.join("; ")));
+    steps.extend(installed(desired, facts).map(|unit| wait(unit, "it starts at boot".to_owned())));
+    plan_of(desired, facts, steps)
+}
+
+/// The plan of a host that has rebooted: empty once its services are healthy.
+pub fn after(desired: &DesiredHost, facts: &Facts) -> HostPlan {
+    let units =
+        problems(&desired.units, facts).into_iter().filter(|(unit, _)| facts.is_installed(&unit.name));
+    plan_of(desired, facts, units.filter_map(|(unit, problem)| Some(wait(unit, problem?))).collect())
+}
+
+/// The plan of a host that only counts for the quorums of others.
+pub fn bystander(desired: &DesiredHost, facts: &Facts) -> HostPlan {
+    plan_of(desired, facts, Vec::new())
+}
+
+/// The units that the host has. It may reboot before its first `apply`.
+pub(crate) fn installed<'a>(
+    desired: &'a DesiredHost,
+    facts: &'a Facts,
+) -> impl Iterator<Item = &'a ManagedUnit> {
+    desired.units.iter().filter(|unit| facts.is_installed(&unit.name))
+}
+
+/// Whether the service of a unit has so few hosts that it stops with any of them.
+pub(crate) fn is_indispensable(cluster: &Cluster, unit: &ManagedUnit) -> bool {
+    // Three tolerate the loss of one, and there may be thousands.
+    let hosts = cluster.with_role(unit.role.as_str()).take(3).count();
+    hosts == if unit.quorum { majority(hosts) } else { 1 }
+}
+
+/// What users of the cluster lose by the reboot of this host.
+pub(crate) fn outages(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> Vec<String> {
+    let mut outages = Vec::new();
+    let down = commas(
+        installed(desired, facts).filter(|unit| is_indispensable(cluster, unit)).map(|unit| &unit.role),
+    );
+    if !down.is_empty() {
+        outages
+            .push(format!("an outage of {down} lasts until it is back, because no other host can take over"));
+    }
+    for unit in installed(desired, facts) {
+        if let Some(tasks) = &unit.tasks
+            && drain(&ServiceOnHost { cluster, desired, unit }, facts).is_none()
+        {
+            outages
+                .push(format!("it is not drained, so this ends tasks: {}", listed(facts, &tasks.listed_by)));
+        }
+    }
+    outages
+}
+
+/// The step that moves the tasks of a service to other hosts, if that is wanted and possible.
+fn drain(place: &ServiceOnHost<'_>, facts: &Facts) -> Option<Step> {
+    let ServiceOnHost { cluster, unit, .. } = place;
+    let tasks = unit.tasks.as_ref()?;
+    if cluster.rollout.drain == inventory::Drain::Never
+        || !facts.is_running(&unit.name)
+        || is_indispensable(cluster, unit)
+    {
+        return None;
+    }
+    let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str())?;
+    let drain = Drain { unit: unit.name.clone(), procedure: Payload::new(component.vacate(place)?) };
+    Some(Step::new(Action::Drain(drain), format!("a reboot ends tasks: {}", listed(facts, &tasks.listed_by))))
+}
+
+fn wait(unit: &ManagedUnit, reason: String) -> Step {
+    Step::new(
+        Action::AwaitHealthy(AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(unit.clone()) }),
+        reason,
+    )
+}
+
+fn plan_of(desired: &DesiredHost, facts: &Facts, steps: Vec<Step>) -> HostPlan {
+    HostPlan { unhealthy: super::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) }
+}

@@ -1,0 +1,71 @@
+//! The order of reboots: the agents through their window, then the other hosts one at a time, with the leaders last.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::graph::{Graph, IfLeader, NodeId, Opens, Window};
+use super::nodes::PlannedHost;
+use crate::desired::{ManagedUnit, Rolling};
+use crate::resolve::Cluster;
+use model::{HostName, RoleName};
+
+const STOPPED: &str = "the reboot of an agent has failed, so this host is left running";
+
+/// Orders the plans across hosts. Each is a single node, so a host is healthy before the next one takes its place. `leads` has the
+/// number of ensembles that each host led at the start of the run.
+pub fn reboots(cluster: &Cluster, hosts: &[PlannedHost<'_>], leads: &BTreeMap<HostName, usize>) -> Graph {
+    let of_all_agents = roles_of_all_agents(cluster);
+    let may_overlap = |unit: &ManagedUnit| {
+        !unit.quorum && (unit.rolling == Rolling::AgentsAtOnce || of_all_agents.contains(&unit.role))
+    };
+    let mut order: Vec<usize> = (0..hosts.len()).collect();
+    // Hosts that are out of service already cost the least.
+    order.sort_by_key(|index| {
+        let PlannedHost { desired, plan } = hosts[*index];
+        (leads.get(&desired.host), plan.is_some_and(|plan| plan.unhealthy.is_empty()))
+    });
+    let (agents, others): (Vec<usize>, Vec<usize>) =
+        order.into_iter().partition(|index| hosts[*index].desired.units.iter().all(may_overlap));
+
+    let mut graph = Graph::default();
+    let agents = in_window(&mut graph, hosts, &agents, cluster.rollout.agents_at_once.of(agents.len()));
+    let others = in_window(&mut graph, hosts, &others, 1);
+    let after_agents = graph.gate(agents, Opens::Done(STOPPED));
+    graph.hold(&others, [after_agents]);
+    // Leaders change while a run lasts, so each host is asked at its turn. It has a gate of its own, since several hosts can lead.
+    for id in &others {
+        let units = hosts[graph.nodes[*id].host].desired.units.iter().filter(|unit| unit.leader.is_some());
+        let gate = graph.gate(others.clone(), Opens::AllButOne);
+        graph.nodes[*id].if_leader = Some(Box::new(IfLeader { units: units.cloned().collect(), gate }));
+    }
+    graph
+}
+
+/// Adds the nodes of the `chosen` hosts, with a window that the first failure closes.
+fn in_window(graph: &mut Graph, hosts: &[PlannedHost<'_>], chosen: &[usize], at_once: usize) -> Vec<NodeId> {
+    let unavailable = chosen.iter().filter(|index| hosts[**index].plan.is_none()).count();
+    graph.windows.push(Window {
+        name: "host".to_owned(),
+        at_once,
+        max_failures: 0,
+        unavailable,
+        returning: Vec::new(),
+    });
+    let mut nodes = Vec::new();
+    for index in chosen {
+        let Some(plan) = hosts[*index].plan.filter(|plan| !plan.steps.is_empty()) else { continue };
+        let id = graph.push(*index, (0..plan.steps.len()).collect());
+        graph.nodes[id].window = Some(graph.windows.len() - 1);
+        nodes.push(id);
+    }
+    nodes
+}
+
+/// The roles that every host with tasks has. An agent with a further service, such as a load balancer, reboots alone.
+fn roles_of_all_agents(cluster: &Cluster) -> BTreeSet<&RoleName> {
+    let agents = cluster
+        .hosts
+        .iter()
+        .filter(|host| cluster.roles_of(host).flat_map(|role| &role.units).any(|unit| unit.tasks.is_some()));
+    let roles = agents.map(|host| host.roles.iter().map(|role| &role.value).collect::<BTreeSet<_>>());
+    roles.reduce(|common, own| &common & &own).unwrap_or_default()
+}

@@ -1,0 +1,76 @@
+//! The mission of `reboot`: each chosen host has a new boot and is healthy.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use cluster::checks::{self, Input};
+use cluster::desired::DesiredHost;
+use cluster::facts::{Facts, leaders};
+use cluster::finding::Finding;
+use cluster::inventory::Rollout;
+use cluster::plan::reboot::{self, RebootOptions};
+use cluster::plan::{HostPlan, PlanError};
+use cluster::repository::{PackageSet, RepositoryError};
+use cluster::resolve::Cluster;
+use cluster::rollout::{self, Graph, PlannedHost};
+use model::HostName;
+
+use super::{Mission, Target};
+
+/// Reboots hosts in turn. It applies nothing of the inventory.
+#[derive(Debug)]
+pub struct Reboot<'a> {
+    cluster: &'a Cluster,
+    options: RebootOptions,
+    /// The chosen hosts, each with the id of the boot that has to end.
+    boots: BTreeMap<HostName, String>,
+    /// The number of ensembles that each of them leads.
+    leads: BTreeMap<HostName, usize>,
+    /// The boot id of the machine that the tool runs on.
+    own_boot: Option<String>,
+}
+
+impl<'a> Reboot<'a> {
+    /// Reboots the `chosen` hosts. The other hosts of the run only count for quorums.
+    pub fn new<'h>(
+        cluster: &'a Cluster,
+        chosen: impl IntoIterator<Item = (&'h DesiredHost, &'h Facts)>,
+        options: RebootOptions,
+        own_boot: Option<String>,
+    ) -> Self {
+        let (mut boots, mut leads) = (BTreeMap::new(), BTreeMap::new());
+        for (desired, facts) in chosen {
+            boots.insert(desired.host.clone(), facts.boot_id.clone());
+            leads.insert(desired.host.clone(), leaders(&desired.units, facts).len());
+        }
+        Self { cluster, options, boots, leads, own_boot }
+    }
+}
+
+impl Mission for Reboot<'_> {
+    fn packages(&self, _host: &HostName, _facts: &Facts) -> Result<Option<Arc<PackageSet>>, RepositoryError> {
+        Ok(None)
+    }
+
+    fn plan(&self, Target { desired, .. }: &Target, facts: &Facts) -> Result<HostPlan, PlanError> {
+        Ok(match self.boots.get(&desired.host) {
+            Some(boot) if *boot == facts.boot_id => {
+                reboot::before(self.cluster, desired, facts, &self.options)
+            }
+            Some(_) => reboot::after(desired, facts),
+            None => reboot::bystander(desired, facts),
+        })
+    }
+
+    fn order(&self, hosts: &[PlannedHost<'_>], _rollout: Rollout) -> Graph {
+        rollout::reboots(self.cluster, hosts, &self.leads)
+    }
+
+    fn findings(&self, input: &Input<'_>) -> Vec<Finding> {
+        checks::before_reboots(input, self.own_boot.as_deref())
+    }
+
+    fn installs(&self) -> bool {
+        false
+    }
+}
