@@ -108,6 +108,25 @@ fn facts() {
     assert!(read > 0, "examples must be read");
 }
 
+#[test]
+fn logs_of_hosts() {
+    let (cluster, _) = common::resolve(INVENTORY, &Data::built_in());
+    let desired = common::rendered(INVENTORY, &Data::built_in()).unwrap();
+    let places = vec!["/var/log".parse().unwrap()];
+    let query =
+        facts::LogsQuery::new(&desired[0], &Facts::default(), places, std::time::Duration::ZERO, 1000);
+    let (nonce, redactor) = (Nonce::new(1), cluster::redact::Redactor::new(&cluster));
+    let example = format!(
+        "begin\t{nonce}\njournal\tkernel\t2\t=YQo=\nfile\t/var/log/a\t99\tpassword=x\nmissing\tb\nend\t{nonce}\t1\n"
+    );
+    fuzz::feed("logs", &[example.as_bytes()], |input| {
+        for excerpt in query.parse(&nonce, &String::from_utf8_lossy(input)).unwrap_or_default().excerpts {
+            assert!(excerpt.name.is_relative() && excerpt.name.iter().all(|part| part != ".."));
+            redactor.redact(&excerpt.text);
+        }
+    });
+}
+
 fn conclude(
     cluster: &cluster::resolve::Cluster,
     desired: &cluster::desired::DesiredHost,

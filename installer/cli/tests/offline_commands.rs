@@ -6,6 +6,8 @@
 mod common;
 #[path = "offline_commands/files.rs"]
 mod files;
+#[path = "offline_commands/registries.rs"]
+mod registries;
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -9,7 +9,11 @@ use std::process::Command;
 use cluster::shell::with_functions;
 use model::Digest;
 
-const SCRIPT: &str = concat!(include_str!("../src/host/arrived.sh"), include_str!("../src/host/fetch.sh"));
+const SCRIPT: &str = concat!(
+    include_str!("../../cluster/src/shell/hold.sh"),
+    include_str!("../src/host/arrived.sh"),
+    include_str!("../src/host/fetch.sh")
+);
 
 /// Does what the name of the mirror says. A slow one sets the clock forward instead of waiting.
 const DNF: &str = r#"file=cache/dnf/mirror-1/packages/web-1-1.noarch.rpm

@@ -20,9 +20,15 @@ use rustix::fs::FlockOperation;
 const ENTER: &str = include_str!("../../cluster/src/shell/enter.sh");
 const ON_DISK: &str = include_str!("../../cluster/src/plan/actions/on_disk.sh");
 const FILES: &str = include_str!("../../cluster/src/plan/actions/files.sh");
-const PACKAGES: &str = include_str!("../../cluster/src/plan/actions/packages.sh");
+const PACKAGES: &str = concat!(
+    include_str!("../../cluster/src/shell/hold.sh"),
+    include_str!("../../cluster/src/plan/actions/packages.sh")
+);
 const SYSTEM: &str = include_str!("../../cluster/src/plan/actions/system.sh");
-const TRIAL: &str = include_str!("../../cluster/src/facts/trial.sh");
+const TRIAL: &str = concat!(
+    include_str!("../../cluster/src/shell/hold.sh"),
+    include_str!("../../cluster/src/facts/trial.sh")
+);
 const RECORDS: &str = include_str!("../../cluster/src/facts/records.sh");
 const FACTS: &str = include_str!("../../cluster/src/facts/system.sh");
 const ARM: &str = include_str!("../../cluster/src/plan/actions/arm.sh");

@@ -19,11 +19,11 @@ pub use findings::show_findings;
 pub use junit::junit;
 pub use log::Log;
 pub use plan::show_plan;
+pub use screen::screen;
 pub(crate) use screen::{
     Paint, eprint, eprintln, indented, lost_output, on_terminal, own, plain, print, println, show, show_raw,
     tell,
 };
-pub use screen::{plain, screen};
 pub use table::{
     HostStatus, show_apps, show_checks, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_runs,
     show_services, show_table,

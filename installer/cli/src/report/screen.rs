@@ -141,11 +141,6 @@ macro_rules! eprintln {
 
 pub(crate) use {eprint, eprintln, print, println};
 
-/// A text for the screen as it belongs into a file: without colours.
-pub fn plain(text: &str) -> String {
-    anstream::adapter::strip_str(&screen(text)).to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -35,6 +35,7 @@ mod life;
 mod locked_out;
 mod members;
 mod network;
+mod operations;
 mod own_role;
 #[path = "../common/packages.rs"]
 mod packages;

@@ -8,6 +8,7 @@ use super::*;
 use crate::data::Data;
 use crate::inventory::{Parsed, PathBase};
 use crate::resolve::Resolved;
+use crate::roles::Catalogue;
 use model::diagnostic::Source;
 
 struct Bench(tempfile::TempDir);

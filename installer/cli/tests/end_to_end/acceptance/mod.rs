@@ -35,6 +35,7 @@ const STEPS: &[Step] = &[
     ("dead Felix", failures::stop_felix),
     ("restart of ZooKeeper's leader", failures::restart_zookeeper_leader),
     ("a new CA, in three runs", certificates::replace_ca),
+    ("reboot of all hosts, in turn", crate::operations::reboots::an_application_answers_throughout),
     ("3 to 1 masters", hosts::remove_masters),
     ("removing an agent", hosts::remove_agent),
     ("reset --purge-data", hosts::reset),

@@ -1,0 +1,42 @@
+//! Operating a cluster: reboots, patches, diagnosis, private registries, and the operator's own applications.
+
+mod definitions;
+mod diagnosis;
+mod patching;
+pub(crate) mod reboots;
+mod registry;
+
+use serde_json::Value;
+
+use crate::harness::{Lab, Run};
+
+#[test]
+fn a_cluster_is_supplied_patched_and_diagnosed() {
+    let mut lab = Lab::with_defaults("operations", 1, 1);
+    diagnosis::give_zookeeper_a_disk(&lab);
+    lab.apply().exit(0);
+    definitions::what_marathon_has_a_default_for_is_accepted(&lab);
+    registry::calico_and_tasks_pull_with_ca_and_login(&mut lab);
+    patching::an_upgrade_leaves_the_release_alone(&lab);
+    diagnosis::a_full_disk_is_named(&lab);
+    reboots::a_host_that_does_not_return_stops_the_run(&lab);
+    diagnosis::logs_are_bounded_and_have_no_secret(&mut lab);
+    patching::reset_removes_the_hold(&mut lab);
+}
+
+#[test]
+fn three_masters_and_their_agents_reboot_in_turn() {
+    let mut lab = Lab::with_defaults("reboots", 3, 2);
+    lab.apply().exit(0);
+    reboots::an_application_answers_throughout(&mut lab);
+    reboots::a_quorum_is_kept_despite_a_limit(&lab);
+}
+
+impl Lab {
+    /// Launches the applications of a file with this content.
+    fn launch_file(&self, apps: &Value) -> Run {
+        let file = self.path("apps.json");
+        fs_err::write(&file, apps.to_string()).unwrap();
+        self.apps("launch", &["--file", file.as_str()])
+    }
+}

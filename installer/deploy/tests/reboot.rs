@@ -1,0 +1,128 @@
+//! Reboots of hosts in memory, with the built-in roles: their order, and what refuses or stops them.
+
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
+
+mod bench;
+
+use std::time::Duration;
+
+use bench::{Bench, Done, common};
+use cluster::data::Data;
+use cluster::desired::DesiredHost;
+use cluster::plan::reboot::RebootOptions;
+use deploy::event::Outcome;
+use deploy::host::memory::MemoryHost;
+use deploy::mission::Reboot;
+use deploy::run::RunError;
+
+struct Site {
+    bench: Bench,
+    desired: Vec<DesiredHost>,
+}
+
+impl Site {
+    /// Installed masters `m1`, `m2`, … and the agents `a1` to `a4`.
+    fn new(masters: usize, agents_at_once: usize) -> Self {
+        let inventory = format!(
+            r#"cluster = {{ name = "demo", release = "lab", containerizers = ["mesos"] }}
+            rollout = {{ agents_at_once = {agents_at_once}, max_failures = 3 }}
+            hosts = [
+                {{ name = "m{{1..{masters}}}", address = "10.0.0.{{1..{masters}}}", roles = ["master"] }},
+                {{ name = "a{{1..4}}", address = "10.0.1.{{1..4}}", roles = ["agent"] }},
+            ]"#
+        );
+        let (bench, desired) =
+            (Bench::with(&inventory), common::rendered(&inventory, &Data::built_in()).unwrap());
+        for host in &desired {
+            bench.hosts.host(host.host.as_str()).host = MemoryHost::settled(host, "demo", host.address);
+        }
+        Self { bench, desired }
+    }
+
+    /// Patches and reboots the hosts whose names begin with `prefix`.
+    fn reboot(&self, prefix: &str) -> Result<Done, RunError> {
+        self.bench.run(&self.desired, |run| {
+            let chosen = run.hosts.iter().filter(|host| host.name().as_str().starts_with(prefix));
+            let chosen = chosen.filter_map(|host| Some((host.desired().as_ref(), host.facts()?)));
+            let options =
+                RebootOptions { command: Some("patch".to_owned()), within: Duration::from_secs(60) };
+            Reboot::new(&self.bench.cluster, chosen, options, None)
+        })
+    }
+
+    fn refusal(&self, prefix: &str) -> String {
+        let Err(RunError::Whole(findings)) = self.reboot(prefix) else { panic!("it was not refused") };
+        assert!(self.bench.hosts.all().all(|host| host.boots == 0));
+        findings[0].seen.clone()
+    }
+}
+
+/// The hosts in the order of their steps. One that overlaps with another occurs several times.
+fn turns(done: &Done) -> Vec<&str> {
+    let mut hosts: Vec<&str> = done.begun.iter().map(|step| step.split_once(':').unwrap().0).collect();
+    hosts.dedup();
+    hosts
+}
+
+#[test]
+fn agents_are_drained_and_come_first_and_all_leaders_last() {
+    let site = Site::new(5, 1);
+    site.bench.hosts.host("m1").adds = "Mode: leader, working as: leader".to_owned();
+    site.bench.hosts.host("m3").adds = "StateLeader".to_owned();
+    site.bench.hosts.host("a1").tasks = vec!["web.1".to_owned()];
+    let receipt = site.bench.hosts.host("a1").receipt.clone();
+    let done = site.reboot("").unwrap();
+    assert!(done.all_well(), "{done:?}");
+    assert_eq!(turns(&done), ["a1", "a2", "a3", "a4", "m2", "m4", "m5", "m3", "m1"]);
+    let agent = site.bench.hosts.host("a1");
+    assert_eq!(
+        agent.done[..3],
+        ["move the tasks of mesos-slave.service to other hosts", "run `patch`", "reboot"]
+    );
+    assert!(agent.lost.is_empty() && agent.boots == 1);
+    assert!(agent.records.is_empty() && agent.receipt == receipt, "a reboot is no run to roll back");
+}
+
+#[test]
+fn the_first_failures_stop_all_further_reboots() {
+    let site = Site::new(3, 2);
+    site.bench.hosts.all().for_each(|mut host| host.sick = vec!["calico.service".parse().unwrap()]);
+    let done = site.reboot("").unwrap();
+    assert_eq!(Vec::from_iter(site.bench.hosts.all().map(|host| host.boots)), [1, 1, 0, 0, 0, 0, 0]);
+    assert_eq!([done.of("a1").outcome, done.of("m1").outcome], [Outcome::Failed, Outcome::Skipped]);
+}
+
+#[test]
+fn no_member_reboots_that_its_quorum_needs() {
+    let site = Site::new(3, 1);
+    site.bench.hosts.host("m2").units.get_mut("etcd.service").unwrap().active = "failed".to_owned();
+    for chosen in ["", "m1"] {
+        assert_eq!(
+            site.refusal(chosen),
+            "etcd would have no quorum during the reboot, because it is unhealthy or unreachable on m2"
+        );
+    }
+    assert_eq!(turns(&site.reboot("m2").unwrap()), ["m2"]);
+
+    let site = Site::new(5, 1);
+    for name in ["m4", "m5"] {
+        site.bench.hosts.host(name).unreachable = true;
+    }
+    assert!(site.refusal("m").contains("no quorum"));
+    site.bench.hosts.host("m4").unreachable = false;
+    assert_eq!(turns(&site.reboot("m").unwrap()), ["m1", "m2", "m3", "m4"]);
+}
+
+#[test]
+fn a_service_that_would_not_come_back_refuses_the_run() {
+    let site = Site::new(3, 1);
+    site.bench.hosts.host("a3").units.get_mut("calico.service").unwrap().enabled = "disabled".to_owned();
+    assert_eq!(site.refusal(""), "calico.service would not start at boot");
+}
+
+#[test]
+fn the_plan_of_a_single_master_names_the_outage() {
+    let reason = |masters| Site::new(masters, 1).reboot("m1").unwrap().plans[0].steps[1].reason.clone();
+    assert!(reason(1).contains("an outage of zookeeper, etcd, mesos-master"), "{}", reason(1));
+    assert_eq!(reason(3), "in its turn");
+}
