@@ -278,7 +278,7 @@ fn one_failed_read_of_a_setting_is_no_drift_and_no_change() {
     let (bench, packages) = Bench::settled();
     let mut desired = three(&[]);
     let (name, wanted) = ("users".parse().unwrap(), "a".to_owned());
-    let (read, write) = (String::new(), String::new());
+    let (read, write) = ("".into(), "".into());
     desired[0].units[0].settings =
         vec![Setting { name, wanted, read, write, stored_by_unit: false, recurs: false }];
     assert!(bench.apply(&desired, &packages).all_well());
@@ -302,7 +302,7 @@ fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
     for recurs in [false, true] {
         let mut desired = three(&[]).remove(0);
         let (name, wanted) = ("leaks".parse().unwrap(), "none".to_owned());
-        let (read, write) = (String::new(), String::new());
+        let (read, write) = ("".into(), "".into());
         let setting = Setting { name, wanted, read, write, stored_by_unit: true, recurs };
         let mut facts = cluster::facts::Facts::of_bare_host();
         let undone = cluster::facts::SettingFacts::Value("10.0.0.7".to_owned());

@@ -38,7 +38,7 @@ const LOCK: &str =
     concat!(include_str!("../../cluster/src/plan/actions/confirm.sh"), include_str!("../src/host/lock.sh"));
 const REJOIN: &str = include_str!("../src/host/rejoin.sh");
 const PRUNE: &str = include_str!("../src/host/prune.sh");
-const REMEMBER: &str = include_str!("../src/host/remember.sh");
+const STORE: &str = include_str!("../src/host/store.sh");
 
 /// The unprivileged user.
 const NOBODY: u32 = 65534;
@@ -294,24 +294,38 @@ fn files_are_on_the_disk_before_they_count() {
     place.files(&[("write", "etc/a", "a"), ("write", "etc/b", "b")]).unwrap();
     let [etc, a, b] = ["etc/", "etc/a", "etc/b"].map(|path| place.path(path));
     assert_eq!(place.read("log"), format!("{etc} {a} {b}\n"), "all at once");
-    fs_err::remove_file(&log).unwrap();
-    place.files(&[("write", "state/receipt.json", "{}")]).unwrap();
-    let synced = place.read("log");
-    assert!(
-        synced.lines().next().unwrap().contains("/.calico-mesos-install."),
-        "before it has its name: {synced}"
-    );
 
     place.program("sync", "[ \"$1\" = --help ] && exec echo --data\necho 'Input/output error' >&2; exit 1");
     assert!(place.files(&[("write", "etc/a", "c")]).unwrap_err().contains("cannot be kept on the disk"));
 
     // The `sync` of Enterprise Linux 7.
     place.program("sync", "[ \"$1\" = --help ]");
-    place.program("dd", &format!("echo \"$2 $(readlink /proc/$$/fd/1)\" | cat >>{log}; exec /bin/dd \"$@\""));
+    place.program(
+        "dd",
+        &format!("echo \"$2 $(readlink /proc/$$/fd/1)\" | grep ^conv >>{log}; exec /bin/dd \"$@\""),
+    );
     fs_err::remove_file(&log).unwrap();
     place.files(&[("write", "etc/a", "d")]).unwrap();
     assert_eq!(place.read("log"), format!("conv=fsync {}\nconv=fsync {a}\n", place.path("etc")));
     assert_eq!(place.read("etc/a"), "d");
+}
+
+#[test]
+fn a_receipt_is_on_the_disk_before_it_has_its_name() {
+    let place = Place::new();
+    let (log, receipt) = (place.path("log"), place.path("state/receipt.json"));
+    place
+        .program("dd", &format!("case $* in *conv=fsync*) echo synced >>{log} ;; esac; exec /bin/dd \"$@\""));
+    place.program("mv", &format!("echo named >>{log}; exec /bin/mv \"$@\""));
+    let script = format!("{STORE}\nstore \"$@\" && cat >>{log}");
+    judged(&place.run(&script, &[receipt.as_str(), "2"], "{}the next command's input")).unwrap();
+    assert_eq!(place.read("log"), "synced\nnamed\nsynced\nthe next command's input");
+    assert!(
+        judged(&place.run(&script, &[receipt.as_str(), "9"], "{ "))
+            .unwrap_err()
+            .contains("did not arrive whole")
+    );
+    assert_eq!(place.read("state/receipt.json"), "{}");
 }
 
 #[test]
@@ -664,7 +678,7 @@ fn uploads_stay_for_as_long_as_a_record_needs_them() {
     fs_err::create_dir(&uploads).unwrap();
     let remember = |run: &str, record: &str, length: usize| {
         let length = length.to_string();
-        let script = format!("{ON_DISK}\n{PRUNE}\n{REMEMBER}");
+        let script = format!("{PRUNE}\n{STORE}\nremember \"$@\"");
         judged(&place.run(&script, &[state.as_str(), run, "2", &length, uploads.as_str()], record))
     };
     let left = || {

@@ -12,6 +12,7 @@ mod files;
 mod guard;
 mod hold;
 mod identity;
+mod inert;
 mod keys;
 mod packages;
 mod peers;
@@ -29,10 +30,10 @@ mod update;
 
 pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
-    Hold, ImportKey, Invocation, Kept, ManualStep, NoPayload, ON_DISK_SCRIPT, PackageChange, Packages,
-    Payload, Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey,
-    Restart, RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
-    UnsetSystem, Upload, WriteBlock, WriteFile, cached_name, put_file,
+    Hold, ImportKey, Invocation, Kept, ManualStep, NoPayload, PackageChange, Packages, Payload, Publish,
+    PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
+    RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
+    UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
 };
 pub use diff::unified_diff;
 pub use drift::drift;

@@ -2,11 +2,12 @@
 # enter FOLDER [make]: changes to a folder, so that root can then use names without a path (`./name`). These stay in
 # the folder, even if a folder above is renamed or replaced by a link. A link on the way is followed only if no user
 # but root could have created it. `make` creates missing folders.
-# Sets `ours` and `above` to `yes` if only root can change the contents of the folder and of its parent. If the folder
+# Sets `ours` and `above` to `yes` if only root can change the contents of the folder and of its parent, and `is_open` if
+# every user can enter it. If the folder
 # cannot be entered, `refused` contains the reason; it is empty if the folder does not exist.
 # shellcheck disable=SC2034 # the scripts that this one is put before read them
 enter() {
-    refused='its folder cannot be entered' ours=yes above=yes links=0 rest=$1
+    refused='its folder cannot be entered' ours=yes above=yes is_open=yes links=0 rest=$1
     cd / || return
     while rest=${rest#"${rest%%[!/]*}"} && [ -n "$rest" ]; do
         part=${rest%%/*}
@@ -37,7 +38,9 @@ enter() {
             [ "$(stat -c %d:%i ..)" = "$before" ] || return 1
         fi
         above=$ours refused='its folder cannot be entered'
-        case $(stat -c '%u %A' .) in
+        access=$(stat -c '%u %A' .)
+        case $access in *x) ;; *) is_open=no ;; esac
+        case $access in
         '0 '?????-??-?) ;;
         *) ours=no ;;
         esac

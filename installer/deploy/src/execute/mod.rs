@@ -194,7 +194,7 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
 /// longer needed before new ones.
 fn prepare(host: &mut dyn Host, task: &HostTask<'_>) -> Result<(), HostError> {
     let Some(intent) = task.intent.as_ref().filter(|_| task.plan.changes() > 0) else { return Ok(()) };
-    host.keep(intent)?;
+    host.keep_with_next_change(intent)?;
     if task.plan.steps.iter().any(|step| matches!(step.action, Action::Upload(_))) {
         host.prune(&task.needed)?;
     }

@@ -6,7 +6,7 @@
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::time::Duration;
 
-use super::{HostError, Reconnect};
+use super::{HostError, Reconnect, store};
 use cluster::facts::{CACHE_DIR, Nonce, STATE_DIR};
 use cluster::plan::CONFIRM_SCRIPT;
 use model::diagnostic::beginning;
@@ -47,12 +47,14 @@ pub(super) struct Connection<'a> {
     again: Box<Reconnect<'a>>,
     /// The owner in the host's lock, once it is taken.
     holder: Option<String>,
+    /// The text of a receipt that the next change stores first.
+    pub(super) receipt: Option<String>,
 }
 
 impl<'a> Connection<'a> {
     /// A connection through `session`. `again` opens further sessions.
     pub(super) fn new(session: Box<dyn Session>, again: Box<Reconnect<'a>>) -> Self {
-        Self { session: Some(session), again, holder: None }
+        Self { session: Some(session), again, holder: None, receipt: None }
     }
 
     /// Closes the session until the next command, unless it holds the host's lock.
@@ -108,6 +110,18 @@ impl<'a> Connection<'a> {
     /// Runs a command that changes the host. It may be silent for any time. If the connection is lost it continues,
     /// and no other run starts before it has ended.
     pub(super) fn work(
+        &mut self,
+        what: &str,
+        command: &Command,
+        is_apart: bool,
+    ) -> Result<Output, TransportError> {
+        let with_receipt = self.receipt.as_ref().map(|receipt| store::receipt_before(receipt, command));
+        let output = self.work_through_losses(what, with_receipt.as_ref().unwrap_or(command), is_apart)?;
+        self.receipt.take_if(|_| output.success());
+        Ok(output)
+    }
+
+    fn work_through_losses(
         &mut self,
         what: &str,
         command: &Command,

@@ -10,6 +10,7 @@ pub mod memory;
 mod procedure;
 mod reboot;
 mod remote;
+mod store;
 mod wait;
 
 pub use error::{HostError, telling_lines, until_last_failure};
@@ -84,6 +85,14 @@ pub trait Host: Send {
     /// # Errors
     /// The host's answer.
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError>;
+
+    /// Keeps the receipt before the next change to the host, which is not made otherwise. That may save a round trip.
+    ///
+    /// # Errors
+    /// The host's answer.
+    fn keep_with_next_change(&mut self, receipt: &Receipt) -> Result<(), HostError> {
+        self.keep(receipt)
+    }
 
     /// Keeps the record of this run on the host, and removes the oldest records.
     ///

@@ -11,34 +11,24 @@ use super::error::Tail;
 use super::guard::{Armed, Reconnect};
 use super::procedure::{AtWork, Work};
 use super::reboot::reboot;
+use super::store::{self, RECORDS};
 use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
 use cluster::desired::Mirrors;
 use cluster::facts::{
     self, Answer, CACHE_DIR, Facts, FactsQuery, Logs, LogsQuery, Nonce, ParseFactsError, Question, STATE_DIR,
 };
 use cluster::history::StoredRecord;
-use cluster::plan::{
-    Action, Invocation, NoPayload, ON_DISK_SCRIPT, Remote, ScriptRecord, Transfer, cached_name, put_file,
-};
+use cluster::plan::{Action, Invocation, NoPayload, Remote, ScriptRecord, Transfer, cached_name};
 use cluster::receipt::Receipt;
 use cluster::shell::{HOLD, with_functions};
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
 use transport::{Command, Connector, Output, Session, Upload};
-
-/// Keeps the record of a run.
-const REMEMBER_SCRIPT: &str = include_str!("remember.sh");
-
-/// Deletes uploads that are no longer needed.
-const PRUNE_SCRIPT: &str = include_str!("prune.sh");
 
 /// The time limit for reading something from the host.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(60);
 
 /// The number of questions that a host asks at once. Each takes some processes until it is answered.
 const QUESTIONS: usize = 256;
-
-/// The number of runs that a rollback can return to.
-const RECORDS: usize = 10;
 
 /// Prints the records of runs.
 const HISTORY_SCRIPT: &str = include_str!("history.sh");
@@ -338,23 +328,21 @@ impl Host for RemoteHost<'_> {
     }
 
     fn prune(&mut self, needed: &[Digest]) -> Result<(), HostError> {
-        let needed: Vec<String> = needed.iter().map(Digest::to_string).collect();
-        let script = format!("{PRUNE_SCRIPT}\nprune \"$@\"");
-        let command = Command::script(&script, [STATE_DIR, CACHE_DIR, &needed.join(" ")]);
-        self.invoke(&Invocation::new("delete uploads that are no longer needed", command))
+        self.invoke(&Invocation::new("delete uploads that are no longer needed", store::prune(needed)))
     }
 
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError> {
-        let path = host_path(format!("{STATE_DIR}/receipt.json"))?;
-        self.invoke(&put_file("keep the receipt", &self.run, &path, &receipt.to_text()))
+        self.keep_with_next_change(receipt)?;
+        self.invoke(&Invocation::new("keep the receipt", Command::new("true")))
+    }
+
+    fn keep_with_next_change(&mut self, receipt: &Receipt) -> Result<(), HostError> {
+        self.connection.receipt = Some(receipt.to_text());
+        Ok(())
     }
 
     fn remember(&mut self, record: &StoredRecord) -> Result<(), HostError> {
-        let (kept, length) = (RECORDS.to_string(), record.text.len().to_string());
-        let arguments = [STATE_DIR, &record.run, &kept, &length, CACHE_DIR];
-        let script = format!("{ON_DISK_SCRIPT}\n{PRUNE_SCRIPT}\n{REMEMBER_SCRIPT}");
-        let command = Command::script(&script, arguments).stdin(record.text.clone());
-        self.invoke(&Invocation::new("keep the record of the run", command))
+        self.invoke(&Invocation::new("keep the record of the run", store::record(record)))
     }
 
     fn history(&mut self) -> Result<Vec<StoredRecord>, HostError> {

@@ -7,7 +7,6 @@ use std::time::Duration;
 use model::diagnostic::with_causes;
 use model::{Digest, RoleName};
 
-use super::gather::Query;
 use super::host_run::{UNKNOWN_REMEDY, outcome_of, with_help};
 use super::{ConnectedHost, HostRun, Run, RunError};
 use crate::event::{Event, Events, Outcome, Phase};
@@ -33,7 +32,7 @@ struct Confirm<'x> {
     members: Digest,
     run: &'x str,
     events: Events,
-    query: Query,
+    is_last_round: bool,
     /// The roles whose services were started or restarted.
     started: BTreeSet<RoleName>,
 }
@@ -53,9 +52,8 @@ impl Run<'_> {
         }
         let (cluster, run) = (self.options.cluster, self.options.name);
         let (members, events) = (digest_of_members(cluster), self.options.events.clone());
-        // The checks of a further round read these facts.
-        let query = if self.round.waiting().is_empty() { FactsQuery::confirming } else { FactsQuery::about };
-        let confirm = Confirm { mission, cluster, members, run, events, query, started };
+        let is_last_round = self.round.waiting().is_empty();
+        let confirm = Confirm { mission, cluster, members, run, events, is_last_round, started };
         self.on_all(|host| confirm.host(host)).map(drop)
     }
 }
@@ -76,8 +74,15 @@ impl Confirm<'_> {
             return host.report(Outcome::Skipped, changes, Some(why));
         }
         let is_affected = host.is_affected(&self.started);
+        let inert = host.inert_files(&self.started).filter(|_| is_affected && self.is_last_round);
         let Ok(connected) = &mut host.connection else { return };
-        let confirmed = self.left(&target, connected, is_affected).and_then(|left| match left {
+        let left = match inert {
+            Some(paths) => connected
+                .gather_files(&paths, &target.desired)
+                .and_then(|()| self.left(&target, connected, false)),
+            None => self.left(&target, connected, is_affected),
+        };
+        let confirmed = left.and_then(|left| match left {
             None if self.mission.installs() => self.keep(&target, connected, changes).map(|()| None),
             left => Ok(left),
         });
@@ -97,10 +102,12 @@ impl Confirm<'_> {
         connected: &mut ConnectedHost<'_>,
         is_affected: bool,
     ) -> Result<Option<String>, HostError> {
+        // The checks of a further round read these facts.
+        let query = if self.is_last_round { FactsQuery::confirming } else { FactsQuery::about };
         let mut looks = 0;
         loop {
             if is_affected {
-                connected.gather(self.query, &target.desired, &self.events)?;
+                connected.gather(query, &target.desired, &self.events)?;
             }
             let facts = plan::after_execution(&target.desired, &connected.facts);
             let plan = match self.mission.plan(target, &facts) {
@@ -137,12 +144,16 @@ impl Confirm<'_> {
         let mut receipt = Receipt { members: Some(self.members), origin: earlier, ..receipt };
         let is_new = before != Some(&receipt);
         receipt.origin = origin.clone();
-        if is_new || is_of_other_origin {
+        // After a change, the host has the receipt of an unconfirmed run.
+        let has_record = is_new || changes > 0;
+        if has_record {
+            host.keep_with_next_change(&receipt)?;
+        } else if is_of_other_origin {
             host.keep(&receipt)?;
         }
         // The next plan of the run relies on it.
         facts.receipt = Some(receipt);
-        if is_new || changes > 0 {
+        if has_record {
             host.remember(&StoredRecord::new(
                 self.run,
                 self.cluster,

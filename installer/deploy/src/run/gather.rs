@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::HostName;
+use model::{HostName, HostPath};
 use rayon::prelude::*;
 
 use super::{ConnectedHost, HostRun, Run, RunError, RunOptions, in_pool};
@@ -78,6 +78,20 @@ impl ConnectedHost<'_> {
         self.facts = self.host.facts(&query(desired))?;
         read_policy(self.host.as_mut(), &mut self.facts, desired)?;
         receive(&mut self.facts, desired, events);
+        Ok(())
+    }
+
+    /// Asks the host for some files of `desired`, and keeps its other facts.
+    pub(super) fn gather_files(
+        &mut self,
+        paths: &[HostPath],
+        desired: &DesiredHost,
+    ) -> Result<(), HostError> {
+        let files =
+            paths.iter().map(|path| (path.clone(), desired.files.get(path).map(|file| file.digest())));
+        let now = self.host.facts(&FactsQuery { files: files.collect(), ..FactsQuery::default() })?;
+        self.facts.files.retain(|path, _| !paths.contains(path));
+        self.facts.files.extend(now.files);
         Ok(())
     }
 }

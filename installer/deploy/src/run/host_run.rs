@@ -180,6 +180,11 @@ impl HostRun<'_> {
         self.is_busy() || self.steps().is_some() && (self.needs(started) || !self.unknown.is_empty())
     }
 
+    /// The files of its plan, if neither they nor anything else in the run can have affected its services.
+    pub(super) fn inert_files(&self, started: &BTreeSet<RoleName>) -> Option<Vec<model::HostPath>> {
+        self.steps().filter(|_| !self.needs(started) && self.unknown.is_empty())?.inert_files(self.desired())
+    }
+
     /// Whether a service of the host needs one of these roles.
     fn needs(&self, roles: &BTreeSet<RoleName>) -> bool {
         self.desired().units.iter().flat_map(|unit| &unit.needs).any(|role| roles.contains(role))

@@ -49,6 +49,6 @@ WantedBy=multi-user.target
 UNIT
 # The `sync` of CentOS 7 has no options.
 {
-    mv -- "$new" "$guard/armed" && { sync -f "$guard" 2>/dev/null || sync; } && systemctl daemon-reload && systemctl enable -q "$unit" &&
+    mv -- "$new" "$guard/armed" && { sync -f "$guard" 2>/dev/null || sync; } && systemctl enable -q --no-reload "$unit" && systemctl daemon-reload &&
         systemd-run --quiet --on-active="$2" --timer-property=AccuracySec=1s --unit="$unit"
 } || fail 'systemd has no timer that would undo the changes'

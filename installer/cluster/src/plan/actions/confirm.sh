@@ -13,7 +13,7 @@ confirm() {
         [ ! -d "$1/guard/undone" ] || said=undone
     fi
     systemctl stop calico-mesos-install-undo.timer 2>/dev/null
-    systemctl disable -q calico-mesos-install-undo.service 2>/dev/null
+    systemctl disable -q --no-reload calico-mesos-install-undo.service 2>/dev/null
     rm -f -- /etc/systemd/system/calico-mesos-install-undo.service
     systemctl daemon-reload
     rm -rf -- "$1/guard" && echo "$said"

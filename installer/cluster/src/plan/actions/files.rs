@@ -3,7 +3,7 @@
 use model::{HostPath, UnitName};
 use transport::Command;
 
-use super::{Invocation, ON_DISK_SCRIPT, Remote, ScriptRecord};
+use super::{ON_DISK_SCRIPT, Remote, ScriptRecord};
 use crate::facts::STATE_DIR;
 use crate::shell::ENTER;
 
@@ -59,10 +59,4 @@ impl<'a> FileRecord<'a> {
 fn command(run: &str, marks: &[UnitName]) -> Command {
     Command::script(&format!("{ENTER}\n{ON_DISK_SCRIPT}\n{SCRIPT}"), [STATE_DIR, run])
         .args(marks.iter().map(UnitName::as_str))
-}
-
-/// Atomically replaces one of the tool's own files, readable by root only; `what` names the operation in messages.
-pub fn put_file(what: &str, run: &str, path: &HostPath, content: &str) -> Invocation {
-    let record = FileRecord::new("write", path).attributes("0600", "root", "root").content(content);
-    Invocation::new(what, command(run, &[]).stdin(record.bytes()))
 }

@@ -10,8 +10,8 @@
 # a path, replaces existing files instead of changing them, and changes a new file's owner while that user cannot
 # access it yet. Requires enter.sh and on_disk.sh.
 umask 022
-tab=$(printf '\t')
-new='' name='' entered='' ours='' above='' staged='' count=0
+tab='	'
+new='' name='' entered='' ours='' above='' is_open='' staged='' count=0
 tidy() { [ -z "$new" ] || rm -f -- "$new" "$new.text"; }
 fail() { printf '%s: %s\n' "$path" "$1" >&2; tidy; exit 1; }
 trap 'tidy; exit 1' HUP INT TERM
@@ -63,21 +63,21 @@ keep_backup() {
 
 # Creates the new file where only root can access it: beside the folder, not in it, because Mesos reads every file in
 # a flag folder as a flag. Both must be on the same file system, or the rename would not be atomic. A killed run
-# leaves the file behind; the next run finds it through the list of places.
+# leaves the file behind; the next run finds it through the list of places. $1: another umask than 077.
 stage() {
     if [ "$staged" != "$entered" ]; then
         place=$state
-        if [ "$above" = yes ] && [ "$(stat -c %d .)" = "$(stat -c %d ..)" ]; then
-            place=$(cd .. && pwd -P)
+        if [ "$above" = yes ] && devices=$(stat --printf %d/ . ..) && [ "${devices%%/*}/" = "${devices#*/}" ]; then
+            place=${PWD%/*} place=${place:-/}
         elif [ "$ours" = yes ]; then
-            place=$(pwd -P)
+            place=$PWD
         fi
         note "$place"
         staged=$entered
     fi
     count=$((count + 1)) new=${place%/}/.calico-mesos-install.$$.$count
     # No program is needed for that, and a host of many files would start hundreds.
-    umask 077
+    umask "${1:-077}"
     set -C
     true >"$new" || fail "no file can be made in $place"
     set +C
@@ -170,16 +170,20 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         go make || fail "$refused"
         [ "$verb" = write ] || keep_original
         keep_backup
-        stage
-        head -c "$size" >"$new" || fail 'it cannot be written'
-        about=$(stat -c '%s %u:%g' -- "$new")
-        [ "${about% *}" = "$size" ] || fail 'its content did not arrive whole'
+        # The usual file gets its mode at once, unless its folder would hide it from others and the place beside it does not.
+        mask=077
+        [ "$mode $ours $is_open" != '0644 yes yes' ] || mask=022
+        stage $mask
+        if [ "$size" != 0 ]; then
+            said=$(LC_ALL=C exec dd of="$new" bs="$size" count=1 iflag=fullblock 2>&1) || fail "it cannot be written: ${said%%[![:print:]]*}"
+            case $said in '1+0 records in'*) ;; *) fail 'its content did not arrive whole' ;; esac
+        fi
+        # New files of one place are alike.
+        [ "${looked_at-}" = "$mask $place" ] || about=$(stat -c '0%a %u:%g' -- "$new") looked_at="$mask $place"
         if [ "$owner:$group ${about#* }" != 'root:root 0:0' ]; then
             chown -- "$owner:$group" "$new" || fail "owner $owner and group $group cannot be given"
         fi
-        chmod -- "$mode" "$new" || fail "mode $mode cannot be given"
-        # Later runs rely on the state files, which must therefore be complete even after a power cut.
-        case $path in "$state"/*) on_disk "$new" || fail 'it cannot be written to the disk' ;; esac
+        [ "${about% *}" = "$mode" ] || chmod -- "$mode" "$new" || fail "mode $mode cannot be given"
         put
         ;;
     restore)
@@ -224,7 +228,7 @@ done
 path='what was written'
 [ $# = 0 ] || on_disk "$@" || fail 'it cannot be kept on the disk'
 # A folder that was made for a file goes with it; one that a package has stays.
-printf '%s' "${emptied-}" | tr '\t' '\n' | while read -r folder; do
+[ -z "${emptied-}" ] || printf '%s' "$emptied" | tr '\t' '\n' | while read -r folder; do
     while ! rpm -qf -- "$folder" >/dev/null 2>&1 && rmdir -- "$folder" 2>/dev/null; do
         # So do its empty parents in /etc. Elsewhere one may be the operator's, such as a mount point.
         folder=${folder%/*}

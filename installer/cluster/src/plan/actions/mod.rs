@@ -43,7 +43,6 @@ pub use await_healthy::AwaitHealthy;
 pub use confirm::Confirm;
 pub use drain::Drain;
 pub use enable::Enable;
-pub use files::put_file;
 pub use forget::Forget;
 pub use hold::Hold;
 pub use import_key::ImportKey;
@@ -86,7 +85,7 @@ use crate::memory::{MemoryError, MemoryHost};
 pub const CONFIRM_SCRIPT: &str = include_str!("confirm.sh");
 
 /// Writes files to the disk; for scripts whose files must be whole after a power cut.
-pub const ON_DISK_SCRIPT: &str = include_str!("on_disk.sh");
+const ON_DISK_SCRIPT: &str = include_str!("on_disk.sh");
 
 /// An action on a host. Its text is in the imperative: `restart web.service`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -1,0 +1,30 @@
+//! Plans that cannot have affected a service. Their confirmation reads only the files that they have written.
+
+use super::units::{is_unit_file, reads};
+use super::{Action, HostPlan};
+use crate::desired::{DesiredHost, ManagedUnit};
+use model::HostPath;
+
+impl HostPlan {
+    /// The paths of its files, if it does nothing but write files that no unit reads.
+    pub fn inert_files(&self, desired: &DesiredHost) -> Option<Vec<HostPath>> {
+        let paths = self.steps.iter().map(|step| match &step.action {
+            Action::WriteFile(file) if is_inert(&file.path, desired) => Some(file.path.clone()),
+            _ => None,
+        });
+        paths.collect()
+    }
+}
+
+/// A service can read a file without a restart, as with a list of revoked certificates. Then the file is one of its role, or its
+/// configuration names it. Health checks read certificates and passwords.
+fn is_inert(path: &HostPath, desired: &DesiredHost) -> bool {
+    let Some(file) = desired.files.get(path) else { return false };
+    let may_read = |unit: &ManagedUnit| {
+        let mut configuration = unit.reads.iter().filter_map(|read| desired.files.get(read));
+        reads(unit, path)
+            || file.roles.contains(&unit.role)
+            || configuration.any(|read| read.content.contains(path.as_str()))
+    };
+    !file.secret && file.note.is_none() && !is_unit_file(path) && !desired.units.iter().any(may_read)
+}
