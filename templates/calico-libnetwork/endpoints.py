@@ -35,7 +35,7 @@ def ask(server: str, path: str, body: Any = None, may_be_missing: bool = False) 
     request = f"{method} {path} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {len(content)}\r\n\r\n{content}"
     address, _, port = server.partition(":")
     try:
-        # Every run of the tool starts this program, and importing http.client would double its cost.
+        # http.client knows no Unix sockets.
         with socket.socket(socket.AF_INET if port else socket.AF_UNIX) as connection:
             connection.settimeout(TIMEOUT)
             connection.connect((address, int(port)) if port else address)
@@ -86,8 +86,6 @@ def leaked(etcd: str, host: str) -> Endpoints:
     """Returns the endpoints that exist both before and after Docker says that no container has them."""
     folder = f"/calico/v1/host/{host}/workload/libnetwork"
     suspects = {os.path.basename(key) for key in endpoints(etcd, folder)}
-    if suspects:
-        suspects -= endpoint_ids(ask(DOCKER, "/containers/json"))
     if not suspects:
         return {}
     suspects -= endpoint_ids(running_containers())

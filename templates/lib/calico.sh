@@ -18,6 +18,14 @@ calico_keys() {
     printf %s "$answer" | json_field '/node/nodes/*/key'
 }
 
+# own_endpoints: prints the keys of this host's endpoints, a line each: …/workload/ORCHESTRATOR/WORKLOAD/endpoint/ID. Call it with `once`.
+own_endpoints() {
+    local host
+    read -r host </proc/sys/kernel/hostname
+    { ask_calico "v1/host/$host/workload?recursive=true" || { [ $? = 4 ] && echo '{}'; }; } |
+        json_field '/node/nodes/*/nodes/*/nodes/*/nodes/*/key'
+}
+
 # left_records COMMAND…: prints Calico's hosts that are not among the lines `NAME ADDRESS` of standard input, each with its address
 # and the host that has it now. The command gets the path of a request as a further argument. Each record makes its host a BGP
 # peer of all others (`create_host` in pycalico/datastore.py).
@@ -43,7 +51,7 @@ hosts_left_in() {
 # hosts_left_in_member ADDRESS:PORT FOLDER: the same for this host's member, which has this data folder. Fails with 3 if it is not running.
 hosts_left_in_member() {
     local authority=$1 scheme=http
-    listens "${authority%:*}" "${authority##*:}" "$2" || return 3
+    was_listening "${authority%:*}" "${authority##*:}" "$2" || return 3
     # The run that switches TLS on or off finds the member as it was.
     [ ! -s /etc/etcd/tls/ca.pem ] || scheme=https
     hosts_left_in "$scheme://$authority"

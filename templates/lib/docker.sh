@@ -5,14 +5,18 @@
 ask_docker() {
     # With docker.socket, a question would start the daemon.
     unit_runs docker.service || no_answer 'Docker is not running' || return
-    curl_bodies Docker --unix-socket /var/run/docker.sock "${@/#/http://docker}"
+    curl_bodies Docker -i --unix-socket /var/run/docker.sock "${@/#/http://docker}"
 }
 
 # docker_state: prints these rows. Call it with `once`.
-#   daemon VERSION | image TAGS DIGESTS | container NAMES ID | process NAME PID, of the container calico-node only
+#   daemon VERSION | image TAGS DIGESTS | container NAMES ENDPOINTS ID | process NAME PID, of the container calico-node only
 docker_state() {
-    ask_docker /version '/images/json?digests=1' /containers/json /containers/calico-node/json |
-        json_rows 'daemon . /Version' 'image /* /RepoTags/* /RepoDigests/*' 'container /* /Names/* /Id' 'process . /Name /State/Pid'
+    {
+        ask_docker '/images/json?digests=1' /containers/json /containers/calico-node/json || exit
+        # For /version the daemon would start two programs.
+        [[ $http_head =~ Server:\ Docker/([[:alnum:].+~_-]+) ]] && printf '{"Version":"%s"}' "${BASH_REMATCH[1]}"
+    } | json_rows 'daemon . /Version' 'image /* /RepoTags/* /RepoDigests/*' 'process . /Name /State/Pid' \
+        'container /* /Names/* /NetworkSettings/Networks/*/EndpointID /Id'
 }
 
 # image_digests IMAGE: prints the digest of an image on this host and, if another one is recorded for its tag, also that.

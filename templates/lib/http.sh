@@ -53,16 +53,19 @@ curl_bodies() {
 }
 
 # print_bodies SERVICE BODY STATUS…: prints the bodies of successful answers. Fails with 4 if all answers are "not found"; any
-# other status is no answer.
+# other status is no answer. Where curl has left the headers before a body, they are the beginning of $http_head.
 print_bodies() {
-    local service=$1 bodies=()
+    local service=$1 body bodies=()
     shift
     while :; do
+        body=${1-}
+        if [[ $body == HTTP/* ]]; then http_head=${body:0:1024} body=${body#*$'\r\n\r\n'}; fi
+        [[ -n $body || ${2-} != 200 || $1 != HTTP/* ]] || no_answer "$service gives an empty answer" || return
         case ${2:-000} in
-        2??) bodies+=("$1") ;;
+        2??) bodies+=("$body") ;;
         404) ;;
         000) no_answer "$service does not answer" || return ;;
-        *) no_answer "$service answers with status $2: $1" || return ;;
+        *) no_answer "$service answers with status $2: $body" || return ;;
         esac
         shift 2
         [ $# -gt 0 ] || break

@@ -374,6 +374,14 @@ pub struct Identity {
     pub kept_in: HostPath,
 }
 
+impl FirstStart {
+    /// The script for a host on which an earlier run has installed the unit, or has not.
+    pub fn script_on(&self, was_installed: bool) -> String {
+        let passed = if was_installed { "WAS_INSTALLED=yes\n" } else { "" };
+        format!("{passed}{}", self.script)
+    }
+}
+
 /// A setting that is stored in a service and not in a file of the host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {

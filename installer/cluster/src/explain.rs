@@ -3,14 +3,17 @@
 //! The steps are those of the plan for a bare host, in the order of the graph, and each action describes its own
 //! manual form. Nothing is documented twice. Pure.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use model::HostName;
 use model::diagnostic::{commas, quantity};
 
+use crate::data::Data;
 use crate::desired::DesiredHost;
 use crate::inventory::Rollout;
 use crate::plan::{HostPlan, ManualStep, NoPayload};
+use crate::render::library;
 use crate::rollout::{Gate, GateId, Graph, Opens, PlannedHost, graph};
 
 /// The data of all explanations.
@@ -42,18 +45,29 @@ impl<'a> Explanation<'a> {
             return Ok(String::new());
         };
         let (desired, plan) = &self.hosts[index];
-        let mut page = Page { text: self.head(desired), number: 0, explanation: self };
+        let library = library(&Data::built_in());
+        let (mut nodes, mut functions) = (Vec::new(), BTreeMap::new());
         for node in self.graph.nodes.iter().filter(|node| node.host == index) {
-            page.gates(&node.gates);
             let actions = node.steps.iter().map(|step| &plan.steps[*step].action);
             let mut steps: Vec<ManualStep> = Vec::new();
             for action in actions {
-                let next = action.kind().manual_step(host)?;
+                let mut next = action.kind().manual_step(host)?;
+                if action.starts_unit().is_some() {
+                    functions.extend(library.unlink(&mut next.commands));
+                }
                 let other = match steps.last_mut() {
                     Some(last) => last.join(next).err(),
                     None => Some(next),
                 };
                 steps.extend(other);
+            }
+            nodes.push((&node.gates, steps, !functions.is_empty()));
+        }
+        let mut page = Page { text: self.head(desired), number: 0, explanation: self };
+        for (gates, steps, needs_functions) in nodes {
+            page.gates(gates);
+            if needs_functions && !functions.is_empty() {
+                page.functions(&std::mem::take(&mut functions));
             }
             steps.iter().for_each(|step| page.step(step));
         }
@@ -112,6 +126,18 @@ impl Page<'_> {
         }
         let once = if step.once.is_empty() { String::new() } else { format!("{}\n", step.once) };
         self.block(&format!("{once}{}", step.commands));
+    }
+
+    /// The step that defines the functions of the library for all later ones.
+    fn functions(&mut self, functions: &BTreeMap<&str, &str>) {
+        self.heading("Define the functions that later steps call");
+        self.line("Stay in this shell from here on.\n");
+        let names: Vec<&str> = functions.keys().copied().collect();
+        self.block(&format!(
+            "{}export -f {}",
+            functions.values().copied().collect::<String>(),
+            names.join(" ")
+        ));
     }
 
     fn block(&mut self, commands: &str) {

@@ -72,7 +72,7 @@ fn follow(page: &str, root: &std::path::Path) -> Vec<String> {
     for block in page.split("```sh\n").skip(1) {
         let block = block.split("\n```").next().unwrap();
         // Settings need running services, so only their place in the order is checked.
-        if block.starts_with("sh -s -- <<'SETTING'") {
+        if block.starts_with("bash -s -- <<'SETTING'") {
             script.push_str("say set\n");
             continue;
         }

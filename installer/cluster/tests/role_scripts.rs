@@ -3,10 +3,10 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
 
+#[path = "role_scripts/answers.rs"]
+mod answers;
 #[path = "role_scripts/boot.rs"]
 mod boot;
-#[path = "role_scripts/calico.rs"]
-mod calico;
 mod common;
 #[path = "role_scripts/distributions.rs"]
 mod distributions;
@@ -122,14 +122,18 @@ impl Place {
 struct Daemon(Child);
 
 impl Daemon {
-    fn start(place: &Place, name: &str, argument: &str) -> Self {
+    fn start(place: &Place, name: &str, arguments: &str) -> Self {
         let program = place.path("bin").join(name);
         if !program.exists() {
             fs_err::copy("/bin/sh", &program).unwrap();
         }
         let mut daemon = Command::new(program);
         // The empty line says that it runs; then it waits for input that never comes.
-        daemon.args(["-c", "echo; read -r _", argument]).stdin(Stdio::piped()).stdout(Stdio::piped());
+        daemon
+            .args(["-c", "echo; read -r _"])
+            .args(arguments.split(' '))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         let mut child = daemon.spawn().unwrap();
         std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
         Self(child)
@@ -159,24 +163,14 @@ fn only_the_units_main_process_counts_as_a_master() {
     assert_eq!(place.says(&member), "empty");
     place.make("mesos/replicated_log");
     assert_eq!(place.says(&member), "member");
-    place.make("calico-mesos-install");
-    for (role, said) in [("mesos-agent", "empty"), ("mesos-master", "member")] {
-        let receipt = format!("{{\"roles\": [\"{role}\"], \"units\": [\"mesos-master.service\"]}}");
-        fs_err::write(place.path("calico-mesos-install/receipt.json"), receipt).unwrap();
-        assert_eq!(place.says(&member), said, "the log of a former master has no vote");
-    }
-    fs_err::remove_dir(place.path("mesos/replicated_log")).unwrap();
-    let receipt = place.path("calico-mesos-install/receipt.json");
-    fs_err::write(&receipt, "{\"roles\": [\"mesos-agent\"]}").unwrap();
-    fs_err::File::open(&receipt).unwrap().into_file().set_modified(std::time::UNIX_EPOCH).unwrap();
-    place.make("mesos/replicated_log");
-    assert_eq!(place.says(&member), "member", "an interrupted run has started it");
-    fs_err::write(&receipt, "{\"roles\": [], \"unconfirmed\": true}").unwrap();
-    place.make("calico-mesos-install/runs");
-    assert_eq!(place.says(&member), "empty", "a run was confirmed since");
-    let runs = fs_err::File::open(place.path("calico-mesos-install/runs")).unwrap();
-    runs.into_file().set_modified(std::time::UNIX_EPOCH).unwrap();
-    assert_eq!(place.says(&member), "member", "two runs were interrupted");
+    let after_run =
+        |role: &str| place.says(&format!("LAST_RUN=/var/lib/run INSTALLED_ROLES='host {role}'\n{member}"));
+    let last_run = fs_err::File::create(place.path("run")).unwrap().into_file();
+    last_run.set_modified(std::time::SystemTime::now() + std::time::Duration::from_secs(1)).unwrap();
+    assert_eq!(after_run("mesos-master"), "member");
+    assert_eq!(after_run("mesos-agent"), "empty", "the log of a former master has no vote");
+    last_run.set_modified(std::time::UNIX_EPOCH).unwrap();
+    assert_eq!(after_run("mesos-agent"), "member", "an interrupted run has started it");
     place.main_process(alone.0.id());
     assert_eq!(place.says(&member), "member leader quorum=1");
     let one_of_three = Daemon::start(&place, "mesos-master", "--quorum=2");
@@ -229,11 +223,9 @@ fn a_former_master_starts_without_its_log_even_if_no_other_one_has_any() {
     let unit = host.units.iter().find(|unit| unit.name.as_str() == "mesos-master.service").unwrap();
     place.program("start", "");
     place.make("mesos/replicated_log/old");
-    place.make("calico-mesos-install/runs");
-    for (had, stays) in [("zookeeper.service", true), ("mesos-master.service", false)] {
-        fs_err::write(place.path("calico-mesos-install/runs/1.json"), format!("[\"{had}\"]")).unwrap();
-        place.says(&unit.first_start.as_ref().unwrap().script);
-        assert_eq!(place.path("mesos/replicated_log").exists(), stays);
+    for was_installed in [false, true] {
+        place.says(&unit.first_start.as_ref().unwrap().script_on(was_installed));
+        assert_eq!(place.path("mesos/replicated_log").exists(), !was_installed);
     }
     assert!(place.path("calico-mesos-install/backup/registry-outdated/replicated_log/old").exists());
 }
@@ -279,17 +271,20 @@ fn the_first_start_of_etcd_deletes_only_a_truncated_database() {
 fn a_first_start_without_a_majority_is_not_over() {
     let place = Place::new();
     let member = fact(&host("m1", "", |_| ()), "etcd_member");
+    place.program("ss", "");
     place.make("etcd/default.etcd/member/wal");
     assert_eq!(place.says(&member), "empty");
-    fs_err::write(place.path("etcd/default.etcd/member/wal/0.wal"), "").unwrap();
-    assert_eq!(place.says(&member), "member");
-    place.make("calico-mesos-install");
-    let begun = place.path("calico-mesos-install/first-start-of-etcd");
-    fs_err::write(&begun, "").unwrap();
+    let log = place.path("etcd/default.etcd/member/wal/0000000000000000-0000000000000000.wal");
+    let founded = "\0{\"id\":1,\"peerURLs\":[\"http://10.0.0.1:2380\"],\"name\":\"m1\"}\0";
+    fs_err::write(&log, format!("{founded}PUT/0/members/1/attributes\0")).unwrap();
+    assert_eq!(place.says(&member), "member", "a leader has stored an entry");
+    fs_err::write(&log, founded).unwrap();
     assert_eq!(place.says(&member), "empty");
-    let days = std::time::Duration::from_hours(48);
-    fs_err::File::open(&begun).unwrap().file().set_modified(std::time::SystemTime::now() - days).unwrap();
-    assert_eq!(place.says(&member), "member", "a majority may have served and died since");
+    place.make("etcd/default.etcd/member/snap/1.snap");
+    assert_eq!(place.says(&member), "member", "it was restored from a snapshot");
+    fs_err::remove_dir(place.path("etcd/default.etcd/member/snap/1.snap")).unwrap();
+    place.program("grep", "exit 2");
+    assert_eq!(place.says(&member), "member", "an unreadable log proves nothing");
 }
 
 #[test]
@@ -391,11 +386,19 @@ fn a_user_on_the_port_of_zookeeper_is_no_server() {
     fs_err::write(place.path("zookeeper/version-2/snapshot.0"), "").unwrap();
     fs_err::write(place.path("zookeeper/myid"), "1\n").unwrap();
     std::os::unix::fs::chown(place.path("zookeeper"), Some(65534), None).unwrap();
-    // The server's answer.
-    place.program("timeout", "echo leader");
-    let member = fact(&host("m1", "", |_| ()), "zookeeper_member");
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = server.local_addr().unwrap().port().to_string();
+    std::thread::spawn(move || {
+        for mut client in server.incoming().map_while(Result::ok) {
+            BufReader::new(&client).read_line(&mut String::new()).unwrap();
+            client.write_all(b"Zxid: 0x1\nMode: leader\nNode count: 5\n").unwrap();
+        }
+    });
+    let member = fact(&host("m1", "", |_| ()), "zookeeper_member")
+        .replace("10.0.0.", "127.0.0.")
+        .replace("2181", &port);
     for (user, expected) in [(65534, "member leader number=1"), (65533, "member number=1")] {
-        place.program("ss", &format!("echo 'LISTEN 0 50 *:2181 *:* uid:{user} ino:1 sk:1 <->'"));
+        place.program("ss", &format!("echo 'LISTEN 0 50 *:{port} *:* uid:{user} ino:1 sk:1 <->'"));
         let said = place.says(&member);
         assert!(said.starts_with(expected), "{user}: {said}");
     }

@@ -51,8 +51,13 @@ machine() {
 # add KIND NAME: adds a name to $all_KIND, unless it is there.
 all_package='' all_unit='' all_file='' all_block='' all_label='' all_data='' address='' expected=$newline
 add() {
-    eval "all=\$all_$1"
-    case $newline$all in *"$newline$2$newline"*) ;; *) eval "all_$1=\$all\$2\$newline" ;; esac
+    eval "case \$newline\$all_$1 in *\"\$newline\$2\$newline\"*) ;; *) all_$1=\$all_$1\$2\$newline ;; esac"
+}
+
+# flush [TEXT]: prints the records so far, since the shell copies all of them for each new one.
+flush() {
+    printf %s "$records${1-}"
+    records=''
 }
 
 # block_of FILE: prints the tool's block without its marks.
@@ -66,7 +71,8 @@ for entry in $(head -c "$3"); do
     set -- $entry
     IFS=$newline
     case $1 in
-    file | block) expected="$expected$3  $2$newline" && add "$1" "$2" ;;
+    file) expected="$expected$3  $2$newline" all_file=$all_file$2$newline ;;
+    block) expected="$expected$3  $2$newline" && add "$1" "$2" ;;
     module | sysctl) "$1" "$2" ;;
     flags) files flag-file "$2" ;;
     data)
@@ -90,7 +96,9 @@ if [ "$extent" = all ]; then
     first "$state/requirements"
     [ -z "$first" ] || record requirements "$first"
     if [ -f "$state/receipt.json" ]; then
-        records="${records}receipt$tab=$(base64 -w0 <"$state/receipt.json")$newline"
+        flush "receipt$tab="
+        base64 -w0 <"$state/receipt.json"
+        echo
         # The inventory may no longer contain what an earlier run installed.
         last_run=$state/receipt.json
         for entry in $(named "$state/receipt.json"); do
@@ -120,7 +128,8 @@ for path in $all_block; do
 done
 
 # What other programs print becomes records here. An unreadable database of rpm must not look like an empty one.
-[ "$extent$all_file$all_package" = only ] || records=$records$({
+flush
+[ "$extent$all_file$all_package" = only ] || {
     if [ "$extent" = all ]; then
         # The percentage separates the two paths, which can have blanks.
         df -k --output=avail,size,iavail,itotal,file,pcent,target \
@@ -139,7 +148,7 @@ done
     -e 's/^[0-9]*: \([!-~]*\)  *inet6\{0,1\} \([!-~]*\) .*/network\t\1\t\2/p' \
     -e 's/^cached\tregular[a-z ]*\t\([0-9]*\)\t.*\//cached\t\1\t/p' \
     -e 's/^error: /fault\t/p' \
-    -e 's/^\(requires\t[^\t]*\t[^\t]*\)\t *= *\t/\1\t/p')$newline
+    -e 's/^\(requires\t[^\t]*\t[^\t]*\)\t *= *\t/\1\t/p'
 
 # Only regular files of a usual size have a digest: a link is replaced, and a user of the host may have put something there that
 # takes for ever to read.
@@ -158,7 +167,9 @@ for line in $digests; do
         case $small in
         *"$newline$path$newline"*)
             # The owner of the folder may have replaced the file by a link since the check.
-            records="${records}content$tab$path$tab=$(dd if="$path" iflag=nofollow,nonblock,fullblock bs=262144 count=1 2>/dev/null | base64 -w0)$newline"
+            flush "content$tab$path$tab="
+            dd if="$path" iflag=nofollow,nonblock,fullblock bs=262144 count=1 2>/dev/null | base64 -w0
+            echo
             ;;
         esac
         ;;
@@ -174,8 +185,7 @@ if [ -n "$all_unit" ] && command -v systemctl >/dev/null; then
     records=$records$units$newline$newline
 fi
 
-printf %s "$records"
-records=''
+flush
 # docs/scripts.md describes the variables that the scripts of roles get.
 [ "$questions" = 0 ] || nonce=$nonce UNITS=$units PENDING_UNITS=$pending INSTALLED_ROLES=$roles LAST_RUN=$last_run bash -c "$ask" bash "$questions"
 end

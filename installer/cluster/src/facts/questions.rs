@@ -69,7 +69,7 @@ pub enum Question {
     },
     /// A shell script; the answer is its output.
     Script(String),
-    /// The addresses that the host's resolver knows for a name, separated by blanks.
+    /// The addresses that the host's resolver knows for a name, among other words.
     Resolve(String),
     /// Whether these packages can be installed; the answer is the package manager's output. Nothing is installed.
     Install(Vec<NewPackage>),
@@ -348,7 +348,7 @@ impl Answer {
     pub fn addresses(&self) -> BTreeSet<IpAddr> {
         const MOST: usize = 100;
         let text = self.text().unwrap_or_default();
-        text.split_whitespace().take(MOST).filter_map(|word| word.parse().ok()).collect()
+        text.split_whitespace().filter_map(|word| word.parse().ok()).take(MOST).collect()
     }
 
     /// The answer to [`Question::Connect`], from the messages of bash. They may contain the `address`.

@@ -9,7 +9,7 @@
 #                                                          key.pem in the folder TLS
 #   line | datagram ID SECONDS ADDRESS PORT BYTES          a service's answer to bytes, over TCP or UDP
 #   script | setting | value ID SECONDS SCRIPT             the output of a script, or its first line
-#   resolve ID SECONDS NAME                                the addresses of a name, separated by blanks
+#   resolve ID SECONDS NAME                                the addresses of a name, among other words
 #   install ID SECONDS PACKAGES HEADERS                    what the package manager says to packages (trial.sh)
 # Requests, bytes and scripts are escaped for printf's `%b`. Unused fields are `-`. Requires records.sh and listens.sh.
 
@@ -70,13 +70,11 @@ ask() {
     script | setting | value)
         printf -v text %b "$2"
         set -- "$1"
+        # Scripts may use these names for texts.
+        unset questions kinds ids jobs groups short outputs fields
         eval "$text"
         ;;
-    resolve)
-        while read -r address type _; do
-            [ "$type" != STREAM ] || printf '%s ' "$address"
-        done < <(exec getent ahosts "$2")
-        ;;
+    resolve) exec getent ahosts "$2" ;;
     install) would_install "$2" "$3" ;;
     esac
 }
@@ -97,83 +95,109 @@ encode() {
     echo "=$({ printf '%s%b' "$text" "$rest" && exec head -c $((16777216 - 2048)); } | base64 -w0)"
 }
 
-# answer KIND ID FIELD…: asks one question and prints its record. The time limit ends only what is asked: a service may answer and
-# keep the connection open.
+# answer_long NUMBER: asks one of the $questions and adds its record. The time limit ends only what is asked: a service may answer
+# and keep the connection open.
 # shellcheck disable=SC2034 # templates/lib/answers.sh reads $UNKNOWN_TO
-answer() {
-    kind=$1 id=$2
-    shift 2
-    set +f
-    unset IFS
+answer_long() {
+    # shellcheck disable=SC2086 # its fields
+    set -- ${questions[$1]}
     trap '' TERM
-    case $kind in
-    value)
-        is_late=''
-        trap 'is_late=yes' TERM
-        IFS= read -r -n 1024 said < <(
-            heed_limit
-            exec </dev/null 2>/dev/null 99>&1
-            UNKNOWN_TO=/dev/fd/99
-            trap 'echo "$status_mark$?" >&99' EXIT
-            ask value "$@"
-        )
-        trap '' TERM
-        case $is_late:$said in
-        yes:*) record unanswered "$id" 143 ;;
-        *"$UNKNOWN_MARK"*) record unanswered "$id" 75 "${said#*"$UNKNOWN_MARK"}" ;;
-        :"$status_mark"[1-9]*) record unanswered "$id" "${said#"$status_mark"}" ;;
-        *) record value "$id" "${said%"$status_mark"*}" ;;
-        esac
-        ;;
-    connect | resolve)
-        # These answers are short texts, which need no programs to bound and encode them.
-        said=$(heed_limit; ask "$kind" "$@" </dev/null 2>/dev/null)
-        record answer "$id" "$?" "${said//$newline/ }"
-        ;;
-    *)
-        # A cause goes past the script's output, by a path: a descriptor would stay open in a daemon that the script starts.
-        said=$(exec </dev/null 2>/dev/null > >(encode); UNKNOWN_TO=/proc/$!/fd/1; heed_limit; ask "$kind" "$@")
-        status=$?
-        [ "$kind" = setting ] || kind=answer
-        if [[ $said == *"$UNKNOWN_MARK"* ]]; then
-            said=${said#*"$UNKNOWN_MARK"}
-            record "$kind" "$id" 75 "${said%%"$newline"*}"
-        else
-            records=$kind$tab$id$tab$status$tab$said$newline
-        fi
-        ;;
-    esac
-    # Long texts are not written in one piece, so the line in this pipe is a lock. It is released even if the connection is
-    # lost: the other questions would wait for ever.
-    trap '' PIPE
-    read -r -u 8 && printf %s "$records"
-    echo >&8
-    # Whatever the question has left running.
-    kill -- "-$BASHPID"
+    # A cause goes past the script's output, by a path: a descriptor would stay open in a daemon that the script starts.
+    said=$(exec </dev/null > >(encode); UNKNOWN_TO=/proc/$!/fd/1; set +f; unset IFS; heed_limit; ask "$1" "${@:4}")
+    status=$? kind=answer
+    [ "$1" != setting ] || kind=setting
+    if [[ $said == *"$UNKNOWN_MARK"* ]]; then
+        said=${said#*"$UNKNOWN_MARK"}
+        record "$kind" "$2" 75 "${said%%"$newline"*}"
+    else
+        records=$kind$tab$2$tab$status$tab$said$newline
+    fi
 }
 
+# ask_short KIND ID SECONDS FIELD…: asks one question, and prints its status behind the answer unless it ends with `exec`.
+# shellcheck disable=SC2034 # templates/lib/answers.sh reads $UNKNOWN_TO
+ask_short() {
+    exec </dev/null 99>&1
+    UNKNOWN_TO=/dev/fd/99
+    set +f
+    unset IFS
+    trap 'echo "$status_mark$?" >&99' EXIT
+    trap 'echo "${status_mark}143" >&99; exit' TERM
+    # A handler would run only when the attempt has ended.
+    [ "$1" != connect ] || trap - TERM EXIT
+    ask "$1" "${@:4}"
+    echo "$status_mark$?" >&99
+}
+
+# answer_short NUMBER…: asks these $questions, whose answers are short texts, and adds their records. Most questions are of
+# this kind, and each takes only one process here.
+answer_short() {
+    is_late='' outputs=()
+    trap 'is_late=yes' TERM
+    for number; do
+        # shellcheck disable=SC2086 # its fields
+        exec {output}< <(ask_short ${questions[number]})
+        outputs[number]=$output
+    done
+    for number; do
+        end=''
+        [ "${kinds[number]}" != value ] || end=$newline
+        IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 said
+        case $?$is_late:${kinds[number]}:$said in
+        *"$UNKNOWN_MARK"*) status=75 said=${said#*"$UNKNOWN_MARK"} ;;
+        *"$status_mark"*) status=${said#*"$status_mark"} status=${status%%"$newline"*} said=${said%%"$status_mark"*} ;;
+        1yes:value:* | 1yes:*:) status=143 ;;
+        *) status=0 ;;
+        esac
+        case ${kinds[number]}:$status:$said in
+        value:75:* | value:143:*) record unanswered "${ids[number]}" "$status" "$said" ;;
+        value:0:* | value:*:?*) record value "${ids[number]}" "$said" ;;
+        value:*) record unanswered "${ids[number]}" "$status" ;;
+        *) record answer "${ids[number]}" "$status" "${said//$newline/ }" ;;
+        esac
+    done
+}
+
+# begin_job SECONDS FUNCTION ARGUMENT…: runs a function that adds records, and prints them. Each job is a process group of its own,
+# which its time limit ends as a whole.
+begin_job() {
+    {
+        "${@:2}"
+        # Long texts are not written in one piece, so the line in this pipe is a lock. It is released even if the connection is
+        # lost: the other jobs would wait for ever.
+        trap '' PIPE TERM
+        read -r -u 8 && printf %s "$records"
+        echo >&8
+        # Whatever the questions have left running.
+        kill -- "-$BASHPID"
+    } &
+    jobs+=("$!")
+    groups[$1]+=-$!$tab
+}
+
+# shellcheck disable=SC2086,SC2206,SC2207 # texts are split into questions, and these into fields
 ask_all() {
-    # Each question is a process group of its own, which its time limit ends as a whole.
     set -f -m
     exec 8<> <(echo) 2>/dev/null
     # What scripts print may come from other users of the host, who cannot know these marks. See templates/lib/answers.sh.
     UNKNOWN_MARK="unknown-$nonce:" status_mark="status-$nonce:"
-    asked=() groups=() passed=0 IFS=$newline
-    for question in $(head -c "$1"); do
-        IFS=$tab
-        # shellcheck disable=SC2206 # its fields
-        fields=($question)
-        IFS=$newline
-        if [ "${fields[0]}" = shared ]; then
+    jobs=() groups=() short=() kinds=() ids=() passed=0 IFS=$newline
+    questions=($(exec head -c "$1"))
+    IFS=$tab
+    for number in "${!questions[@]}"; do
+        fields=(${questions[number]:0:400})
+        kinds[number]=${fields[0]} ids[number]=${fields[1]}
+        case ${fields[0]} in
+        shared)
             # A lock, and a place for the result.
             exec {lock}<> <(echo) {store}<> <(echo)
             printf -v "PIPES_OF_${fields[1]}" '%s %s' "$lock" "$store"
-            continue
-        fi
-        answer "${fields[0]}" "${fields[1]}" "${fields[@]:3}" &
-        asked+=("$!")
-        groups[fields[2]]+=-$!$newline
+            ;;
+        value | connect | resolve) short[fields[2]]+=$number$tab ;;
+        *) begin_job "${fields[2]}" answer_long "$number" ;;
+        esac
     done
+    for limit in "${!short[@]}"; do begin_job "$limit" answer_short ${short[limit]}; done
     for limit in "${!groups[@]}"; do
         sleep "$((limit - passed))"
         passed=$limit
@@ -182,6 +206,6 @@ ask_all() {
             IFS=' ' read -r _ _ _ parent _ 2>/dev/null <"/proc/${group#-}/stat" && [ "$parent" = "$$" ] && kill -- "$group"
         done
     done >/dev/null &
-    wait "${asked[@]}"
+    wait "${jobs[@]}"
     kill -- "-$!"
 }

@@ -129,7 +129,7 @@ fn of_unit(
             if let Some(first) = first.filter(|first| !first.joins.is_empty()) {
                 reason = format!("{reason}, and joins {}", commas(&first.joins));
             }
-            let first = Payload::new(first.map(|first| first.script.clone()));
+            let first = Payload::new(first.map(|first| first.script_on(facts.is_ours(&unit.name))));
             step(Action::Start(Start { unit: name(), first }), reason);
             true
         }

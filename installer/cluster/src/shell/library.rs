@@ -40,6 +40,18 @@ impl Library {
         }
         called.into_values().chain([script]).collect()
     }
+
+    /// Takes the linked functions out of `commands` again, and returns them by name.
+    pub(crate) fn unlink(&self, commands: &mut String) -> BTreeMap<&str, &str> {
+        let names = commands.lines().filter_map(defined);
+        let known =
+            names.filter_map(|name| self.0.get_key_value(name)).filter(|(_, text)| commands.contains(*text));
+        let linked: BTreeMap<&str, &str> = known.map(|(name, text)| (name.as_str(), text.as_str())).collect();
+        for function in linked.values() {
+            *commands = commands.replace(function, "");
+        }
+        linked
+    }
 }
 
 /// The functions that a script calls through `once`.

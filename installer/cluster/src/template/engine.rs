@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use serde::Serialize;
 use tera::{Delimiters, Error, ErrorKind, Kwargs, State, Tera, TeraResult, Value};
 
-use super::plain::PlainScript;
+use super::plain::{PlainScript, all_hold};
 use super::{Shape, names};
 use crate::release::PackageCondition;
 use model::Digest;
@@ -14,6 +14,9 @@ use model::diagnostic::{Mistake, Mistakes, Place, Source};
 
 /// The template's name in its own engine.
 const NAME: &str = "template";
+
+/// The name of the part with the conditions of a plain script.
+const CONDITIONS: &str = "conditions of the script";
 
 /// A template in Tera's language with the delimiters `{{ }}`, `[% %]` and `[# #]`, since Tera's own conflict with RPM
 /// macros and shell syntax.
@@ -49,7 +52,9 @@ impl Template {
     pub fn parse(source: &Source) -> Result<Self, Mistake> {
         let script = PlainScript::parse(source)?;
         let main = script.as_ref().map_or_else(|| source.clone(), PlainScript::template);
-        Self::of(Texts { main, string: None, script, parts: BTreeMap::new() })
+        let conditions = script.iter().filter_map(PlainScript::conditions);
+        let parts = conditions.map(|conditions| (CONDITIONS.to_owned(), conditions)).collect();
+        Self::of(Texts { main, string: None, script, parts })
     }
 
     /// Parses a template that may include `parts`, given by name.
@@ -128,18 +133,17 @@ impl Template {
     /// # Errors
     /// Rendering failed, with the place in the template.
     pub fn render_beside(&self, context: &impl Serialize, beside: &[&Shared]) -> Result<String, Mistake> {
-        tera::Context::from_serialize(context)
-            .and_then(|mut context| {
-                for Shared { name, value } in beside {
-                    context.insert_value(*name, value.clone());
-                }
-                self.tera.render(NAME, &context)
-            })
-            .map_err(|error| self.texts.mistake(&error))
-            .and_then(|text| match &self.texts.script {
-                Some(script) => script.with_values(&text),
-                None => Ok(text),
-            })
+        let mistake = |error| self.texts.mistake(&error);
+        let mut context = tera::Context::from_serialize(context).map_err(mistake)?;
+        for Shared { name, value } in beside {
+            context.insert_value(*name, value.clone());
+        }
+        let render = |name: &str| self.tera.render(name, &context).map_err(mistake);
+        let Some(script) = &self.texts.script else { return render(NAME) };
+        if self.texts.parts.contains_key(CONDITIONS) && !all_hold(&render(CONDITIONS)?) {
+            return Ok(String::new());
+        }
+        script.with_values(&render(NAME)?)
     }
 
     /// The template's text.

@@ -74,10 +74,21 @@ impl PlainScript {
         }
     }
 
-    /// One template for all declarations. Each has the offset that it has in the script, so mistakes have theirs.
+    /// One template for all declarations.
     pub(super) fn template(&self) -> Source {
+        self.template_of(self.declarations.iter())
+    }
+
+    /// One template for the conditions, if there are any. They are rendered first: an input can list all hosts.
+    pub(super) fn conditions(&self) -> Option<Source> {
+        let conditions = self.declarations.iter().filter(|it| it.name.is_none());
+        Some(self.template_of(conditions)).filter(|template| !template.text().is_empty())
+    }
+
+    /// Each declaration has the offset that it has in the script, so mistakes have theirs.
+    fn template_of<'a>(&self, declarations: impl Iterator<Item = &'a Declaration>) -> Source {
         let mut text = String::new();
-        for Declaration { template, .. } in &self.declarations {
+        for Declaration { template, .. } in declarations {
             text.push_str(&" ".repeat(template.start - text.len() - 1));
             text.push(SEPARATOR);
             text.push_str(&self.source.text()[template.clone()]);
@@ -86,7 +97,7 @@ impl PlainScript {
         Source::new(self.source.name(), text)
     }
 
-    /// The script with an assignment in place of each input; nothing if a condition is not `true`.
+    /// The script with an assignment in place of each input.
     ///
     /// # Errors
     /// The `rendered` [`template`](Self::template) does not have one value for each declaration.
@@ -99,18 +110,24 @@ impl PlainScript {
             .help("end each block on the line on which it begins, and use no value with a zero byte"));
         }
         let (text, mut script, mut done) = (self.source.text(), String::new(), 0);
-        let values = rendered.split(SEPARATOR).skip(1).step_by(2);
-        for (Declaration { name, line, .. }, value) in self.declarations.iter().zip(values) {
+        for (Declaration { name, line, .. }, value) in self.declarations.iter().zip(values(rendered)) {
             script.push_str(&text[done..line.start]);
             done = line.end;
-            match name {
-                Some(name) => script.push_str(&format!("{name}='{}'\n", value.replace('\'', r"'\''"))),
-                None if value.trim() == "true" => {}
-                None => return Ok(String::new()),
+            if let Some(name) = name {
+                script.push_str(&format!("{name}='{}'\n", value.replace('\'', r"'\''")));
             }
         }
         Ok(script + &text[done..])
     }
+}
+
+fn values(rendered: &str) -> impl Iterator<Item = &str> {
+    rendered.split(SEPARATOR).skip(1).step_by(2)
+}
+
+/// Whether all rendered [`conditions`](PlainScript::conditions) hold.
+pub(super) fn all_hold(rendered: &str) -> bool {
+    values(rendered).all(|value| value.trim() == "true")
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ fn the_signal_of_a_time_limit_ends_a_question_in_bash_4_2() {
     let said = String::from_utf8(bash.wait_with_output().unwrap().stdout).unwrap();
     let mut records: Vec<&str> = said.lines().collect();
     records.sort_unstable();
-    assert_eq!(records, ["answer\tq\t143\t=%", "setting\tq\t143\t=%", "value\tq\t"]);
+    assert_eq!(records, ["answer\tq\t143\t=%", "setting\tq\t143\t=%", "unanswered\tq\t143\t"]);
 }
 
 #[test]

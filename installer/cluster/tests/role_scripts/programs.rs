@@ -27,7 +27,7 @@ hosts = [
 "#;
 
 const BUILT_IN: &str = ". : [ break cd command continue echo eval exec exit export false kill local printf pwd read return set shift \
-                        source test trap true ulimit umask unset wait";
+                        shopt source test trap true ulimit umask unset wait";
 
 /// Programs that hosts need not have, with the reasons.
 const EXEMPT: [(&str, &str); 7] = [
