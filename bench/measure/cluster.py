@@ -11,15 +11,18 @@ import tomllib
 from collections.abc import Iterator
 from typing import Any
 
+from by_hand import Installation
 from hosts import Host, ssh
-from shell import Failed, call, seconds
+from shell import ROOT, Failed, call, seconds
 from tools import WORK, Ours, Pyinfra, profile
-from workloads import FIRST, FLOOR, FLOORS, NOTE, NOTHING
+from workloads import BY_HAND, FIRST, FLOOR, FLOORS, NOTE, NOTHING, SECURE, TASKS
 
 MASTERS, AGENTS = 3, 7
 RECEIPT = "cat /var/lib/calico-mesos-install/receipt.json"
 # Short runs vary most.
 REPETITIONS = 5
+# Makes an image for tasks of the one that every agent has.
+IMAGE = """docker export calico-node | docker import - bench"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,11 +65,14 @@ class Cluster:
         self.bed, self.rival, self.note = bed, rival, 0
         self.seconds: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
         self.profiles: dict[str, list[dict[str, float]]] = collections.defaultdict(list)
+        self.programs: dict[int, int] = {}
 
     def measure(self, rounds: int) -> dict[str, Any]:
         for number in range(rounds):
             with self.booted() as hosts:
                 self.keep(FIRST, FLOOR, self.install(hosts))
+            with self.booted() as hosts:
+                self.keep(FIRST, BY_HAND, self.by_hand(hosts))
             with self.booted() as hosts:
                 self.apply(FIRST, changed=len(hosts))
                 call(*self.bed.command("verify"))
@@ -78,12 +84,49 @@ class Cluster:
                     self.floor(NOTE, hosts)
                 if self.rival and number == 0:
                     self.compare(self.rival, hosts)
-        return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles}
+                if number == 0:
+                    self.with_tasks(hosts)
+        with self.booted("--like-init") as hosts:
+            call(*self.bed.command("apply", "--yes"))
+            call(*self.bed.command("verify"))
+            self.repeat(SECURE, hosts)
+        return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles, "programs": self.programs}
+
+    def repeat(self, workload: str, hosts: list[Host]) -> None:
+        for _ in range(REPETITIONS):
+            self.apply(workload, changed=0)
+            self.floor(workload, hosts)
+
+    def with_tasks(self, hosts: list[Host]) -> None:
+        """Counts the programs of a run with two tasks on each agent and with ten, half of them in Docker, and times it."""
+        agents, file = hosts[MASTERS:], self.bed.lab / "apps.json"
+        call(*self.bed.command("apply", "--yes"))
+        ssh(agents, IMAGE)
+        ssh(agents[:1], "docker network create --driver calico --ipam-driver calico bench")
+        [namespace] = ssh(agents[-1:], "readlink /proc/self/ns/pid")
+        in_docker = {"type": "DOCKER", "docker": {"image": "bench", "parameters": [{"key": "net", "value": "bench"}]}}
+        kinds: list[dict[str, Any]] = [{"ipAddress": {"groups": ["bench"]}}, {"container": in_docker}]
+        common = {"cmd": "sleep 36000", "cpus": 0.01, "mem": 32, "instances": AGENTS, "constraints": [["hostname", "UNIQUE"]]}
+        for tasks in range(1, 11):
+            file.write_text(json.dumps({"id": f"/bench/{tasks}"} | common | kinds[tasks % 2]))
+            call(self.bed.program, "--roles", WORK / Ours.name, "apps", "launch", self.bed.inventory, "--file", file)
+            if tasks in (2, 10):
+                apply = self.bed.command("apply", "--yes", "--limit", agents[-1].name)
+                self.programs[tasks] = len(call(ROOT / "bench/programs", namespace.strip(), *apply).split())
+        self.repeat(TASKS, hosts)
+
+    def by_hand(self, hosts: list[Host]) -> float:
+        """The seconds of the steps of `explain`, after which nothing may be left to do."""
+        installation = Installation({host: call(*self.bed.command("explain", "--host", host.name)) for host in hosts})
+        took = float(seconds(installation.run))
+        call(*self.bed.command("plan", "--detailed-exitcode"))
+        return took
 
     @contextlib.contextmanager
-    def booted(self) -> Iterator[list[Host]]:
-        with self.bed.booted(MASTERS, AGENTS, "--var", f"bench_note={self.note}") as hosts:
-            self.edit('containerizers = ["mesos"]', 'containerizers = ["mesos", "docker"]')
+    def booted(self, *options: str) -> Iterator[list[Host]]:
+        with self.bed.booted(MASTERS, AGENTS, "--var", f"bench_note={self.note}", *options) as hosts:
+            if "--like-init" not in options:
+                self.edit('containerizers = ["mesos"]', 'containerizers = ["mesos", "docker"]')
             self.edit("roles = [", 'roles = ["bench-notes", ')
             yield hosts
 

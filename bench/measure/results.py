@@ -9,11 +9,11 @@ from xml.sax.saxutils import escape
 import targets
 from lab import machine
 from shell import ROOT
-from workloads import FLOOR
+from workloads import BY_HAND, FLOOR
 
 BENCH = ROOT / "bench"
 BEGIN, END = "<!-- bench/run -->\n", "<!-- end of bench/run -->\n"
-COLOURS = {FLOOR: "#888888", "SSH, tuned": "#bbbbbb", "calico-mesos-install": "#1b6ac9", "pyinfra": "#d98324",
+COLOURS = {FLOOR: "#888888", "SSH, tuned": "#bbbbbb", BY_HAND: "#4f9d69", "calico-mesos-install": "#1b6ac9", "pyinfra": "#d98324",
            "Mitogen": "#7b4fa3", "Ansible": "#b5333c"}
 PHASES = ["start", "facts", "survey", "execute", "confirm"]
 
@@ -52,6 +52,7 @@ def table(head, rows):
 
 def verdicts(measured):
     rows = [[what, f"≤ {limit} {unit}".strip(), f"{value:.3g}", "met" if value <= limit else "**missed**"]
+            if limit is not None else [what, "none", f"{value:.3g} {unit}", ""]
             for what, unit, limit, value in measured]
     return table(["workload", "target", "measured", ""], rows)
 
@@ -166,9 +167,9 @@ def chart(seconds):
                         f'<text x="{left + length + 5:.0f}" y="{top + 11}">{ratio:.1f}</text>')
             top += line
         top += 10
-    for place, (name, colour) in enumerate(COLOURS.items()):
-        bars.append(f'<rect x="{10 + 128 * place}" y="8" width="10" height="10" fill="{colour}"/>'
-                    f'<text x="{24 + 128 * place}" y="17">{name}</text>')
+    for place, (name, colour) in enumerate(item for item in COLOURS.items() if any(item[0] in by for by in seconds.values())):
+        bars.append(f'<rect x="{10 + 145 * place}" y="8" width="10" height="10" fill="{colour}"/>'
+                    f'<text x="{24 + 145 * place}" y="17">{name}</text>')
     return (f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{top}" font-family="sans-serif" font-size="11">\n'
             '<title>Duration as a multiple of plain SSH, logarithmic</title>\n<rect width="100%" height="100%" fill="white"/>\n'
             + "\n".join(bars) + "\n</svg>\n")

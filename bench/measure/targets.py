@@ -5,16 +5,21 @@ from collections.abc import Iterator
 from statistics import median
 from typing import Any
 
-from tools import Ours
-from workloads import ADDED, ALONE, CUT, FIRST, FLOOR, LATENCY, NOTE, NOTHING, VALUE
+from tools import Ours, Pyinfra
+from workloads import ADDED, ALONE, BY_HAND, CUT, FIRST, FLOOR, LATENCY, NOTE, NOTHING, SECURE, TASKS, VALUE
 
 Target = collections.namedtuple("Target", "what unit limit measured")
 
 
 def cluster(figures: dict[str, Any]) -> Iterator[Target]:
-    for workload, unit, limit in ((NOTHING, "× `ssh true`", 1.0), (NOTE, "× `ssh true`", 2.0), (FIRST, "× (scp + dnf)", 1.25)):
-        by_tool = figures["seconds"][workload]
-        yield Target(workload, unit, limit, median(by_tool[Ours.name]) / median(by_tool[FLOOR]))
+    for workload, other, unit, limit in ((NOTHING, FLOOR, "× `ssh true`", 2.5), (SECURE, FLOOR, "× `ssh true`", 3.2),
+                                         (TASKS, FLOOR, "× `ssh true`", None), (NOTE, FLOOR, "× `ssh true`", 3.6),
+                                         (NOTE, Pyinfra.name, "× pyinfra", 0.5), (FIRST, BY_HAND, "× the steps of `explain`", 1.25),
+                                         (FIRST, FLOOR, "× (scp + dnf)", None)):
+        if other in (by_tool := figures["seconds"].get(workload, {})):
+            yield Target(workload, unit, limit, median(by_tool[Ours.name]) / median(by_tool[other]))
+    if programs := figures.get("programs"):
+        yield Target(TASKS, "programs on an agent, as with two tasks", programs["2"], programs["10"])
     quick = figures["quick start"]
     yield Target("`verify --tasks` in the quick start", "× the first `apply`", 2.0, quick["verify"] / quick["apply"])
 

@@ -11,14 +11,19 @@ const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 #[test]
 fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     let mut lab = Lab::with_defaults("ensemble", 3, 1);
+    interrupt_once_etcd_is_healthy(&lab);
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [4, 0, 0, 0, 0], "{run}");
+    assert_eq!(lab.etcd("master-3", "/v2/keys/early")["node"]["value"], "kept");
     for master in MASTERS {
         lab.assert_runs(master, &MASTER_UNITS, &["zookeeper", "etcd", "mesos"]);
     }
     assert_eq!(lab.registered_agents(3), ["agent-1"]);
     assert_quorums(&lab);
     let tasks = lab.launch_workload();
+    lab.assert_asking_changes_nothing(&["master-1", "agent-1"]);
+    lab.assert_starts_at_most("master-1", 90);
+    lab.assert_starts_at_most("agent-1", 75);
 
     // What a full disk leaves.
     lab.on("master-2", "runuser -u zookeeper -- touch /var/lib/zookeeper/version-2/log.1ffffffff");
@@ -56,6 +61,29 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.await_tasks(2), tasks);
     failures::restart_zookeeper_leader(&mut lab);
+}
+
+/// Kills the first run, writes a key, and stops the members one after another. None of them may count as empty.
+fn interrupt_once_etcd_is_healthy(lab: &Lab) {
+    let (mut run, mut healthy) = (lab.begin(), 0);
+    let all_healthy = run.until(|event| {
+        let step = event["step"].as_str().filter(|_| event["type"] == "step-finished");
+        healthy += usize::from(step.is_some_and(|step| step.starts_with("wait for etcd.service")));
+        healthy == MASTERS.len()
+    });
+    assert!(all_healthy, "{}", run.end());
+    run.kill();
+    let curl = "cd /etc/etcd/tls && curl -fsS --cacert ca.pem --cert cert.pem --key key.pem";
+    lab.on("master-1", &format!("{curl} -X PUT -d value=kept https://master-1:2379/v2/keys/early"));
+    lab.assert_asking_changes_nothing(&MASTERS);
+    for master in MASTERS {
+        lab.on(master, "systemctl stop etcd");
+        let plan = lab.run("plan", &[]).exit(0);
+        let steps = plan.events.iter().filter_map(|event| event["steps"].as_array()).flatten();
+        let mut starts =
+            steps.filter(|step| step["action"] == "start" && step["unit"] == "etcd.service").peekable();
+        assert!(starts.peek().is_some() && starts.all(|step| step["reason"] == "it is inactive"), "{plan}");
+    }
 }
 
 /// The restart of a unit on one host, with the positions of its events in the run.

@@ -12,6 +12,7 @@
 )]
 
 mod acceptance;
+mod asking;
 mod balancer;
 mod checks;
 mod cluster;

@@ -1,0 +1,67 @@
+"""Runs the steps of `explain` as a plain script on all hosts at once. A first run is compared with this."""
+
+import collections
+import concurrent.futures
+import re
+import shlex
+import subprocess
+import threading
+
+from hosts import Host
+from shell import Failed, call
+
+STEP = re.compile(r"^## \d+\. ([^\n]*)\n(.*?)(?=^## \d+\. |\Z)", re.MULTILINE | re.DOTALL)
+CODE = re.compile(r"^(```+)sh\n(.*?)\n\1$", re.MULTILINE | re.DOTALL)
+NEEDS = re.compile(r"need `([^`]+)` to be healthy on (\d+) of")
+HEALTHY = re.compile(r"Wait until `(.*)\.service` is healthy")
+# In seconds, for all steps of a host.
+TIMEOUT = 600
+
+
+class Installation:
+    """The hosts wait for each other where their pages say so. A needed role has a unit of the same name."""
+
+    def __init__(self, pages: dict[Host, str]) -> None:
+        self.pages = pages
+        self.healthy: collections.Counter[str] = collections.Counter()
+        self.changed = threading.Condition()
+
+    def run(self) -> None:
+        with concurrent.futures.ThreadPoolExecutor(len(self.pages)) as pool:
+            list(pool.map(self.follow, self.pages))
+
+    def follow(self, host: Host) -> None:
+        """Follows a page in one shell. The copies share its connection."""
+        options = [*host.options, f"-oHostName={host.door}", "-oControlMaster=auto", f"-oControlPath={host.lab}/%n"]
+        command = ["timeout", str(TIMEOUT), "ssh", *options, host.name, "bash"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as shell:
+            execute(shell, "true")
+            for heading, text in STEP.findall(self.pages[host]):
+                code = CODE.search(text)
+                if needs := NEEDS.search(text):
+                    self.wait_for(needs[1], int(needs[2]))
+                elif code and heading.startswith("Copy the packages"):
+                    for program, *words in map(shlex.split, code[2].splitlines()):
+                        call(program, *options, *words)
+                elif code:
+                    execute(shell, code[2])
+                with self.changed:
+                    self.healthy.update(HEALTHY.findall(heading))
+                    self.changed.notify_all()
+
+    def wait_for(self, role: str, hosts: int) -> None:
+        with self.changed:
+            if not self.changed.wait_for(lambda: self.healthy[role] >= hosts, TIMEOUT):
+                raise Failed(f"{role} has not become healthy by hand")
+
+
+def execute(shell: subprocess.Popen[str], commands: str) -> None:
+    """Waits until a shell has run commands. `plan` judges the result afterwards."""
+    assert shell.stdin and shell.stdout
+    print(f"{{\n{commands}\n}} </dev/null; echo 'step done'", file=shell.stdin, flush=True)
+    said = []
+    for line in shell.stdout:
+        if line.endswith("step done\n"):
+            return
+        said.append(line)
+    raise Failed(f"the shell ended in:\n{commands}\n{''.join(said)}")
