@@ -10,6 +10,7 @@ use serde_json::{Map, Value as Json};
 
 use cluster::apps::AppDefinition;
 use cluster::apps::api::Task;
+use cluster::archive::Manifest;
 use cluster::policy::{Reach, Reason, Verdict};
 use deploy::event::{Outcome, Totals};
 use deploy::mission::EarlierRun;
@@ -45,6 +46,16 @@ pub enum Answer<'a> {
         done: usize,
         /// The other steps.
         left: Vec<&'a str>,
+    },
+    /// `backup`: the file that was written.
+    Backup {
+        /// Its path.
+        file: &'a str,
+        /// Its size in bytes.
+        size: u64,
+        /// Its description.
+        #[serde(flatten)]
+        manifest: &'a Manifest,
     },
     /// `sources list`: a source of a release.
     Source {

@@ -296,3 +296,17 @@ fn manifests() {
         manifest.identify();
     });
 }
+
+#[test]
+fn no_backup_makes_its_reader_panic() {
+    use cluster::archive::{Archive, Manifest, Writer};
+    let folder = tempfile::tempdir().unwrap();
+    let file = camino::Utf8Path::from_path(folder.path()).unwrap().join("backup");
+    let stored = Archive::open("tests/stored/backups/format-1.backup".into()).unwrap().manifest;
+    let small = Manifest { parts: Vec::new(), ..stored };
+    Writer::create(&file, small.created).unwrap().finish(&small).unwrap();
+    fuzz::feed("a backup", &[&fs_err::read(&file).unwrap()], |input| {
+        fs_err::write(&file, input).unwrap();
+        let _ = Archive::open(&file);
+    });
+}

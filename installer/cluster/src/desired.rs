@@ -53,7 +53,7 @@ pub struct DesiredHost {
     pub facts: Vec<HostFact>,
     /// Packages whose versions its roles have requirements on, whether they are to be installed or not.
     pub looked_at: Vec<PackageName>,
-    /// The scripts of its roles' `verify` rules, by template name.
+    /// Its roles' scripts for `verify`, `backup` and `restore`, by template name.
     pub scripts: BTreeMap<String, Text>,
     /// The accepted keys of packages. If empty, signatures are not verified.
     pub keys: Vec<PackageKey>,

@@ -13,6 +13,8 @@
 //! hosts at once.
 
 pub mod apps;
+pub mod archive;
+pub mod backup;
 pub mod checks;
 pub mod compatibility;
 pub mod components;
@@ -36,6 +38,7 @@ pub mod release;
 pub mod render;
 pub mod repository;
 pub mod resolve;
+pub mod restore;
 pub mod roles;
 pub mod rollout;
 pub mod schema;

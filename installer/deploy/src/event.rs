@@ -95,7 +95,7 @@ pub enum Event {
         #[serde(flatten)]
         step: Step,
     },
-    /// The progress of an upload.
+    /// The progress of an upload, or of a part of a backup.
     StepProgress {
         /// The host.
         host: HostName,
@@ -190,6 +190,8 @@ pub enum Phase {
     Survey,
     /// Executing the plan.
     Execute,
+    /// Copying data from hosts to a backup.
+    Save,
     /// Gathering facts again, to confirm that no change is pending.
     Confirm,
     /// Collecting logs.

@@ -14,6 +14,7 @@ pub mod program;
 pub mod proxy;
 mod regular;
 mod replace;
+mod unfinished;
 
 pub use descriptors::{is_out_of_descriptors, raise_descriptor_limit};
 pub use error::IoError;
@@ -22,3 +23,4 @@ pub use lock::Lock;
 pub use private::{Exposed, append_private, check_folder, read_private};
 pub use regular::open_regular;
 pub use replace::{exchange, replace, save};
+pub use unfinished::Unfinished;

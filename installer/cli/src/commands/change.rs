@@ -111,3 +111,36 @@ impl Operator for Terminal<'_> {
         }
     }
 }
+
+/// The operator, who sees the plan even without a terminal: the command `plan` does not show it.
+pub(super) struct Asked<'a>(pub(super) Terminal<'a>);
+
+impl Asked<'_> {
+    /// Shows the plans.
+    pub(super) fn show(&self, plans: &[&HostPlan]) {
+        let Terminal { prepared, reporter, .. } = self.0;
+        if reporter.format() != Format::Json {
+            reporter.flush();
+            print!("{}", show_plan(plans, &|host| prepared.address_of(host)));
+        }
+    }
+}
+
+impl Operator for Asked<'_> {
+    type Refusal = Failure;
+
+    fn warned(&self, findings: &[Finding]) {
+        self.0.warned(findings);
+    }
+
+    fn agree(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
+        let can_ask = self.0.reporter.format() != Format::Json && std::io::stdin().is_terminal();
+        if self.0.yes || can_ask || plans.iter().all(|plan| plan.changes() == 0) {
+            return self.0.agree(plans);
+        }
+        self.show(plans);
+        Err(Failure::usage(
+            "these steps need confirmation, and there is no terminal to ask on\nLook at the plan above, then add `--yes`.",
+        ))
+    }
+}

@@ -54,6 +54,20 @@ Examples:
 
 Agents are drained and come first, leaders last. The first host that fails stops the run.";
 
+pub(super) const BACKUP: &str = "\
+Examples:
+  calico-mesos-install backup inventory.toml --out cluster.backup
+
+No service is stopped. The command lists what the file contains, and what you must keep yourself.";
+
+pub(super) const RESTORE: &str = "\
+Examples:
+  calico-mesos-install restore inventory.toml cluster.backup --dry-run
+  calico-mesos-install restore inventory.toml cluster.backup
+  calico-mesos-install restore inventory.toml cluster.backup --powered-off agent-3
+
+New hosts are installed on the way. Existing data is set aside, and an interrupted restore can be repeated.";
+
 pub(super) const RESET: &str = "\
 Examples:
   calico-mesos-install reset inventory.toml --limit agent-3

@@ -2,6 +2,7 @@
 
 mod apply;
 mod apps;
+mod backup;
 mod build;
 mod build_show;
 mod cache;
@@ -31,6 +32,7 @@ mod refusal;
 mod render;
 mod report;
 mod reset;
+mod restore;
 mod rollback;
 mod saved_plan;
 mod schema;
@@ -182,6 +184,12 @@ pub enum Command {
     Verify(verify::Args),
     /// Show which connections the network policy allows, or import the policy of a running cluster.
     Policy(policy::Args),
+    /// Save the data of the running cluster to a file on this machine.
+    #[command(after_long_help = examples::BACKUP)]
+    Backup(backup::Args),
+    /// Bring the cluster back with the data of a backup.
+    #[command(after_long_help = examples::RESTORE)]
+    Restore(restore::Args),
     /// Print the installation of a host as manual steps.
     Explain(explain::Args),
     /// Show a past run, optionally as an HTML page.
@@ -235,6 +243,8 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Verify(args) => with_summary(&cli.common, "verify", |common| verify::run(common, args)),
         Command::Policy(args) => with_summary(&cli.common, "policy", |common| policy::run(common, args)),
         Command::Logs(args) => with_summary(&cli.common, "logs", |common| logs::run(common, args)),
+        Command::Backup(args) => with_summary(&cli.common, "backup", |common| backup::run(common, args)),
+        Command::Restore(args) => with_summary(&cli.common, "restore", |common| restore::run(common, args)),
         Command::Explain(args) => explain::run(&cli.common, args),
         Command::Report(args) => report::run(args),
         Command::Apps(args) => with_summary(&cli.common, "apps", |common| apps::run(common, args)),

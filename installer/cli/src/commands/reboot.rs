@@ -1,23 +1,19 @@
 //! `reboot`: reboots hosts in turn, while the cluster keeps serving.
 
 use std::collections::BTreeSet;
-use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
 use clap::builder::NonEmptyStringValueParser;
 
-use super::change::Terminal;
+use super::change::{Asked, Terminal};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, lock_owner};
-use crate::report::{Format, print, show_plan};
 use cluster::facts::BOOT_ID;
-use cluster::finding::Finding;
 use cluster::inventory::Drain;
-use cluster::plan::HostPlan;
 use cluster::plan::reboot::RebootOptions;
 use deploy::mission::Reboot;
-use deploy::run::{Operator, Run};
+use deploy::run::Run;
 use model::diagnostic::parse_duration;
 
 /// Arguments of `reboot`.
@@ -77,36 +73,4 @@ fn mission<'a>(prepared: &'a Prepared, run: &Run<'_>, args: &Args) -> Reboot<'a>
     let options = RebootOptions { command: args.run.clone(), within: args.timeout };
     let own_boot = fs_err::read_to_string(BOOT_ID).ok().map(|id| id.trim().to_owned());
     Reboot::new(&prepared.cluster, chosen, options, own_boot)
-}
-
-/// The operator, who sees the plan even without a terminal: the command `plan` does not show it.
-struct Asked<'a>(Terminal<'a>);
-
-impl Asked<'_> {
-    fn show(&self, plans: &[&HostPlan]) {
-        let Terminal { prepared, reporter, .. } = self.0;
-        if reporter.format() != Format::Json {
-            reporter.flush();
-            print!("{}", show_plan(plans, &|host| prepared.address_of(host)));
-        }
-    }
-}
-
-impl Operator for Asked<'_> {
-    type Refusal = Failure;
-
-    fn warned(&self, findings: &[Finding]) {
-        self.0.warned(findings);
-    }
-
-    fn agree(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
-        let can_ask = self.0.reporter.format() != Format::Json && std::io::stdin().is_terminal();
-        if self.0.yes || can_ask || plans.iter().all(|plan| plan.changes() == 0) {
-            return self.0.agree(plans);
-        }
-        self.show(plans);
-        Err(Failure::usage(
-            "reboots need confirmation, and there is no terminal to ask on\nLook at the plan above, then add `--yes`.",
-        ))
-    }
 }

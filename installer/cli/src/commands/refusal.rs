@@ -2,6 +2,7 @@
 
 use super::{Exit, Failure};
 use crate::report::show_findings;
+use cluster::archive::ArchiveError;
 use cluster::finding::Finding;
 use deploy::run::{RunError, Stopped};
 
@@ -19,7 +20,17 @@ impl From<RunError> for Failure {
                 Exit::Refused,
                 format!("{error}:\n{}Fix this and run again.", show_findings(failed, &|_| None)),
             ),
+            RunError::Archive(error) => error.into(),
             RunError::Locked(_) => Self::new(Exit::Locked, error),
+        }
+    }
+}
+
+impl From<ArchiveError> for Failure {
+    fn from(error: ArchiveError) -> Self {
+        match error {
+            ArchiveError::Open(_) | ArchiveError::Write(..) => Self::usage(error),
+            ArchiveError::Refused(..) => Self::new(Exit::Refused, error),
         }
     }
 }

@@ -79,6 +79,7 @@ pub(super) fn phase_line(phase: Phase, hosts: usize) -> String {
         Phase::Survey => format!("testing the connections of {hosts}"),
         Phase::Execute => format!("changing {hosts}"),
         Phase::Logs => format!("collecting the logs of {hosts}"),
+        Phase::Save => format!("saving the data of {hosts}"),
         Phase::Confirm => format!("confirming the state of {hosts}"),
     }
 }

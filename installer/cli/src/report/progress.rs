@@ -29,7 +29,7 @@ impl Progress {
     fn phase(&mut self, phase: Phase, hosts: usize) {
         self.clear();
         self.count = hosts;
-        let length = if phase == Phase::Execute { self.steps } else { hosts };
+        let length = if matches!(phase, Phase::Execute | Phase::Save) { self.steps } else { hosts };
         let bar = self.screen.add(ProgressBar::new(length as u64));
         bar.set_style(style("{spinner} {msg} {wide_bar} {pos}/{len}"));
         bar.set_message(phase_line(phase, hosts));

@@ -11,6 +11,8 @@ const PURE: &[&str] = &["model", "cluster", "transport::command"];
 
 /// Files in these parts that do I/O nevertheless, at the edge of their part.
 const EDGES: &[(&str, &str)] = &[
+    ("cluster/src/archive/section.rs", "reads the file of a backup"),
+    ("cluster/src/archive/write.rs", "writes the file of a backup"),
     ("cluster/src/data.rs", "reads roles, templates and specs from folders"),
     ("cluster/src/drafts.rs", "saves generated secrets and certificates"),
     ("cluster/src/inventory/load.rs", "reads the inventory and the files that it names"),

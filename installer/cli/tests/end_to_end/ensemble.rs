@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::acceptance::failures;
+use crate::acceptance::{backup, expiry, failures};
 use crate::cluster::MASTER_UNITS;
 use crate::harness::{Lab, Run};
 
@@ -61,6 +61,9 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.await_tasks(2), tasks);
     failures::restart_zookeeper_leader(&mut lab);
+    backup::restore_all_masters(&mut lab);
+    backup::repair_one_master(&mut lab);
+    expiry::renew_expired_certificates(&mut lab);
 }
 
 /// Kills the first run, writes a key, and stops the members one after another. None of them may count as empty.

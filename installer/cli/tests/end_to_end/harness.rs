@@ -244,8 +244,13 @@ impl Lab {
 
     /// Starts `apply --yes`, to be watched.
     pub(crate) fn begin(&self) -> Running {
+        self.begin_command("apply", &["--yes"])
+    }
+
+    /// Starts a command, to be watched.
+    pub(crate) fn begin_command(&self, command: &str, arguments: &[&str]) -> Running {
         let mut child =
-            self.command("apply", &["--yes"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+            self.command(command, arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap());
         Running { child, lines, events: Vec::new() }
     }

@@ -6,6 +6,9 @@ const ROLE: &str = r#"
     description = "A small service of our own"
     needs = [{ role = "mesos-master", on = "cluster" }]
     files = [{ template = "echoes/echoes.service", path = "/etc/systemd/system/echoes.service" }]
+    data = ["echoes_dir"]
+    backup = { contains = "what was said" }
+    vars.echoes_dir = { type = "path", default = "/srv/echoes", description = "What was said" }
     ports = [{ port = "echoes_port", description = "whoever asks" }]
     vars.echoes_port = { type = "port", default = 8099, description = "Where it listens" }
 
@@ -46,6 +49,34 @@ fn a_role_from_outside_works_like_a_built_in_one() {
     assert_eq!(lab.run("apply", &with(&["--yes"])).exit(0).totals(), [1, 1, 0, 0, 0]);
     lab.on("agent-1", &format!("curl -fsS http://{}:8098/ >/dev/null", lab.address(102)));
     lab.run("verify", &with(&[])).exit(0);
+    its_data_is_saved_and_restored(&mut lab, folder.as_str());
     lab.run("reset", &with(&["--yes"])).exit(0);
     assert_ne!(lab.try_on("agent-1", "systemctl is-active echoes.service").0, 0);
+}
+
+/// The data comes back with its owners and modes, also to another folder, whose content is kept.
+fn its_data_is_saved_and_restored(lab: &mut Lab, roles: &str) {
+    const LIST: &str = "find . -printf '%p %y %m %u %l\\n' | sort && cksum 'a folder/large' .hidden";
+    // The large file takes several chunks.
+    let fill = "mkdir -p '/srv/echoes/a folder' && cd /srv/echoes && head -c 9M /dev/urandom >'a folder/large' && \
+                echo said >.hidden && ln .hidden twin && ln -s 'a folder' link && chmod 750 . .hidden && chown -R nobody .";
+    let saved = lab.on("agent-1", &format!("{fill} && {LIST}"));
+    let file = lab.path("site.backup");
+    lab.run("backup", &["--roles", roles, "--out", file.as_str()]).exit(0);
+
+    lab.set("vars", "echoes_dir", "/srv/moved");
+    lab.on("agent-1", "mkdir /srv/moved && echo newer >/srv/moved/.hidden");
+    let unasked = lab.run("restore", &[file.as_str(), "--roles", roles]).exit(2);
+    assert!(unasked.planned("agent-1").contains(&"load-data".to_owned()) && unasked.started().is_empty());
+    // Python has packed the data, since the host had no tar.
+    lab.on("agent-1", "! command -v tar && dnf -qy install tar && command -v gzip");
+    lab.run("restore", &[file.as_str(), "--roles", roles, "--yes"]).exit(0);
+    assert_eq!(lab.on("agent-1", &format!("cd /srv/moved && {LIST}")), saved);
+    let state =
+        "cd /var/lib/calico-mesos-install && cat backup/before-restore-*/srv/moved/.hidden && ls transfer";
+    assert_eq!(lab.on("agent-1", state), "newer");
+
+    lab.on("agent-1", "ln -s ../echoes /srv/moved/outside");
+    let refused = lab.run("backup", &["--roles", roles, "--out", file.as_str()]).exit(4);
+    assert!(refused.stderr.contains("`../echoes` leads outside its folder"), "{refused}");
 }

@@ -2,10 +2,12 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+mod backups;
 #[path = "../../../cluster/tests/common/mod.rs"]
 mod common;
 mod hosts;
 mod local;
+mod restores;
 mod sites;
 
 use std::process::Command;

@@ -2,7 +2,7 @@
 
 use super::{
     Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, policy,
-    ports, remaining, secrets, security, tls, transaction, update,
+    ports, remaining, restore, secrets, security, tls, transaction, update,
 };
 use crate::finding::{Finding, Level};
 
@@ -147,6 +147,15 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "set the same time zone on all hosts",
         level: Level::Warned,
         judge: Judge::Facts(identity::time_zone),
+    },
+    BuiltIn {
+        name: "unfinished-restore",
+        about: "the host is not in the middle of a restore",
+        looks_at: "a mark that `restore` keeps on the host",
+        why: "services could start without data, or give out addresses that tasks hold",
+        remedy: "run `restore` again",
+        level: Level::Excluded,
+        judge: Judge::Facts(restore::unfinished),
     },
     BuiltIn {
         name: "membership",

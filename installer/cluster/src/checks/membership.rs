@@ -75,7 +75,7 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     }
     let seen =
         format!("it had the role {role} and may have the data, and the members would start a new ensemble");
-    let remedy = "Restore the data on a member, from there or from a backup (docs/members.md). To begin without it, `reset` this \
+    let remedy = "Restore the data on a member, from there or from a backup (docs/backup.md). To begin without it, `reset` this \
                   host with `--limit`, or add `--skip-check membership`.";
     let former = input.hosts.iter().filter(|subject| subject.leaves(role.as_str()));
     let former = former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy));
@@ -87,7 +87,7 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     };
     let emptied = input.hosts.iter().find(was_member).map(|subject| {
         let seen = format!("no member of {role} has its data any more, so the ensemble begins anew, empty");
-        subject.problem(Level::Warned, seen, "To keep the data, restore a backup first (docs/members.md).")
+        subject.problem(Level::Warned, seen, "To keep the data, run `restore` instead (docs/backup.md).")
     });
     former.chain(emptied).collect()
 }

@@ -23,6 +23,7 @@ mod ports;
 mod reboot;
 mod remaining;
 mod requirements;
+mod restore;
 mod secrets;
 mod security;
 mod tls;
@@ -200,12 +201,16 @@ fn first_of_each_host(mut problems: Vec<Problem>) -> Vec<Problem> {
 /// The problems with files that no run may add or remove while a service runs, such as those of TLS between members, and with
 /// groups of the network policy that are in use.
 pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
-    run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy"])
+    run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy", "unfinished-restore"])
 }
 
 /// The problems that a cluster has without any run, for `verify` and `status`.
 pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
-    let mut findings = run_some(input, |requirement| requirement.verified, &["tls-authority", "tls-expiry"]);
+    let mut findings = run_some(
+        input,
+        |requirement| requirement.verified,
+        &["tls-authority", "tls-expiry", "unfinished-restore"],
+    );
     // The rest of that check is about what a run would install.
     findings.extend(data_space::nearly_full(input).into_iter().map(|problem| problem.finding("disk-space")));
     findings

@@ -81,6 +81,13 @@ impl Round {
         Self { ensembles: cluster.ensembles.clone(), repair: None }
     }
 
+    /// The round with other members for some ensembles, which begin anew and so need no repair.
+    #[must_use]
+    pub fn replacing(mut self, ensembles: Ensembles) -> Self {
+        self.ensembles.extend(ensembles);
+        Self { repair: None, ..self }
+    }
+
     /// The members that call for another round: they join in it, or others leave in it after their repair.
     pub fn waiting(&self) -> Vec<HostName> {
         let emptied = self.repair.iter().flat_map(|repair| repair.emptied.iter().cloned());

@@ -110,6 +110,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
             "fault" => facts.fault = Some(record.text()?),
             "pending" => {
                 let file = record.text()?;
+                facts.is_restoring |= file.rsplit('/').next() == Some(super::RESTORE_MARK);
                 facts.pending.extend(file.rsplit('/').next().and_then(|name| name.parse::<UnitName>().ok()));
             }
             "free" => {

@@ -6,3 +6,5 @@ pub const CACHE_DIR: &str = "/var/cache/calico-mesos-install";
 pub const STATE_DIR: &str = "/var/lib/calico-mesos-install";
 /// The file in which Linux has the id of the current boot.
 pub const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+/// The file among the marks of pending restarts that exists while a restore is unfinished.
+pub const RESTORE_MARK: &str = "restore";

@@ -44,6 +44,8 @@ pub struct Facts {
     pub fault: Option<String>,
     /// Units that an interrupted run marked for a restart.
     pub pending: BTreeSet<UnitName>,
+    /// Whether a restore has stopped its services, and was not completed.
+    pub is_restoring: bool,
     /// The host's clock when the script began, to the second.
     pub clock: Timestamp,
     /// The host's clock when the script ended.

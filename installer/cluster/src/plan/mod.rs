@@ -35,6 +35,7 @@ pub use actions::{
     RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
     UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
 };
+pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use diff::unified_diff;
 pub use drift::drift;
 pub use error::PlanError;

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{context, former_names};
 use crate::data::{Data, DataError};
-use crate::roles::verify::VerifyRule;
 use crate::roles::{Catalogue, Role};
 use crate::shell::Library;
 use crate::template::{Shape, Template};
@@ -82,7 +81,7 @@ impl Templates {
             let of_units = role.units.iter().flat_map(|unit| unit.scripts()).map(|script| (script, false));
             let of_policy = role.policy.iter().map(|policy| (&policy.program, false));
             let of_facts = role.facts.iter().map(|fact| (&fact.script, false));
-            let of_rules = role.verify.iter().filter_map(VerifyRule::script).map(|script| (script, false));
+            let of_rules = role.command_scripts().map(|script| (script, false));
             for (named, has_item) in
                 of_files.chain(of_settings).chain(of_units).chain(of_policy).chain(of_facts).chain(of_rules)
             {

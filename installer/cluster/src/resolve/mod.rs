@@ -265,7 +265,7 @@ impl ClusterHost {
     }
 
     /// A data folder of a role on this host.
-    fn folder(&self, folder: &PathRef) -> Option<HostPath> {
+    pub(crate) fn folder(&self, folder: &PathRef) -> Option<HostPath> {
         match folder {
             PathRef::Path(path) => Some(path.clone()),
             PathRef::Var(name) => self.vars.get(name)?.as_str()?.parse().ok(),

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::backup::{RoleBackup, RoleRestore};
 use super::conflict::ConflictSection;
 use super::export::ExportSection;
 use super::facts::RoleFact;
@@ -81,6 +82,11 @@ pub struct Definition {
     pub serves_uploads: Option<Spanned<PortRef>>,
     /// Defines that its hosts run one service together.
     pub ensemble: Option<RoleEnsemble>,
+    /// The data that `backup` saves and `restore` brings back.
+    pub backup: Option<RoleBackup>,
+    /// What `restore` does to its services.
+    #[serde(default)]
+    pub restore: RoleRestore,
     /// The role that the certificates in `tls` are for. If that role is an external service, `tls` has the
     /// certificates of `[external.ROLE]`, otherwise those of the host.
     pub credentials_for: Option<Spanned<RoleName>>,
@@ -175,7 +181,7 @@ pub fn applies(
 
 impl Definition {
     /// The roles that it includes, and those that it needs.
-    pub(super) fn included_or_needed(&self) -> impl Iterator<Item = &Spanned<RoleName>> {
+    pub(crate) fn included_or_needed(&self) -> impl Iterator<Item = &Spanned<RoleName>> {
         self.includes.iter().map(|include| &include.role).chain(self.needs.iter().map(|need| &need.role))
     }
 
@@ -183,6 +189,16 @@ impl Definition {
     pub(super) fn check(&self, document: &mut Document) {
         self.files.iter().for_each(|file| file.check(document));
         self.units.iter().for_each(|unit| unit.check(document));
+        let can_join = self.ensemble.as_ref().is_some_and(|ensemble| ensemble.member.is_some())
+            && self.units.iter().any(|unit| unit.first_start.is_some());
+        self.backup.iter().for_each(|backup| backup.check(!self.data.is_empty(), can_join, document));
+    }
+
+    /// The templates of its scripts for `verify`, `backup` and `restore`.
+    pub(crate) fn command_scripts(&self) -> impl Iterator<Item = &Spanned<String>> {
+        let of_backup = self.backup.iter().flat_map(|backup| backup.save.iter().chain(&backup.load));
+        let of_restore = self.restore.reconcile.iter().map(|reconcile| &reconcile.script);
+        self.verify.iter().filter_map(VerifyRule::script).chain(of_backup).chain(of_restore)
     }
 
     /// The variables of type bool that enable settings of the operating system.

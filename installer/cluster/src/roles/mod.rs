@@ -4,6 +4,7 @@
 //! files.
 
 mod accepts;
+mod backup;
 mod catalogue;
 mod conflict;
 mod definition;
@@ -26,6 +27,7 @@ mod variable;
 pub mod verify;
 
 pub use accepts::{Accepts, Form, SettingKind};
+pub use backup::{BackupKind, RoleBackup, RoleReconcile, RoleRestore};
 pub use catalogue::Catalogue;
 pub(crate) use catalogue::unknown_containerizer;
 pub use conflict::{Conflict, Setting};

@@ -7,6 +7,7 @@ mod clients;
 mod graph;
 mod nodes;
 mod parts;
+mod phases;
 mod reboots;
 mod rules;
 mod stages;
@@ -14,6 +15,7 @@ mod teardown;
 
 pub use graph::{Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
 pub use nodes::PlannedHost;
+pub use phases::in_phases;
 pub use reboots::reboots;
 pub use teardown::teardown;
 

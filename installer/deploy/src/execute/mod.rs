@@ -181,7 +181,7 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
         if cancel.is_cancelled() && !task.plan.is_guarded(batch[0]) {
             return interrupted(batch[0], changes);
         }
-        let done = do_batch(host, batch, task, events);
+        let done = do_batch(host, batch, task.plan, events);
         changes += done.changes;
         if done.failed.is_some() {
             return NodeResult { changes, ..done };
@@ -201,12 +201,22 @@ fn prepare(host: &mut dyn Host, task: &HostTask<'_>) -> Result<(), HostError> {
     Ok(())
 }
 
+/// Executes one step that does not change its host. An error comes with the step's text.
+pub(crate) fn execute_step(
+    host: &mut dyn Host,
+    plan: &HostPlan,
+    index: usize,
+    events: &Events,
+) -> Result<(), (String, HostError)> {
+    do_batch(host, &[index], plan, events).failed.map_or(Ok(()), Err)
+}
+
 /// Executes the steps of a batch, until one fails.
-fn do_batch(host: &mut dyn Host, batch: &[usize], task: &HostTask<'_>, events: &Events) -> NodeResult {
-    let name = &task.plan.host;
-    let actions: Vec<&Action> = batch.iter().map(|index| &task.plan.steps[*index].action).collect();
+fn do_batch(host: &mut dyn Host, batch: &[usize], plan: &HostPlan, events: &Events) -> NodeResult {
+    let name = &plan.host;
+    let actions: Vec<&Action> = batch.iter().map(|index| &plan.steps[*index].action).collect();
     for index in batch {
-        let (host, step) = (name.clone(), task.plan.steps[*index].clone());
+        let (host, step) = (name.clone(), plan.steps[*index].clone());
         events.send(Event::StepStarted { host, index: *index, step });
     }
     let begun = Instant::now();
@@ -217,6 +227,9 @@ fn do_batch(host: &mut dyn Host, batch: &[usize], task: &HostTask<'_>, events: &
                 let (host, index) = (name.clone(), batch[position]);
                 events.send(Event::StepProgress { host, index, sent, total: upload.size });
             }
+        }
+        Progress::Copied(sent, total) => {
+            events.send(Event::StepProgress { host: name.clone(), index: batch[0], sent, total });
         }
         Progress::Waits(what, reason) if reminder.is_due() => {
             let (host, waits_for) = (Some(name.clone()), what.to_owned());

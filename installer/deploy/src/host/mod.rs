@@ -11,6 +11,7 @@ mod procedure;
 mod reboot;
 mod remote;
 mod store;
+mod stream;
 mod wait;
 
 pub use error::{HostError, telling_lines, until_last_failure};
@@ -123,6 +124,8 @@ pub trait Host: Send {
 pub enum Progress<'a> {
     /// The position of an upload among the actions, and its uploaded bytes.
     Sent(usize, u64),
+    /// The copied bytes of a part of a backup, and all of its bytes.
+    Copied(u64, u64),
     /// What it waits for, and why that is not so yet.
     Waits(&'a str, &'a str),
 }

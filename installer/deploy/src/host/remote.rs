@@ -12,6 +12,7 @@ use super::guard::{Armed, Reconnect};
 use super::procedure::{AtWork, Work};
 use super::reboot::reboot;
 use super::store::{self, RECORDS};
+use super::stream::Stream;
 use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
 use cluster::desired::Mirrors;
 use cluster::facts::{
@@ -180,6 +181,10 @@ impl<'c> RemoteHost<'c> {
         }
     }
 
+    fn stream<'s>(&'s mut self, path: &'s str) -> Stream<'s, 'c> {
+        Stream { connection: &mut self.connection, cancel: &self.cancel, path }
+    }
+
     /// Confirms the last changes by a new connection, if the host would undo them.
     fn confirm(&mut self) -> Result<(), HostError> {
         self.armed.take().map_or(Ok(()), |armed| armed.confirm(self.connection.again()))
@@ -280,6 +285,13 @@ impl Host for RemoteHost<'_> {
                 Remote::Upload(upload) if fetched.contains(&upload.digest) => Ok(()),
                 Remote::Upload(upload) => {
                     self.upload(upload, &mut |sent| progress(Progress::Sent(done, sent)))
+                }
+                Remote::Download { make, path, sink, remove } => {
+                    let downloaded = self.stream(&path).download(&make, sink, progress);
+                    downloaded.and(self.invoke(&remove))
+                }
+                Remote::Send { content, path, then } => {
+                    self.stream(&path).send(content.clone(), progress).and_then(|()| self.invoke(&then))
                 }
                 Remote::AwaitHealthy(unit) => {
                     let cancel = self.cancel.clone();

@@ -3,6 +3,7 @@
 mod converge;
 mod reboot;
 mod reset;
+mod restore;
 mod rollback;
 
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use model::{HostName, HostPath};
 pub use converge::Converge;
 pub use reboot::Reboot;
 pub use reset::Reset;
+pub use restore::Restore;
 pub use rollback::{EarlierRun, Histories, NoTarget, Rollback, earlier_runs};
 
 /// The desired state of one host.
@@ -62,6 +64,14 @@ pub trait Mission: Sync {
     /// The host cannot be planned.
     fn plan(&self, target: &Target, facts: &Facts) -> Result<HostPlan, PlanError> {
         plan::plan(&target.desired, facts, target.packages.as_deref())
+    }
+
+    /// The steps that a host still lacks after its plan was executed.
+    ///
+    /// # Errors
+    /// The host cannot be planned.
+    fn remaining(&self, target: &Target, facts: &Facts) -> Result<HostPlan, PlanError> {
+        self.plan(target, facts)
     }
 
     /// Orders the plans across hosts.

@@ -110,7 +110,7 @@ impl Confirm<'_> {
                 connected.gather(query, &target.desired, &self.events)?;
             }
             let facts = plan::after_execution(&target.desired, &connected.facts);
-            let plan = match self.mission.plan(target, &facts) {
+            let plan = match self.mission.remaining(target, &facts) {
                 Ok(HostPlan { steps, .. }) if steps.is_empty() => return Ok(None),
                 Ok(plan) => plan,
                 Err(error) => return Ok(Some(with_causes(&error))),

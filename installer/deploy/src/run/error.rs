@@ -1,5 +1,6 @@
 //! Errors that end a run before any change.
 
+use cluster::archive::ArchiveError;
 use cluster::finding::Finding;
 use cluster::plan::PlanError;
 use cluster::repository::RepositoryError;
@@ -26,6 +27,9 @@ pub enum RunError {
     /// Checks failed in a run that cannot leave hosts out.
     #[error("checks failed, and nothing was changed")]
     Whole(Vec<Finding>),
+    /// The file of a backup cannot be written.
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
     /// The order of the plans has a cycle, in or behind which these steps are.
     #[error(
         "the plan cannot be executed, because its steps wait for each other: {0}\n\

@@ -146,8 +146,12 @@ impl Run<'_> {
     /// Decides the next round, renders the hosts with its members and with the units that they have lost, and gathers the facts of
     /// hosts whose desired state differs.
     pub(super) fn learn(&mut self) -> Result<(), RunError> {
+        self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()))
+    }
+
+    /// The same for a round that is given.
+    pub(super) fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
         let cluster = self.options.cluster;
-        let round = ensemble::decide(cluster, &self.all_facts());
         let former = |host: &HostRun<'_>| {
             Some((host.name().clone(), host.resolved.former_roles(cluster, host.facts()?.receipt.as_ref()?)?))
         };

@@ -2,6 +2,7 @@
 //! --hosts` use the first half.
 
 mod agree;
+mod backup;
 mod check;
 mod confirm;
 mod error;
@@ -9,8 +10,10 @@ mod gather;
 mod host_run;
 mod later;
 mod order;
+mod restore;
 mod unknown;
 mod verify;
+mod whole;
 
 pub use agree::{Operator, Stopped};
 pub use check::Ask;

@@ -3,7 +3,9 @@
 //! `scripts/test-real` runs it with the real programs, and shows the row that it prints for each step. Other tests share the steps
 //! that are visible to the crate, which need only the tasks of `launch_workload`.
 
+pub(crate) mod backup;
 pub(crate) mod certificates;
+pub(crate) mod expiry;
 pub(crate) mod failures;
 pub(crate) mod hosts;
 mod samples;
@@ -34,6 +36,9 @@ const STEPS: &[Step] = &[
     ("all certificates, 3 masters", certificates::replace_with_three_masters),
     ("dead Felix", failures::stop_felix),
     ("restart of ZooKeeper's leader", failures::restart_zookeeper_leader),
+    ("backup, all masters erased, restore", backup::restore_all_masters),
+    ("one master erased, apply", backup::repair_one_master),
+    ("expired certificates, 3 masters", expiry::renew_expired_certificates),
     ("a new CA, in three runs", certificates::replace_ca),
     ("reboot of all hosts, in turn", crate::operations::reboots::an_application_answers_throughout),
     ("3 to 1 masters", hosts::remove_masters),

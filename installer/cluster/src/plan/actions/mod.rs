@@ -13,12 +13,15 @@ mod files;
 mod forget;
 mod hold;
 mod import_key;
+mod load_data;
 mod manual_step;
+mod mark_restore;
 mod packages;
 mod payload;
 mod publish;
 mod purge_data;
 mod reboot;
+mod reconcile;
 mod reload;
 mod reload_systemd;
 mod remote;
@@ -27,8 +30,12 @@ mod remove_file;
 mod remove_key;
 mod restart;
 mod restore_file;
+mod role_data;
 mod run_command;
+mod save_data;
+mod send_data;
 mod set;
+mod set_aside;
 mod set_policy;
 mod set_system;
 mod start;
@@ -46,12 +53,15 @@ pub use enable::Enable;
 pub use forget::Forget;
 pub use hold::Hold;
 pub use import_key::ImportKey;
+pub use load_data::LoadData;
 pub use manual_step::ManualStep;
+pub use mark_restore::MarkRestore;
 pub use packages::{PackageChange, Packages};
 pub use payload::{NoPayload, Payload};
 pub use publish::Publish;
 pub use purge_data::PurgeData;
 pub use reboot::Reboot;
+pub use reconcile::Reconcile;
 pub use reload::Reload;
 pub use reload_systemd::ReloadSystemd;
 pub use remote::{Invocation, Remote, ScriptRecord, Transfer};
@@ -60,8 +70,12 @@ pub use remove_file::RemoveFile;
 pub use remove_key::RemoveKey;
 pub use restart::Restart;
 pub use restore_file::RestoreFile;
+pub use role_data::RoleData;
 pub use run_command::RunCommand;
+pub use save_data::SaveData;
+pub use send_data::SendData;
 pub use set::Set;
+pub use set_aside::SetAside;
 pub use set_policy::SetPolicy;
 pub use set_system::SetSystem;
 pub use start::Start;
@@ -111,6 +125,18 @@ pub enum Action {
     RestoreFile(RestoreFile),
     /// Deletes a service's data folder.
     PurgeData(PurgeData),
+    /// Copies the data of a running role to the backup on the operator's machine.
+    SaveData(SaveData),
+    /// Sends a role's part of a backup to the host, and unpacks it in a folder of the tool.
+    SendData(SendData),
+    /// Moves the data of a stopped role, if it has any, to a folder of the tool.
+    SetAside(SetAside),
+    /// Puts the unpacked part of a backup in place, for a stopped role.
+    LoadData(LoadData),
+    /// Runs a role's script for what has happened on the host since a restored backup was made.
+    Reconcile(Reconcile),
+    /// Sets or removes the mark that keeps other commands from starting services in the middle of a restore.
+    MarkRestore(MarkRestore),
     /// Removes the tool's own files: receipt, records of runs, uploads.
     Forget(Forget),
     /// Writes the tool's block into a shared file, or updates it.
@@ -259,6 +285,12 @@ macro_rules! kind {
             Action::RemoveFile($kind) => $kind,
             Action::RestoreFile($kind) => $kind,
             Action::PurgeData($kind) => $kind,
+            Action::SaveData($kind) => $kind,
+            Action::SendData($kind) => $kind,
+            Action::SetAside($kind) => $kind,
+            Action::LoadData($kind) => $kind,
+            Action::Reconcile($kind) => $kind,
+            Action::MarkRestore($kind) => $kind,
             Action::Forget($kind) => $kind,
             Action::WriteBlock($kind) => $kind,
             Action::RemoveBlock($kind) => $kind,

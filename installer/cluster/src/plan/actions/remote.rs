@@ -5,6 +5,7 @@ use std::time::Duration;
 use model::{Digest, Nevra, UnitName};
 use transport::Command;
 
+use crate::archive::{Section, Sink};
 use crate::components::Procedure;
 use crate::desired::ManagedUnit;
 use crate::repository::PackageFile;
@@ -18,6 +19,26 @@ pub enum Remote<'a> {
     Record(ScriptRecord),
     /// Uploads a file to the upload folder, named by its digest; an interrupted upload is resumed.
     Upload(Transfer<'a>),
+    /// Copies a file from the host to a backup.
+    Download {
+        /// The command that makes the file and prints its size.
+        make: Invocation,
+        /// The file.
+        path: String,
+        /// The backup.
+        sink: &'a Sink,
+        /// The command that removes the file, also after a failure.
+        remove: Invocation,
+    },
+    /// Copies a part of a backup to a file on the host.
+    Send {
+        /// The part.
+        content: &'a Section,
+        /// The file.
+        path: String,
+        /// The command that uses the file.
+        then: Invocation,
+    },
     /// Polls until a unit is healthy or its time limit has passed.
     AwaitHealthy(&'a ManagedUnit),
     /// Runs a command that has the host undo later changes after a time.

@@ -22,7 +22,6 @@ use crate::desired::{
 };
 use crate::resolve::{Cluster, ClusterContext, ClusterHost, Ensembles, HostContext};
 use crate::roles::requires::Requirement;
-use crate::roles::verify::VerifyRule;
 use crate::roles::{Role, RoleFlagFolder, applies};
 use crate::template::Shared;
 use model::diagnostic::{Mistake, Mistakes, Place};
@@ -259,7 +258,7 @@ impl<'a> Work<'_, 'a> {
                 };
                 facts.extend(script.map(of));
             }
-            for template in role.verify.iter().filter_map(VerifyRule::script) {
+            for template in role.command_scripts() {
                 let script = self.script(role, template).filter(|script| !script.trim().is_empty());
                 scripts.extend(script.map(|script| (template.value.clone(), script.into())));
             }

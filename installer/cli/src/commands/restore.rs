@@ -1,0 +1,86 @@
+//! `restore`: brings a cluster back with the data of a backup.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use camino::Utf8PathBuf;
+
+use super::change::{Asked, Terminal};
+use super::checks::CheckArgs;
+use super::host_args::HostArgs;
+use super::hosts::Prepared;
+use super::mixed_builds::MixedBuildsArgs;
+use super::{Common, Exit, Failure, finish, lock_owner};
+use cluster::archive::Archive;
+use cluster::inventory::Selector;
+use cluster::resolve::Cluster;
+use cluster::restore::Restoration;
+use deploy::mission::Restore;
+use deploy::run::Run;
+use model::HostName;
+
+/// Arguments of `restore`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    hosts: HostArgs,
+    /// The file that `backup` has written.
+    #[arg(value_hint = clap::ValueHint::FilePath)]
+    file: Utf8PathBuf,
+    #[command(flatten)]
+    checks: CheckArgs,
+    /// Change hosts without asking for confirmation.
+    #[arg(short, long)]
+    yes: bool,
+    /// Verify the file, run the checks and show the plan, but change nothing.
+    #[arg(long, conflicts_with = "yes")]
+    dry_run: bool,
+    /// Go on without these agents if they do not answer. They must be switched off: the addresses of their tasks may be given to others.
+    #[arg(long, value_name = "SELECTOR")]
+    powered_off: Option<String>,
+    #[command(flatten)]
+    mixed: MixedBuildsArgs,
+}
+
+pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    let begun = Instant::now();
+    let archive = Archive::open(&args.file)?;
+    let mut prepared = Prepared::load(common, &args.hosts)?;
+    let skip = args.checks.skipped(&prepared.cluster.roles)?;
+    prepared.adopt |= skip.contains("ownership");
+    args.mixed.check(&prepared)?;
+    let mission = Restore {
+        converge: prepared.converge(),
+        restoration: Restoration::new(&prepared.cluster, &archive, &prepared.run),
+        powered_off: args.powered_off(&prepared.cluster)?,
+    };
+    if let Some(mismatch) = mission.restoration.mismatch() {
+        return Err(Failure::new(Exit::Refused, format!("{} {mismatch}", args.file)));
+    }
+
+    let (command, holder) =
+        if args.dry_run { ("restore --dry-run", None) } else { ("restore", Some(lock_owner())) };
+    let reporter = prepared.reporter(common, command)?;
+    let mut run = Run::gather(prepared.options(&reporter, holder.as_deref(), skip), &prepared.desired)?;
+    let operator = Asked(Terminal { prepared: &prepared, reporter: &reporter, yes: args.yes, saved: None });
+    if args.dry_run {
+        run.prepare_restore(&mission, &operator)?;
+        run.announce();
+        run.report_pending();
+        operator.0.show_drafts(&run.plans());
+        operator.show(&run.plans());
+    } else {
+        run.restore(&mission, &operator)?;
+    }
+    let reports = run.reports();
+    drop(run);
+    Ok(finish::finish(command, reporter, &prepared, &reports, begun))
+}
+
+impl Args {
+    fn powered_off(&self, cluster: &Cluster) -> Result<BTreeSet<HostName>, Failure> {
+        let Some(selector) = &self.powered_off else { return Ok(BTreeSet::new()) };
+        let selector: Selector = selector.parse().map_err(Failure::usage)?;
+        cluster.select(&selector).map_err(Failure::usage)
+    }
+}

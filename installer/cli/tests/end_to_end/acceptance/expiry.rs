@@ -1,0 +1,37 @@
+//! The certificates of a cluster of three masters have expired, and are renewed as docs/tls.md says.
+
+use std::process::Command;
+
+use super::replacing_tasks;
+use crate::harness::{Lab, text};
+
+pub(crate) fn renew_expired_certificates(lab: &mut Lab) {
+    for host in lab.inventory["hosts"].as_array().unwrap() {
+        expire(lab, host["name"].as_str().unwrap());
+    }
+    let status = lab.run("status", &[]).exit(1);
+    assert!(status.host("master-2").to_string().contains("expired"), "{status}");
+    lab.set("rollout", "drain", "never");
+    replacing_tasks(lab, || drop(lab.apply().exit(0)));
+    lab.unset("rollout", "drain");
+}
+
+/// Gives the certificate of a host an end in the past, here and on the host, which saves waiting for it.
+fn expire(lab: &Lab, host: &str) {
+    let file = lab.path(&format!("tls/{host}.pem"));
+    let mut sign = Command::new("openssl");
+    sign.args(["x509", "-in", file.as_str(), "-CA", "ca.pem", "-CAkey", "ca.key", "-days", "-1"]);
+    let signed = sign.current_dir(lab.path("tls")).output().unwrap();
+    assert!(signed.status.success(), "{}", text(&signed.stderr));
+    let expired = text(&signed.stdout);
+    fs_err::write(file, &expired).unwrap();
+    // etcd reads its certificate for each connection, and ZooKeeper only when it starts.
+    lab.on(
+        host,
+        &format!(
+            "for file in /etc/*/tls/cert.pem; do printf %s '{expired}' >$file; done
+             cd /etc/zookeeper/tls 2>/dev/null || exit 0
+             cat /etc/etcd/tls/{{key,cert}}.pem >keystore.pem && systemctl restart zookeeper"
+        ),
+    );
+}

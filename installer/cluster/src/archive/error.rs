@@ -1,0 +1,62 @@
+//! Why the file of a backup cannot be written or used.
+
+use std::io;
+
+use camino::Utf8PathBuf;
+use model::LaterFormat;
+
+/// An error with the file of a backup. The text contains the remedy.
+#[derive(Debug, thiserror::Error)]
+pub enum ArchiveError {
+    /// The file cannot be opened.
+    #[error("the backup cannot be opened: {0}\nName a file that `calico-mesos-install backup` has written.")]
+    Open(io::Error),
+    /// The file cannot be written.
+    #[error(
+        "{0} cannot be written: {1}\nName a file in an existing folder that you can write to, with room for the data."
+    )]
+    Write(Utf8PathBuf, io::Error),
+    /// The file must not be restored.
+    #[error("{0} {1}")]
+    Refused(Utf8PathBuf, Flaw),
+}
+
+/// What is wrong with the content of a file. The text continues its name.
+#[derive(Debug, thiserror::Error)]
+pub enum Flaw {
+    /// It is some other file.
+    #[error(
+        "is no backup of calico-mesos-install, or its beginning is damaged\n\
+         Name a file that `backup` has written. If you have compressed or encrypted it, undo that first."
+    )]
+    NoBackup,
+    /// Its end is missing.
+    #[error("is cut off: its end is missing\nCopy it again, or use another backup.")]
+    Cut,
+    /// It is not what was written.
+    #[error("is damaged or was altered: {0}\nCopy it again, or use another backup.")]
+    Altered(String),
+    /// A later version has written it.
+    #[error(transparent)]
+    Later(#[from] LaterFormat),
+    /// A part cannot be unpacked safely.
+    #[error(
+        "is refused because of its part {part}: {cause}\n\
+         A role can save only folders, ordinary files, and relative links without `..`."
+    )]
+    Unsafe {
+        /// The name of the part.
+        part: String,
+        /// What it contains.
+        cause: io::Error,
+    },
+    /// The disk fails.
+    #[error("cannot be read: {0}\nUse another copy.")]
+    Unreadable(io::Error),
+}
+
+impl From<io::Error> for Flaw {
+    fn from(error: io::Error) -> Self {
+        if error.kind() == io::ErrorKind::UnexpectedEof { Self::Cut } else { Self::Unreadable(error) }
+    }
+}

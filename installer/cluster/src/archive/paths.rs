@@ -1,0 +1,53 @@
+//! Checks that root can unpack a part safely. Digests do not show that: whoever alters a file can compute them, and a part is a
+//! host's answer.
+
+use std::io::{self, BufRead, Read as _};
+
+use flate2::bufread::MultiGzDecoder;
+use tar::EntryType;
+
+/// The longest path that Linux accepts.
+const PATH_MAX: u64 = 4096;
+
+/// The place of the field `prefix` in a header.
+const PREFIX: std::ops::Range<usize> = 345..500;
+
+/// The bits of a mode that run a program as its owner or its group.
+const SET_ID: u32 = 0o6000;
+
+/// Reads a part to its end. Fails unless it consists of files, folders and links that all stay in its folder.
+pub(super) fn check(part: impl BufRead) -> io::Result<()> {
+    let mut archive = tar::Archive::new(MultiGzDecoder::new(part));
+    archive.set_ignore_zeros(true);
+    // Raw entries show every header. Extensions that a host's tar might read in another way are refused.
+    for entry in archive.entries()?.raw(true) {
+        let mut entry = entry?;
+        let (header, size) = (entry.header().clone(), entry.size());
+        let path = header.path_bytes();
+        stays_inside(&path)?;
+        // Python takes these bytes for the beginning of the path, as in the format ustar.
+        stays_inside(&header.as_bytes()[PREFIX])?;
+        match header.entry_type() {
+            _ if header.as_gnu().is_none() => return Err(refusal(&path, "is not in the format of GNU tar")),
+            EntryType::Regular if header.mode()? & SET_ID == 0 && !path.ends_with(b"/") => {}
+            EntryType::Directory if size == 0 => {}
+            EntryType::Symlink if size == 0 => stays_inside(&header.link_name_bytes().unwrap_or_default())?,
+            EntryType::GNULongName | EntryType::GNULongLink if size <= PATH_MAX => {
+                let mut long = Vec::new();
+                entry.read_to_end(&mut long)?;
+                stays_inside(&long)?;
+            }
+            _ => return Err(refusal(&path, "is a special file, a hard link or a set-id program")),
+        }
+    }
+    Ok(())
+}
+
+fn stays_inside(path: &[u8]) -> io::Result<()> {
+    let climbs = path.split(|byte| matches!(byte, b'/' | 0)).any(|name| name == b"..");
+    if climbs || path.starts_with(b"/") { Err(refusal(path, "leads outside its folder")) } else { Ok(()) }
+}
+
+fn refusal(path: &[u8], why: &str) -> io::Error {
+    io::Error::other(format!("`{}` {why}", path.escape_ascii()))
+}

@@ -1,0 +1,134 @@
+//! Opens and verifies the file of a backup.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read as _};
+use std::sync::Arc;
+
+use camino::Utf8Path;
+use model::Digest;
+use tar::Header;
+
+use super::error::{ArchiveError, Flaw};
+use super::manifest::{DIGESTS, MANIFEST, Manifest, Part, digest_line};
+use super::paths;
+use super::section::{BLOCK, Section};
+
+/// The most bytes of anything that is read into memory. The manifest of 10,000 hosts with a part each has 3 MB.
+const SMALL: u64 = 16 << 20;
+
+/// A verified backup. Its file stays open, so it cannot be replaced by another one.
+#[derive(Debug)]
+pub struct Archive {
+    /// Its description.
+    pub manifest: Manifest,
+    /// The size of the file in bytes.
+    pub size: u64,
+    /// The contents of the manifest's parts, in their order.
+    contents: Vec<(Section, Digest)>,
+}
+
+impl Archive {
+    /// Opens a backup, and verifies all of it.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has a [`Flaw`].
+    pub fn open(path: &Utf8Path) -> Result<Self, ArchiveError> {
+        let file = local::open_regular(path).map_err(ArchiveError::Open)?;
+        let whole = Section::new(&Arc::new(file), 0).map_err(ArchiveError::Open)?;
+        Self::verify(whole).map_err(|flaw| ArchiveError::Refused(path.to_owned(), flaw))
+    }
+
+    /// The parts, each with its content and the digest of that.
+    pub fn parts(&self) -> impl Iterator<Item = (&Part, &(Section, Digest))> {
+        self.manifest.parts.iter().zip(&self.contents)
+    }
+
+    pub(super) fn verify(file: Section) -> Result<Self, Flaw> {
+        let size = file.size();
+        let mut entries = entries(file)?;
+        let text = small(entries.get(MANIFEST).ok_or(Flaw::NoBackup)?)?;
+        // First, because a later format may have other entries and other digests.
+        Manifest::FORMAT.of_json(&text)?;
+
+        let missing = |name: &str| Flaw::Altered(format!("{name} is missing"));
+        let digests = small(&entries.remove(DIGESTS).ok_or_else(|| missing(DIGESTS))?)?;
+        let digests: BTreeSet<&[u8]> = digests.split_inclusive(|byte| *byte == b'\n').collect();
+        let mut take_verified = |name: &str| {
+            let content = entries.remove(name).ok_or_else(|| missing(name))?;
+            let digest = content.digest()?;
+            match digests.contains(digest_line(digest, name).as_bytes()) {
+                true => Ok((content, digest)),
+                false => Err(Flaw::Altered(format!("{name} does not have its digest"))),
+            }
+        };
+        take_verified(MANIFEST)?;
+        let manifest: Manifest =
+            serde_json::from_slice(&text).map_err(|error| Flaw::Altered(format!("{MANIFEST}: {error}")))?;
+        let mut contents = Vec::new();
+        for part in manifest.parts.iter().map(Part::name) {
+            let (content, digest) = take_verified(&part)?;
+            paths::check(content.buffered()).map_err(|cause| Flaw::Unsafe { part, cause })?;
+            contents.push((content, digest));
+        }
+        match entries.into_keys().next() {
+            Some(name) => Err(Flaw::Altered(format!("`{name}` does not belong to it"))),
+            None => Ok(Self { manifest, size, contents }),
+        }
+    }
+}
+
+/// The entries of a tar archive by name. Unlike the library's reader, this also looks at the bytes between and behind them.
+fn entries(mut rest: Section) -> Result<BTreeMap<String, Section>, Flaw> {
+    let mut entries = BTreeMap::new();
+    if rest.size() < BLOCK {
+        return Err(Flaw::NoBackup);
+    }
+    loop {
+        let block = small(&rest.split(BLOCK)?)?;
+        if block.iter().all(|byte| *byte == 0) {
+            break;
+        }
+        let Some((name, size)) = name_and_size(Header::from_byte_slice(&block)) else {
+            return Err(if entries.is_empty() { Flaw::NoBackup } else { altered("a header is invalid") });
+        };
+        if entries.insert(name, rest.split(size)?).is_some() {
+            return Err(altered("two entries have the same name"));
+        }
+        check_padding(&rest.split(size.next_multiple_of(BLOCK) - size)?)?;
+    }
+    if rest.size() < BLOCK {
+        return Err(Flaw::Cut);
+    }
+    if rest.size() > BLOCK && rest.size() % BLOCK != 0 {
+        return Err(altered("there are bytes behind its end"));
+    }
+    check_padding(&rest)?;
+    Ok(entries)
+}
+
+/// What a header says, if its checksum is right.
+fn name_and_size(header: &Header) -> Option<(String, u64)> {
+    let mut expected = header.clone();
+    expected.set_cksum();
+    let path = header.path_bytes();
+    let name = path.strip_prefix(b"./").unwrap_or(&path).escape_ascii().to_string();
+    (header.cksum().ok()? == expected.cksum().ok()?).then_some((name, header.entry_size().ok()?))
+}
+
+fn check_padding(padding: &Section) -> Result<(), Flaw> {
+    match small(padding)?.iter().all(|byte| *byte == 0) {
+        true => Ok(()),
+        false => Err(altered("there are bytes outside of its entries")),
+    }
+}
+
+fn small(section: &Section) -> Result<Vec<u8>, Flaw> {
+    if section.size() > SMALL {
+        return Err(altered("it has more data than its parts"));
+    }
+    Ok(section.buffered().bytes().collect::<io::Result<_>>()?)
+}
+
+fn altered(how: &str) -> Flaw {
+    Flaw::Altered(how.to_owned())
+}

@@ -1,0 +1,123 @@
+//! Writes the file of a backup, one entry after another.
+
+use std::io::{self, Write as _};
+use std::os::unix::fs::FileExt as _;
+use std::sync::Arc;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use jiff::Timestamp;
+use local::Unfinished;
+use tar::{EntryType, Header};
+
+use super::error::ArchiveError;
+use super::manifest::{DIGESTS, MANIFEST, Manifest, Part, digest_line};
+use super::read::Archive;
+use super::section::{BLOCK, Section};
+
+/// A backup that is being written. Unless it is finished, no file appears.
+///
+/// The size of an entry is known only at its end. So the file always has an empty block before the open entry, which becomes its
+/// header then.
+#[derive(Debug)]
+pub struct Writer {
+    /// The time at which it was begun.
+    pub created: Timestamp,
+    path: Utf8PathBuf,
+    unfinished: Unfinished,
+    sink: Sink,
+    /// The position of that block.
+    header_at: u64,
+    digests: String,
+}
+
+/// Takes the content of a [`Writer`]'s open entry.
+#[derive(Debug, Clone)]
+pub struct Sink(Arc<fs_err::File>);
+
+impl Sink {
+    /// Appends bytes to the entry.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn append(&self, bytes: &[u8]) -> io::Result<()> {
+        self.0.file().write_all(bytes)
+    }
+
+    fn append_zeros(&self, count: u64) -> io::Result<()> {
+        self.append(&vec![0; count as usize])
+    }
+}
+
+impl Writer {
+    /// Begins the backup that will replace `path`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn create(path: &Utf8Path, created: Timestamp) -> Result<Self, ArchiveError> {
+        let writer = Unfinished::create(path).and_then(|unfinished| {
+            let sink = Sink(Arc::new(unfinished.file().try_clone()?));
+            sink.append_zeros(BLOCK)?;
+            Ok(Self {
+                created,
+                path: path.to_owned(),
+                unfinished,
+                sink,
+                header_at: 0,
+                digests: String::new(),
+            })
+        });
+        writer.map_err(|error| ArchiveError::Write(path.to_owned(), error))
+    }
+
+    /// Takes the contents of all parts.
+    pub fn sink(&self) -> &Sink {
+        &self.sink
+    }
+
+    /// Makes a part of all that the sink has got since the one before.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn end_part(&mut self, part: &Part) -> Result<(), ArchiveError> {
+        self.end_entry(&part.name()).map_err(|error| ArchiveError::Write(self.path.clone(), error))
+    }
+
+    /// Completes the file, verifies it as a restore does, and gives it its name.
+    ///
+    /// # Errors
+    /// The file cannot be written, or a restore would refuse it.
+    pub fn finish(mut self, manifest: &Manifest) -> Result<Archive, ArchiveError> {
+        let path = self.path.clone();
+        let whole = self.end_archive(manifest).map_err(|error| ArchiveError::Write(path.clone(), error))?;
+        let archive = Archive::verify(whole).map_err(|flaw| ArchiveError::Refused(path.clone(), flaw))?;
+        self.unfinished.finish().map_err(|error| ArchiveError::Write(path, error))?;
+        Ok(archive)
+    }
+
+    fn end_archive(&mut self, manifest: &Manifest) -> io::Result<Section> {
+        self.sink.append((serde_json::to_string_pretty(manifest)? + "\n").as_bytes())?;
+        self.end_entry(MANIFEST)?;
+        self.sink.append(self.digests.as_bytes())?;
+        self.end_entry(DIGESTS)?;
+        self.sink.append_zeros(BLOCK)?;
+        Section::new(&self.sink.0, 0)
+    }
+
+    fn end_entry(&mut self, name: &str) -> io::Result<()> {
+        let content = Section::new(&self.sink.0, self.header_at + BLOCK)?;
+        self.digests += &digest_line(content.digest()?, name);
+
+        let mut header = Header::new_gnu();
+        header.set_path(name)?;
+        header.set_entry_type(EntryType::Regular);
+        header.set_size(content.size());
+        header.set_mode(0o600);
+        header.set_mtime(self.created.as_second().try_into().unwrap_or(0));
+        header.set_cksum();
+        self.sink.0.file().write_all_at(header.as_bytes(), self.header_at)?;
+
+        let padded = content.size().next_multiple_of(BLOCK);
+        self.header_at += BLOCK + padded;
+        self.sink.append_zeros(padded - content.size() + BLOCK)
+    }
+}

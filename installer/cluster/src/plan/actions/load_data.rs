@@ -1,0 +1,55 @@
+//! The action that gives a role the data of a backup.
+
+use std::fmt;
+
+use model::{HostName, RoleName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Puts the unpacked part of a backup in place, for a stopped role.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LoadData {
+    /// The role.
+    pub role: RoleName,
+    /// The place of the data on the host.
+    #[serde(skip)]
+    pub data: Payload<RoleData>,
+    /// The role's script; if it is empty, the data folders are copied.
+    #[serde(skip)]
+    pub script: Payload<str>,
+}
+
+impl LoadData {
+    fn invocation(&self) -> Result<Invocation, NoPayload> {
+        Ok(self.data.get()?.call(self, "load", self.script.get()?))
+    }
+}
+
+impl fmt::Display for LoadData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "load the data of {}", self.role)
+    }
+}
+
+impl ActionKind for LoadData {
+    fn sign(&self) -> Sign {
+        Sign::Add
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        self.invocation().map(Remote::Run)
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new(self.to_string(), self.invocation()?.command.to_shell()))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(())
+    }
+}

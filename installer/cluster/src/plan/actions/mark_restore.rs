@@ -1,0 +1,52 @@
+//! The action that notes an unfinished restore on a host.
+
+use std::fmt;
+
+use model::HostName;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use transport::Command;
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
+use crate::facts::{RESTORE_MARK, STATE_DIR};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Sets or removes the mark that keeps other commands from starting services in the middle of a restore.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MarkRestore {
+    /// Whether the mark is set.
+    pub unfinished: bool,
+}
+
+impl MarkRestore {
+    fn command(&self) -> Command {
+        let script = if self.unfinished { r#"mkdir -p "${1%/*}" && touch "$1""# } else { r#"rm -f "$1""# };
+        Command::script(script, [format!("{STATE_DIR}/pending/{RESTORE_MARK}")])
+    }
+}
+
+impl fmt::Display for MarkRestore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "note that the data is {}", if self.unfinished { "being restored" } else { "restored" })
+    }
+}
+
+impl ActionKind for MarkRestore {
+    fn sign(&self) -> Sign {
+        Sign::Neutral
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        Ok(Remote::Run(Invocation::new(self.to_string(), self.command())))
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new(self.to_string(), self.command().to_shell()))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(())
+    }
+}

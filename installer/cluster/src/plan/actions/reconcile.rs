@@ -1,0 +1,49 @@
+//! The action that makes a host and restored data agree.
+
+use std::fmt;
+
+use model::{HostName, RoleName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use transport::Command;
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Runs a role's script for what has happened on the host since a restored backup was made.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Reconcile {
+    /// The role.
+    pub role: RoleName,
+    /// What the script does.
+    pub does: String,
+    /// The script.
+    #[serde(skip)]
+    pub script: Payload<str>,
+}
+
+impl fmt::Display for Reconcile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.does)
+    }
+}
+
+impl ActionKind for Reconcile {
+    fn sign(&self) -> Sign {
+        Sign::Remove
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        Ok(Remote::Run(Invocation::new(&self.does, Command::new("bash").args(["-c", self.script.get()?]))))
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new(&self.does, self.script.get()?.trim_end()))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(())
+    }
+}

@@ -1,0 +1,157 @@
+# shellcheck shell=bash
+# What `backup` and `restore` do with the data of a role. Requires `enter`.
+# $1: the role's private working folder, $2: a function below, $3: its argument, $4: the role's `entries` with a `/` between them,
+# the rest: for each data folder its name in the backup and its path.
+work=$1 operation=$2 argument=$3
+IFS=/ read -r -a named <<<"$4"
+shift 4
+folders=("$@")
+set -o pipefail
+shopt -s dotglob nullglob
+unset TAR_OPTIONS GZIP
+
+fail() {
+    echo "$*" >&2
+    exit 1
+}
+
+# in_each_folder FUNCTION: calls FUNCTION NAME PATH ENTRY... in each data folder that exists.
+in_each_folder() {
+    local call=$1 entry found
+    set -- "${folders[@]}"
+    while [ $# -gt 0 ]; do
+        if enter "$2"; then
+            found=()
+            for entry in *; do
+                if holds_data "$entry"; then found+=("./$entry"); fi
+            done
+            "$call" "$1" "$2" "${found[@]}" || exit
+        elif [ -n "${refused-}" ]; then
+            fail "$2: $refused"
+        fi
+        shift 2
+    done
+}
+
+holds_data() {
+    local name
+    for name in "${named[@]}"; do
+        [ "$name" != "$1" ] || return 0
+    done
+    [ ${#named[@]} = 0 ] && [ "$1" != lost+found ]
+}
+
+# Without SELinux labels: files get those of their new folder.
+copy() { cp -RP --preserve=mode,ownership,timestamps -- "$@"; }
+
+has_tar() { hash tar gzip 2>/dev/null; }
+
+# Minimal installations lack tar. They have the Python of their package manager, which is version 2 for yum.
+package_managers_python() {
+    local python
+    for python in /usr/libexec/platform-python /usr/bin/python3 /usr/bin/python2; do
+        [ ! -x $python ] || { (cd / && nice $python -E -s -c "$@"); return; }
+    done
+    fail 'backups need tar and gzip, or Python: install them on the host'
+}
+
+# compress FOLDER ARCHIVE. A file with several names is stored under each of them, since the tool accepts no hard links.
+compress() {
+    if has_tar; then
+        tar -c -f - --format=gnu --hard-dereference -C "$1" . | nice gzip -1 >"$2"
+    else
+        package_managers_python 'import sys, tarfile
+with tarfile.open(sys.argv[2], "w:gz", format=tarfile.GNU_FORMAT, compresslevel=1) as archive:
+    archive.add(sys.argv[1], ".", filter=lambda entry: archive.inodes.clear() or entry)' "$@"
+    fi
+}
+
+# extract ARCHIVE FOLDER, with owners and modes.
+extract() {
+    if has_tar; then
+        tar -x -z -f "$1" -C "$2"
+    else
+        package_managers_python 'import sys, tarfile
+with tarfile.open(sys.argv[1], "r:gz", errorlevel=2) as archive:
+    archive.extraction_filter = lambda entry, folder: entry
+    archive.extractall(sys.argv[2])' "$@"
+    fi
+}
+
+add_size() {
+    [ $# -gt 2 ] || return 0
+    # A running service may delete files meanwhile.
+    kibibytes=$((kibibytes + $(du -skc -- "${@:3}" 2>/dev/null | tail -n 1 | cut -f 1)))
+}
+
+# The copy and its archive must not fill a disk that the running service may share.
+require_room() {
+    local kibibytes=0 free
+    in_each_folder add_size
+    free=$(df -Pk -- "$work" | awk 'END { print $4 }')
+    [ "$free" -gt $((2 * kibibytes)) ] ||
+        fail "${work%/*} has $((free / 1024)) MiB free, and a copy of the data with its archive needs up to $((kibibytes / 512)) MiB"
+}
+
+copy_folder() {
+    local target=$work/data/$1
+    mkdir -- "$target" && chown --reference=. -- "$target" && chmod --reference=. -- "$target" || return
+    [ $# -le 2 ] || copy "${@:3}" "$target"
+}
+
+# save [SCRIPT]: makes the archive, and prints its size.
+save() {
+    rm -rf -- "$work" && (umask 077 && mkdir -p -- "$work/data") || exit
+    trap 'rm -rf -- "$work/data"' EXIT
+    require_room
+    if [ -n "$1" ]; then
+        (cd "$work/data" && bash -c "$1" >&2) || exit
+    else
+        in_each_folder copy_folder
+    fi
+    compress "$work/data" "$work/part.tar.gz" || exit
+    stat -c %s -- "$work/part.tar.gz"
+}
+
+remove() { rm -rf -- "$work"; }
+
+# unpack DIGEST: the tool has checked the paths in the archive with this digest.
+unpack() {
+    [ "$(sha256sum <"$work/part.tar.gz")" = "$1  -" ] || fail 'the data has arrived damaged, or the backup was changed during the run'
+    rm -rf -- "$work/data" && mkdir -- "$work/data" || exit
+    extract "$work/part.tar.gz" "$work/data" && rm -- "$work/part.tar.gz"
+}
+
+move_entries() {
+    [ $# -le 2 ] || { (umask 077 && mkdir -p -- "$aside$2") && mv -- "${@:3}" "$aside$2"; }
+}
+
+# set_aside FOLDER: moves the data to its own path below FOLDER.
+set_aside() {
+    local aside=$1
+    in_each_folder move_entries
+}
+
+# load [SCRIPT]: puts the unpacked data in place.
+load() {
+    if [ -n "$1" ]; then
+        (cd "$work/data" && bash -c "$1") || exit
+    else
+        for saved in "$work/data"/*; do load_folder "$saved" "${folders[@]}"; done
+    fi
+    # After a power cut, a service must not start with half of its data.
+    remove && sync
+}
+
+# load_folder SAVED [NAME PATH]...: copies a saved folder to the data folder with its name.
+load_folder() {
+    local saved=$1
+    shift
+    while [ $# -gt 0 ] && [ "$1" != "${saved##*/}" ]; do shift 2; done
+    [ $# -gt 0 ] || fail "the backup has the folder ${saved##*/}, which the role's \`data\` lacks now: name it there again"
+    enter "$2" make || fail "$2: ${refused-}"
+    # Until the copy gives the folder its owner, no other user can put a link in the way.
+    chown root . && chmod 700 . && copy "$saved/." . || exit
+}
+
+"$operation" "$argument"

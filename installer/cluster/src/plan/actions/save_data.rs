@@ -1,0 +1,70 @@
+//! The action that saves the data of a role to a backup.
+
+use std::fmt;
+
+use model::{HostName, RoleName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
+use crate::archive::Sink;
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Copies the data of a running role to the backup on the operator's machine.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SaveData {
+    /// The role.
+    pub role: RoleName,
+    /// The place of the data on the host.
+    #[serde(skip)]
+    pub data: Payload<RoleData>,
+    /// The role's script; if it is empty, the data folders are copied.
+    #[serde(skip)]
+    pub script: Payload<str>,
+    /// The backup.
+    #[serde(skip)]
+    pub sink: Payload<Sink>,
+}
+
+impl SaveData {
+    fn invocation(&self) -> Result<Invocation, NoPayload> {
+        Ok(self.data.get()?.call(self, "save", self.script.get()?))
+    }
+}
+
+impl fmt::Display for SaveData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "save the data of {}", self.role)
+    }
+}
+
+impl ActionKind for SaveData {
+    fn sign(&self) -> Sign {
+        Sign::Neutral
+    }
+
+    fn changes_host(&self) -> bool {
+        false
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        let data = self.data.get()?;
+        let remove = data.call("remove the copy of the data", "remove", "");
+        Ok(Remote::Download {
+            make: self.invocation()?,
+            path: data.archive(),
+            sink: self.sink.get()?,
+            remove,
+        })
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new(self.to_string(), self.invocation()?.command.to_shell()))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(())
+    }
+}

@@ -1,0 +1,67 @@
+//! The action that sends a part of a backup to a host.
+
+use std::fmt;
+
+use bytesize::ByteSize;
+use model::{Digest, HostName, RoleName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
+use crate::archive::Section;
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Sends a role's part of a backup to the host, and unpacks it in a folder of the tool.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SendData {
+    /// The role.
+    pub role: RoleName,
+    /// The size of the part in bytes.
+    pub size: u64,
+    /// Its digest.
+    pub digest: Digest,
+    /// Its content.
+    #[serde(skip)]
+    pub content: Payload<Section>,
+    /// The place of the data on the host.
+    #[serde(skip)]
+    pub data: Payload<RoleData>,
+}
+
+impl SendData {
+    fn invocation(&self) -> Result<Invocation, NoPayload> {
+        Ok(self.data.get()?.call(self, "unpack", &self.digest.to_string()))
+    }
+}
+
+impl fmt::Display for SendData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "send the backup of {}, {}", self.role, ByteSize(self.size))
+    }
+}
+
+impl ActionKind for SendData {
+    fn sign(&self) -> Sign {
+        Sign::Neutral
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        Ok(Remote::Send {
+            content: self.content.get()?,
+            path: self.data.get()?.archive(),
+            then: self.invocation()?,
+        })
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        let title =
+            format!("Copy the part of `{}` to `{}`, and unpack it", self.role, self.data.get()?.archive());
+        Ok(ManualStep::new(title, self.invocation()?.command.to_shell()))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(())
+    }
+}

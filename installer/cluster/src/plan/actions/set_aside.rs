@@ -1,0 +1,54 @@
+//! The action that moves the data of a role out of the way of a restore.
+
+use std::fmt;
+
+use model::{HostName, RoleName};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
+#[cfg(feature = "test-support")]
+use crate::memory::{MemoryError, MemoryHost};
+
+/// Moves the data of a stopped role, if it has any, to a folder of the tool.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SetAside {
+    /// The role.
+    pub role: RoleName,
+    /// The folder below which the data keeps its paths.
+    pub folder: String,
+    /// The place of the data on the host.
+    #[serde(skip)]
+    pub data: Payload<RoleData>,
+}
+
+impl SetAside {
+    fn invocation(&self) -> Result<Invocation, NoPayload> {
+        Ok(self.data.get()?.call(self, "set_aside", &self.folder))
+    }
+}
+
+impl fmt::Display for SetAside {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "set the data of {} aside", self.role)
+    }
+}
+
+impl ActionKind for SetAside {
+    fn sign(&self) -> Sign {
+        Sign::Remove
+    }
+
+    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+        self.invocation().map(Remote::Run)
+    }
+
+    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+        Ok(ManualStep::new(self.to_string(), self.invocation()?.command.to_shell()))
+    }
+
+    #[cfg(feature = "test-support")]
+    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(())
+    }
+}

@@ -1,0 +1,160 @@
+//! The refusals and the consequences of a restore.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+
+use model::diagnostic::few;
+use model::{HostName, RoleName};
+
+use super::scope::Restoration;
+use crate::backup::fingerprints;
+use crate::ensemble::Roster;
+use crate::facts::Facts;
+use crate::finding::{Finding, Level};
+use crate::resolve::ClusterHost;
+use crate::roles::requires::Requirement;
+
+fn refusal(host: Option<&HostName>, seen: impl Into<String>, remedy: impl Into<String>) -> Finding {
+    Finding::new("restore", host, Level::Failed, seen).with_remedy(remedy)
+}
+
+fn warning(seen: impl Into<String>) -> Finding {
+    Finding::new("restore", None, Level::Warned, seen)
+}
+
+impl<'a> Restoration<'a> {
+    /// The checks of `apply` that do not hold for a restore. Most protect a running ensemble, which a restore replaces as a whole.
+    pub fn needless_checks(&self) -> impl Iterator<Item = &'a str> {
+        let roles = self.cluster.roles.iter().filter(|role| self.restored.contains_key(&role.name));
+        let requirements = roles.flat_map(|role| &role.requires);
+        let of_members = requirements.filter(|it| it.majority.is_some() || it.lasting_file.is_some());
+        of_members.map(Requirement::check).chain(["membership", "left-members", "unfinished-restore"])
+    }
+
+    /// Forgets that services have not answered, as far as the restore concerns them: that is why it is needed.
+    pub fn excuse_silence(&self, host: &'a ClusterHost, facts: &mut Facts) {
+        for fact in self.roles_on(host).flat_map(|role| &role.facts) {
+            facts.unanswered.remove(&fact.name.value);
+            facts.failed_facts.remove(&fact.name.value);
+        }
+    }
+
+    /// Why the backup does not fit the inventory.
+    pub fn mismatch(&self) -> Option<String> {
+        let (theirs, ours) = (&self.manifest.cluster, &self.cluster.name);
+        if theirs != ours {
+            return Some(format!(
+                "is the backup of another cluster: of `{theirs:.100}`, and the inventory describes `{ours}`\n\
+                 Use a backup of `{ours}`, or the inventory of the other cluster."
+            ));
+        }
+        let roles = few(self.manifest.parts.iter().map(|part| &part.role));
+        let remedy = "Use the inventory and the `--roles` with which it was made.";
+        self.restored
+            .is_empty()
+            .then(|| format!("has the data of {roles}, which no host of the inventory takes\n{remedy}"))
+    }
+
+    /// Refuses an installed cluster that has only its name in common with the backup. New hosts have nothing to lose.
+    pub fn namesake(&self, facts: &BTreeMap<&HostName, &Facts>) -> Option<Finding> {
+        let mut receipts = facts.values().filter_map(|facts| facts.receipt.as_ref());
+        // Only a completed run notes the members.
+        let is_installed = receipts.any(|receipt| !receipt.unconfirmed || receipt.members.is_some());
+        let is_other =
+            fingerprints(self.cluster, facts.values().copied()).is_disjoint(&self.manifest.fingerprints);
+        (is_installed && is_other).then(|| {
+            let seen = "the backup is of another cluster with the same name: it shares no machine and no CA with this one";
+            refusal(None, seen, "Use a backup of this cluster. If it is meant to take the other one's place, add `--adopt`.")
+        })
+    }
+
+    /// Refuses to go on without a host that the restore concerns, for the reason `why`.
+    pub fn absent(&self, host: &'a ClusterHost, why: &str) -> Option<Finding> {
+        let name = &host.name;
+        self.roles_on(host).next()?;
+        let remedy = match self.is_member(host) {
+            true => "Its data is to be replaced. Bring it back, or change the inventory: put a new host in its place, or go on with \
+                     fewer (docs/backup.md#new-hosts)."
+                .to_owned(),
+            false => format!(
+                "Its tasks may hold addresses that the backup takes for free. Include it in the run, or switch it off and add \
+                 `--powered-off {name}`."
+            ),
+        };
+        Some(refusal(Some(name), format!("the restore needs this host: {why}"), remedy))
+    }
+
+    /// Whether a host is a member of a restored ensemble. It must not come back later with other data.
+    pub fn is_member(&self, host: &'a ClusterHost) -> bool {
+        self.restored_on(host).any(|(role, _)| role.ensemble.is_some())
+    }
+
+    /// The members at the time of the backup whose hosts the inventory lacks, so that the restore cannot stop them.
+    pub fn former_members(&self) -> BTreeMap<SocketAddr, &'a RoleName> {
+        let parts = self.manifest.parts.iter().filter(|part| self.restored.contains_key(&part.role));
+        let members = parts.flat_map(|part| part.members.iter().map(move |address| (*address, &part.role)));
+        members
+            .filter(|(address, _)| self.cluster.hosts.iter().all(|host| host.address != address.ip()))
+            .collect()
+    }
+
+    /// The refusal because one of these still runs.
+    pub fn still_runs(address: SocketAddr, role: &RoleName) -> Finding {
+        let seen = format!(
+            "{role} still runs at {address}, which the inventory lacks, and its data could spread to the restored members"
+        );
+        let remedy = "Switch that host off, or keep it in the inventory with `roles = []`. If the inventory has none of the backup's \
+                      hosts, as in a rehearsal, add `--skip-check left-members`.";
+        Finding::new("left-members", None, Level::Failed, seen).with_remedy(remedy)
+    }
+
+    /// Refuses unsafe changes of the ensembles that are not restored.
+    pub fn other_ensembles(&self, facts: &BTreeMap<&HostName, &Facts>) -> Vec<Finding> {
+        let mut rosters = Roster::all(self.cluster, facts);
+        rosters.retain(|roster| !self.restored.contains_key(&roster.role.name) && !roster.old().is_empty());
+        let refusals =
+            rosters.iter().flat_map(|roster| roster.conflicts().into_iter().chain(roster.refusal()));
+        refusals
+            .map(|it| {
+                Finding::new("membership", Some(&it.host), Level::Failed, it.seen).with_remedy(it.remedy)
+            })
+            .collect()
+    }
+
+    /// What the operator must know before agreeing.
+    pub fn consequences(&self) -> Vec<Finding> {
+        let Self { cluster, manifest, .. } = self;
+        let (roles, time) = (few(self.restored.keys()), manifest.created.strftime("%Y-%m-%d %H:%M:%S UTC"));
+        let mut found = vec![warning(format!(
+            "The data of {roles} returns to its state of {time}. Present data is set aside."
+        ))];
+        if manifest.release != cluster.release {
+            let (then, now) = (&manifest.release, &cluster.release);
+            found.push(warning(format!("The backup is of release {then:.40}, and the inventory has {now}. Earlier programs may not read the data of later ones.")));
+        }
+        let loaded = self.restored.values().flat_map(BTreeMap::values).flatten();
+        let loaded: BTreeSet<String> = loaded.map(|(part, _)| part.name()).collect();
+        for part in manifest.parts.iter().filter(|part| !loaded.contains(&part.name())) {
+            let (role, host) = (&part.role, &part.host);
+            found.push(warning(format!("The data of {role} from {host} is not restored: the inventory has no such host with that role.")));
+        }
+        let in_use =
+            cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some());
+        for role in in_use {
+            let is_restored =
+                |host: &&HostName| self.restored.get(&role.name).is_some_and(|it| it.contains_key(*host));
+            let hosts = cluster.with_role(role.name.as_str()).map(|host| &host.name);
+            let unsaved = few(hosts.filter(|host| !is_restored(host)));
+            if role.backup.is_some() && !role.data.is_empty() && !unsaved.is_empty() {
+                found.push(warning(format!(
+                    "The backup has no data of {} for {unsaved}, where it stays as it is.",
+                    role.name
+                )));
+            }
+            found.extend(
+                role.restore.effect.iter().filter(|_| self.concerned.contains(&role.name)).map(warning),
+            );
+        }
+        found
+    }
+}

@@ -1,0 +1,97 @@
+//! The order of a restore.
+
+use model::{HostPath, UnitName};
+
+use super::scope::Restoration;
+use crate::desired::{DesiredHost, ManagedUnit};
+use crate::inventory::Rollout;
+use crate::plan::{Action, MarkRestore, RoleData, Step};
+use crate::rollout::{self, Graph, Opens, PlannedHost};
+
+/// The phases in their order. Each ends on all hosts before the next one begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Phase {
+    /// Packages, files, and the services that the restore does not concern.
+    Install,
+    /// The backup is sent and unpacked, while a failure still costs nothing.
+    Send,
+    /// The services stop. They are disabled too, so that a reboot does not start them out of turn.
+    Stop,
+    /// The data is set aside, and that of the backup is loaded.
+    Replace,
+    /// The members start that others get their data from.
+    Seed,
+    /// The restored services start.
+    Start,
+    /// The hosts deal with what is newer than the backup. Nothing acts on the old data yet.
+    Reconcile,
+    /// The mark is removed, since from here on `apply` can do the rest.
+    Release,
+    /// The clients of the restored services start, and the inventory's policy is applied.
+    Clients,
+    /// The roles with `starts_last` start.
+    Last,
+}
+
+impl Phase {
+    /// The condition for going on after it.
+    fn ends(self) -> Opens {
+        match self {
+            Self::Install | Self::Send => Opens::Done(
+                "another host could not be prepared, so no data was replaced. Run `restore` again",
+            ),
+            Self::Stop | Self::Replace | Self::Seed | Self::Start | Self::Reconcile => Opens::Done(
+                "a step has failed on another host, so services stay stopped. Run `restore` again",
+            ),
+            Self::Release | Self::Clients | Self::Last => Opens::Over,
+        }
+    }
+}
+
+impl Restoration<'_> {
+    /// Orders the plans of all hosts. Within a phase, the rules of `apply` hold.
+    pub fn order(&self, hosts: &[PlannedHost<'_>], limits: Rollout) -> Graph {
+        let phase_of = |host: &PlannedHost<'_>, step: &Step| self.phase(host.desired, step);
+        rollout::in_phases(hosts, phase_of, |hosts| rollout::graph(hosts, limits), Phase::ends)
+    }
+
+    pub(super) fn phase(&self, desired: &DesiredHost, step: &Step) -> Phase {
+        let concerned = |name: &UnitName| {
+            desired.units.iter().find(|unit| unit.name == *name && self.concerned.contains(&unit.role))
+        };
+        match &step.action {
+            Action::SendData(_) => Phase::Send,
+            Action::MarkRestore(MarkRestore { unfinished: true }) => Phase::Stop,
+            Action::Stop(stop) if concerned(&stop.unit).is_some() => Phase::Stop,
+            Action::SetAside(_) | Action::LoadData(_) => Phase::Replace,
+            Action::WriteFile(file) if self.replaces(desired, &file.path) => Phase::Replace,
+            Action::Reconcile(_) => Phase::Reconcile,
+            Action::MarkRestore(_) => Phase::Release,
+            Action::SetPolicy(_) => Phase::Clients,
+            Action::WriteFile(file) if file.is_last.get() == Ok(&true) => Phase::Last,
+            action => match action.starts_unit().and_then(concerned) {
+                Some(unit) => self.phase_of_start(desired, unit, action),
+                None => Phase::Install,
+            },
+        }
+    }
+
+    fn phase_of_start(&self, desired: &DesiredHost, unit: &ManagedUnit, action: &Action) -> Phase {
+        let is_seed = unit.first_start.as_ref().is_some_and(|first| first.joins == [desired.host.clone()]);
+        match &unit.role {
+            role if self.last.contains(role) => Phase::Last,
+            role if !self.first.contains(role) => Phase::Clients,
+            // Its settings are those of a running member that others are about to join.
+            _ if is_seed && !matches!(action, Action::Set(_)) => Phase::Seed,
+            _ => Phase::Start,
+        }
+    }
+
+    /// Whether a file of the inventory lies among the replaced data, and so must be written afterwards.
+    pub(super) fn replaces(&self, desired: &DesiredHost, file: &HostPath) -> bool {
+        let Some(host) = self.cluster.host(desired.host.as_str()) else { return false };
+        let mut paths =
+            self.restored_on(host).flat_map(|(role, _)| RoleData::new(self.cluster, host, role).paths());
+        paths.any(|path| camino::Utf8Path::new(file.as_str()).starts_with(path))
+    }
+}

@@ -1,0 +1,115 @@
+//! The roles that a restore concerns, and the part of the backup for each host.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use model::{Digest, HostName, RoleName};
+
+use crate::archive::{Archive, Manifest, Part, Section};
+use crate::resolve::{Cluster, ClusterHost, Ensembles};
+use crate::roles::{BackupKind, Role};
+
+/// A part of the backup with its content.
+pub(super) type Stored<'a> = (&'a Part, &'a (Section, Digest));
+
+/// The restore of a backup to a cluster.
+#[derive(Debug)]
+pub struct Restoration<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) manifest: &'a Manifest,
+    /// The name of the run.
+    pub(super) run: &'a str,
+    /// For each restored role, the hosts whose data is replaced. A host without a part joins the one that has it.
+    pub(super) restored: BTreeMap<&'a RoleName, BTreeMap<&'a HostName, Option<Stored<'a>>>>,
+    /// These roles, and all that rely on them.
+    pub(super) concerned: BTreeSet<&'a RoleName>,
+    /// The roles that start last, and all that rely on them.
+    pub(super) last: BTreeSet<&'a RoleName>,
+    /// The roles that start before hosts are reconciled: the restored ones, as far as they can.
+    pub(super) first: BTreeSet<&'a RoleName>,
+}
+
+impl<'a> Restoration<'a> {
+    /// The restore of `archive` by the run with the name `run`.
+    pub fn new(cluster: &'a Cluster, archive: &'a Archive, run: &'a str) -> Self {
+        let mut restored: BTreeMap<_, _> =
+            cluster.roles.iter().map(|role| (&role.name, assign_parts(cluster, archive, role))).collect();
+        restored.retain(|_, hosts| !hosts.is_empty());
+        let those = |is_it: &dyn Fn(&'a Role) -> bool| -> BTreeSet<&'a RoleName> {
+            cluster.roles.iter().filter(|role| is_it(role)).map(|role| &role.name).collect()
+        };
+        let relies_on =
+            |role, is_it: &dyn Fn(&Role) -> bool| with_needs(cluster, role).into_iter().any(is_it);
+        let concerned = those(&|role| relies_on(role, &|it| restored.contains_key(&it.name)));
+        let last = those(&|role| relies_on(role, &|it| it.restore.starts_last));
+        // A role with data of its own may also need a client of other data. Then it starts with that client.
+        let is_client = |it: &Role| {
+            concerned.contains(&it.name) && !restored.contains_key(&it.name) && !it.units.is_empty()
+        };
+        let first = those(&|role| restored.contains_key(&role.name) && !relies_on(role, &is_client));
+        Self { cluster, manifest: &archive.manifest, run, restored, concerned, last, first }
+    }
+
+    /// The restored ensembles. They have the inventory's members, whichever there were before.
+    pub fn ensembles(&self) -> Ensembles {
+        let mut ensembles = Ensembles::new();
+        for role in self.restored.keys() {
+            let Some(mut ensemble) = self.cluster.ensemble(role.as_str()).cloned() else { continue };
+            let members = ensemble.members.iter().map(|member| member.name.clone());
+            let (new, old): (Vec<_>, Vec<_>) = members.partition(|host| self.joins(role, host));
+            if !new.is_empty() {
+                (ensemble.old, ensemble.new) = (old, new);
+            }
+            ensembles.insert((*role).clone(), ensemble);
+        }
+        ensembles
+    }
+
+    /// Whether a host gets the data of a role from another host.
+    pub(super) fn joins(&self, role: &RoleName, host: &HostName) -> bool {
+        self.restored.get(role).and_then(|hosts| hosts.get(host)).is_some_and(Option::is_none)
+    }
+
+    /// The roles of a host that the restore concerns.
+    pub(super) fn roles_on(&self, host: &'a ClusterHost) -> impl Iterator<Item = &'a Role> {
+        self.cluster.roles_of(host).filter(|role| self.concerned.contains(&role.name))
+    }
+
+    /// Those of them whose data is replaced, each with the part that the host loads.
+    pub(super) fn restored_on(
+        &self,
+        host: &'a ClusterHost,
+    ) -> impl Iterator<Item = (&'a Role, Option<Stored<'a>>)> {
+        self.roles_on(host).filter_map(|role| Some((role, *self.restored.get(&role.name)?.get(&host.name)?)))
+    }
+}
+
+/// The hosts on which the data of a role is replaced, with their parts.
+fn assign_parts<'a>(
+    cluster: &'a Cluster,
+    archive: &'a Archive,
+    role: &'a Role,
+) -> BTreeMap<&'a HostName, Option<Stored<'a>>> {
+    let parts: BTreeMap<&HostName, Stored<'a>> =
+        archive.parts().filter(|(part, _)| part.role == role.name).map(|it| (&it.0.host, it)).collect();
+    let (Some(backup), Some(&any)) = (&role.backup, parts.values().next()) else { return BTreeMap::new() };
+    let hosts: Vec<&HostName> = cluster.with_role(role.name.as_str()).map(|host| &host.name).collect();
+    // The only host of a role is the successor of the only earlier one, whatever its name is.
+    let is_single = parts.len() == 1 && hosts.len() == 1;
+    let assign = |(place, host)| match backup.kind {
+        BackupKind::PerHost if !is_single => Some((host, Some(*parts.get(&host)?))),
+        BackupKind::Seeded if place > 0 => Some((host, None)),
+        _ => Some((host, Some(any))),
+    };
+    hosts.into_iter().enumerate().filter_map(assign).collect()
+}
+
+/// A role with all that it includes or needs, directly or indirectly.
+fn with_needs<'a>(cluster: &'a Cluster, role: &'a Role) -> Vec<&'a Role> {
+    let (mut found, mut open) = (BTreeMap::new(), vec![role]);
+    while let Some(role) = open.pop() {
+        if found.insert(&role.name, role).is_none() {
+            open.extend(role.included_or_needed().filter_map(|name| cluster.roles.get(name.as_str())));
+        }
+    }
+    found.into_values().collect()
+}

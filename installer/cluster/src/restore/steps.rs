@@ -1,0 +1,139 @@
+//! The plan of a host in a restore.
+
+use std::sync::Arc;
+
+use super::scope::{Restoration, Stored};
+use crate::backup::script;
+use crate::desired::{DesiredHost, ManagedUnit};
+use crate::facts::{Facts, STATE_DIR, UnitFacts};
+use crate::plan::{
+    self, Action, HostPlan, LoadData, MarkRestore, Payload, PlanError, Reconcile, RoleData, SendData,
+    SetAside, Step, Stop,
+};
+use crate::repository::PackageSet;
+use crate::resolve::ClusterHost;
+use crate::roles::Role;
+
+impl Restoration<'_> {
+    /// Plans one host, with its steps in the order of their phases.
+    ///
+    /// # Errors
+    /// `apply` could not plan the host either.
+    pub fn plan(
+        &self,
+        desired: &DesiredHost,
+        facts: &Facts,
+        packages: Option<&PackageSet>,
+    ) -> Result<HostPlan, PlanError> {
+        let mut steps = self.own_steps(desired, facts);
+        let mut of_apply = plan::plan(desired, &self.after_replacement(desired, facts), packages)?;
+        of_apply.steps.iter_mut().for_each(|step| self.correct_reason(desired, step));
+        steps.extend(of_apply.steps);
+        steps.sort_by_cached_key(|step| self.phase(desired, step));
+        Ok(HostPlan { unhealthy: of_apply.unhealthy, ..HostPlan::new(desired.host.clone(), steps) })
+    }
+
+    /// The steps that `apply` does not have.
+    fn own_steps(&self, desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
+        let host = self.cluster.host(desired.host.as_str());
+        let Some(host) = host.filter(|host| facts.is_restoring || self.roles_on(host).next().is_some())
+        else {
+            return Vec::new();
+        };
+        let mark = |unfinished, reason| Step::new(Action::MarkRestore(MarkRestore { unfinished }), reason);
+        let mut steps = vec![mark(true, "`apply` must not start services meanwhile")];
+        let may_run = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(UnitFacts::may_run);
+        // Services stop before those that they need.
+        for unit in desired.units.iter().rev().filter(|unit| self.stops(unit)).filter(may_run) {
+            steps
+                .push(Step::new(Action::Stop(Stop::new(unit.name.clone())), "data that it uses is replaced"));
+        }
+        for (role, part) in self.restored_on(host) {
+            steps.extend(self.replace(host, desired, role, part));
+        }
+        steps.extend(self.roles_on(host).filter_map(|role| reconcile(desired, role)));
+        steps.push(mark(false, "all hosts agree with it"));
+        steps
+    }
+
+    fn stops(&self, unit: &ManagedUnit) -> bool {
+        let keeps_running =
+            self.cluster.roles.get(unit.role.as_str()).is_some_and(|role| role.restore.keeps_running);
+        self.concerned.contains(&unit.role) && !keeps_running
+    }
+
+    /// The steps that replace the data of a role.
+    fn replace(
+        &self,
+        host: &ClusterHost,
+        desired: &DesiredHost,
+        role: &Role,
+        part: Option<Stored<'_>>,
+    ) -> Vec<Step> {
+        let Some(load) = role.backup.as_ref().and_then(|backup| script(desired, backup.load.as_ref())) else {
+            return Vec::new();
+        };
+        let (name, data) = (|| role.name.clone(), Payload::new(RoleData::new(self.cluster, host, role)));
+        let mut steps = Vec::new();
+        if !role.data.is_empty() {
+            // Each run has its own, so a repeated restore overwrites nothing.
+            let folder = format!("{STATE_DIR}/backup/before-restore-{}", self.run);
+            let reason = format!("if there is any, it is kept in {folder}");
+            steps.push(Step::new(
+                Action::SetAside(SetAside { role: name(), folder, data: data.clone() }),
+                reason,
+            ));
+        }
+        if let Some((part, (content, digest))) = part {
+            let (size, content) = (content.size(), Payload::new(content.clone()));
+            let send = SendData { role: name(), size, digest: *digest, content, data: data.clone() };
+            steps.push(Step::new(Action::SendData(send), format!("it was saved on {}", part.host)));
+            let load = LoadData { role: name(), data, script: Payload::new(load) };
+            steps.push(Step::new(Action::LoadData(load), &part.contains));
+        }
+        steps
+    }
+
+    /// The facts that the host will have when its services are stopped and the data is replaced.
+    fn after_replacement(&self, desired: &DesiredHost, facts: &Facts) -> Facts {
+        let mut facts = facts.clone();
+        facts.policy = Some(Arc::new(Err("it is that of the backup".to_owned())));
+        facts.files.retain(|path, _| !self.replaces(desired, path));
+        for unit in desired.units.iter().filter(|unit| self.concerned.contains(&unit.role)) {
+            facts.settings.retain(|name, _| unit.settings.iter().all(|setting| setting.name != *name));
+            if let Some(now) = facts.units.get_mut(&unit.name).filter(|_| self.stops(unit)) {
+                (now.active, now.sub, now.enabled) = ("inactive".into(), "dead".into(), "disabled".into());
+            }
+            if let Some(first) = unit.first_start.as_ref().filter(|_| self.restored.contains_key(&unit.role))
+            {
+                let membership = if self.joins(&unit.role, &desired.host) { "empty" } else { "member" };
+                facts.values.insert(first.fact.clone(), membership.to_owned());
+            }
+        }
+        // A leaving member has no data to hand over, and without a quorum it would never become healthy for that.
+        for unit in desired.left.iter().filter(|unit| self.restored.contains_key(&unit.role)) {
+            if let Some(now) = facts.units.get_mut(&unit.name).filter(|now| now.may_run()) {
+                (now.active, now.enabled) = ("inactive".into(), "enabled".into());
+            }
+        }
+        facts
+    }
+
+    /// Gives a step of `apply` the reason that it has in a restore.
+    fn correct_reason(&self, desired: &DesiredHost, step: &mut Step) {
+        let unit = desired.units.iter().find(|unit| Some(&unit.name) == step.action.starts_unit());
+        let Some(unit) = unit.filter(|unit| self.concerned.contains(&unit.role)) else { return };
+        match step.action {
+            Action::Set(_) => "the backup may have another value".clone_into(&mut step.reason),
+            Action::Restart(_) if unit.ends_tasks.is_some() => step.reason += "; this ends its tasks",
+            _ => {}
+        }
+    }
+}
+
+fn reconcile(desired: &DesiredHost, role: &Role) -> Option<Step> {
+    let declared = role.restore.reconcile.as_ref()?;
+    let script = Payload::new(script(desired, Some(&declared.script))?);
+    let action = Reconcile { role: role.name.clone(), does: declared.step.clone(), script };
+    Some(Step::new(Action::Reconcile(action), &declared.reason))
+}

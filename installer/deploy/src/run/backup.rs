@@ -1,0 +1,78 @@
+//! The phases of a backup. It leaves neither a receipt nor a record, since it changes nothing.
+
+use model::diagnostic::with_causes;
+
+use super::host_run::{outcome_of, with_help};
+use super::{HostRun, Operator, Run, RunError};
+use crate::event::{Event, Outcome, Phase};
+use crate::execute::execute_step;
+use cluster::archive::{Archive, Manifest, Writer};
+use cluster::backup::{self, BackupPlan, Candidate};
+use cluster::plan::{HostPlan, Step};
+
+impl Run<'_> {
+    /// Saves the data of the roles. Afterwards the run has only the hosts that were to save something.
+    ///
+    /// Returns `None`, and writes no file, if a host has failed; its report has the reason.
+    ///
+    /// # Errors
+    /// The backup would be incomplete, or its file cannot be written.
+    pub fn back_up(
+        &mut self,
+        mut writer: Writer,
+        operator: &impl Operator,
+    ) -> Result<Option<Archive>, RunError> {
+        if self.options.cancel.is_cancelled() {
+            return Ok(None);
+        }
+        self.refuse_any_locked()?;
+        let candidates: Vec<Candidate<'_>> = self.hosts.iter().map(candidate).collect();
+        let BackupPlan { manifest, steps, findings } =
+            backup::plan(self.options.cluster, &candidates, &writer);
+        self.all_or_nothing(findings, operator)?;
+        self.assign(&manifest, &steps);
+        self.announce();
+        let is_complete = self.save(&manifest, &mut writer)?;
+        for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
+            host.report(Outcome::Unchanged, 0, None);
+        }
+        Ok(is_complete.then(|| writer.finish(&manifest)).transpose()?)
+    }
+
+    /// Gives the steps to their hosts, and lets the other hosts go.
+    fn assign(&mut self, manifest: &Manifest, steps: &[Step]) {
+        for host in &mut self.hosts {
+            let own = manifest.parts.iter().zip(steps).filter(|(part, _)| part.host == *host.name());
+            let own = own.map(|(_, step)| step.clone()).collect();
+            host.plan = Some(Ok(HostPlan::new(host.name().clone(), own)));
+        }
+        self.hosts.retain(HostRun::is_busy);
+    }
+
+    /// Saves the parts, one at a time since each goes straight into the file. Returns whether all were saved.
+    fn save(&mut self, manifest: &Manifest, writer: &mut Writer) -> Result<bool, RunError> {
+        let events = &self.options.events;
+        events.send(Event::Phase { phase: Phase::Save, hosts: self.hosts.len() });
+        for host in &mut self.hosts {
+            let (Some(Ok(plan)), Ok(connected)) = (&host.plan, &mut host.connection) else {
+                return Ok(false);
+            };
+            for (index, part) in
+                manifest.parts.iter().filter(|part| part.host == host.resolved.name).enumerate()
+            {
+                if let Err((step, error)) = execute_step(connected.host.as_mut(), plan, index, events) {
+                    host.report(outcome_of(&error), 0, Some(format!("{step}: {}", with_help(&error))));
+                    return Ok(false);
+                }
+                writer.end_part(part)?;
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn candidate<'h>(host: &'h HostRun<'_>) -> Candidate<'h> {
+    let facts =
+        host.connection.as_ref().map(|connected| &connected.facts).map_err(|error| with_causes(error));
+    Candidate { host: host.resolved, desired: host.desired(), facts }
+}

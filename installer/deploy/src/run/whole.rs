@@ -1,0 +1,30 @@
+//! The refusals of runs that are of use only as a whole, and so cannot leave a host out.
+
+use super::{Operator, Run, RunError};
+use crate::event::Event;
+use crate::host::HostError;
+use cluster::finding::Finding;
+
+impl Run<'_> {
+    /// Refuses to continue if another run holds the lock of any host.
+    pub(super) fn refuse_any_locked(&self) -> Result<(), RunError> {
+        self.hosts.iter().try_for_each(|host| match &host.connection {
+            Err(error @ HostError::Locked { .. }) => {
+                Err(RunError::Locked(format!("{}: {error}", host.name())))
+            }
+            Ok(_) | Err(_) => Ok(()),
+        })
+    }
+
+    /// Shows the findings, and refuses to continue if one is worse than a warning.
+    pub(super) fn all_or_nothing(
+        &self,
+        findings: Vec<Finding>,
+        operator: &impl Operator,
+    ) -> Result<(), RunError> {
+        findings.iter().for_each(|finding| self.events().send(Event::Check(finding.clone())));
+        let (failed, warned): (Vec<_>, Vec<_>) = findings.into_iter().partition(Finding::fails);
+        operator.warned(&warned);
+        if failed.is_empty() { Ok(()) } else { Err(RunError::Whole(failed)) }
+    }
+}

@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# For the scripts in `[backup]` and `[restore]` of the built-in roles.
+
+# as_user USER COMMAND…: runs a command in the current folder, even if the user could not reach that by its path. Root must not
+# work in the folders of a service, whose user could lead it elsewhere by a link.
+as_user() {
+    setpriv --reuid="$(id -u "$1")" --regid="$(id -g "$1")" --clear-groups "${@:2}"
+}
+
+# with_private_etcd URL FUNCTION [OPTION…]: runs etcd on the data in the current folder, and calls the function with the URL.
+# Both have a network of their own, so they reach neither the running member nor its peers.
+with_private_etcd() {
+    unshare --net --pid --fork bash -c "$(declare -f); \"\$@\"" bash run_private_etcd "$@"
+}
+
+run_private_etcd() {
+    local url=$1 address=${1#*://} server
+    ip link set lo up && ip address replace "${address%:*}/32" dev lo || return
+    # If memory runs out, the kernel is to end this copy and not the running member.
+    echo 1000 >/proc/self/oom_score_adj
+    setpriv --reuid="$(id -u etcd)" --regid="$(id -g etcd)" --clear-groups \
+        etcd --data-dir=. --enable-v2 --quota-backend-bytes=-1 --listen-peer-urls=http://127.0.0.1:2380 \
+        --listen-client-urls="$url" --advertise-client-urls="$url" "${@:3}" >etcd.log 2>&1 &
+    server=$!
+    until (ask_etcd "$url/v2/keys/?quorum=true") >/dev/null 2>&1; do
+        if ! kill -0 "$server" 2>/dev/null || [ "$SECONDS" -gt 900 ]; then
+            tail -n 50 etcd.log | grep -v '^[[:space:]]' >&2
+            echo 'etcd does not start with this copy of its data' >&2
+            return 1
+        fi
+        sleep 0.2
+    done
+    "$2" "$url" && kill "$server" || return
+    wait "$server" 2>/dev/null
+    rm -f etcd.log member/wal/*.tmp
+}
+
+# save_zookeeper_login FILE: saves the USER:PASSWORD of the address in the file, if it has one.
+save_zookeeper_login() {
+    [ ! -e "$1" ] || sed -n 's|^zk://\([^@]*\)@.*|\1|p' "$1" >login
+}
+
+# own_endpoints URL: prints the keys of Calico's endpoints on this host. Docker's driver files them under the name in the
+# inventory, and the plugin of Mesos under that of the kernel.
+own_endpoints() {
+    local name answer
+    for name in $({ sed -n 's/^HOSTNAME=//p' /etc/sysconfig/calico && uname -n; } | sort -u); do
+        answer=$(ask_etcd "$1/v2/keys/calico/v1/host/$name/workload?recursive=true&quorum=true")
+        case $? in
+        0) json_field '/node/nodes/*/nodes/*/nodes/*/nodes/*/key' <<<"$answer" || return ;;
+        4) ;;
+        *) return 1 ;;
+        esac
+    done
+}
