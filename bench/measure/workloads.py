@@ -25,7 +25,8 @@ FILES = "/etc/bench/* /etc/bench-notes/* /etc/systemd/system/bench-*"
 # What a run leaves on a host. All tools must leave the same.
 LISTING = f"stat -c '%n %a %U' {FILES} && cat {FILES} && rpm -q docker && systemctl is-active {UNITS} && systemctl is-enabled {UNITS}"
 CLEAN = f"""systemctl disable -q --now {UNITS}; rpm -e docker; rm -rf /etc/bench /etc/bench-notes /etc/systemd/system/bench-* \
-/var/lib/calico-mesos-install /var/cache/calico-mesos-install /root/docker.rpm; systemctl daemon-reload"""
+/var/lib/calico-mesos-install /var/cache/calico-mesos-install /root/docker.rpm; systemctl daemon-reload; \
+sed -i /BEGIN-calico-mesos-install/d /etc/dnf/dnf.conf"""
 RESTART = f"systemctl restart {UNITS}"
 
 

@@ -55,6 +55,7 @@ const PROGRAMS: &str = r#"
 say() { echo "$*" >&9; }
 dnf() { shift 2; say "packages $*"; }
 rpm() { :; }
+sed() { if [ "$1" = -i ]; then say "edit $3: ${2#*=}"; else command sed "$@"; fi; }
 sleep() { exit 9; }
 ssh() { :; }
 scp() { say "upload $1"; }
@@ -111,6 +112,10 @@ fn wanted(action: &Action) -> String {
         Action::WriteFile(file) => format!("write {} {} {} {}", file.path, file.owner, file.group, file.mode),
         Action::WriteBlock(block) => format!("write {} root root 0644", block.path),
         Action::SetSystem(set) => format!("set {}", set.setting),
+        Action::Hold(hold) => {
+            let names = Vec::from_iter(hold.packages.iter().map(ToString::to_string)).join(" ");
+            format!("edit /etc/dnf/dnf.conf: BEGIN-calico-mesos-install {names} END-calico-mesos-install")
+        }
         Action::ReloadSystemd(_) => "reload".to_owned(),
         Action::Set(_) => "set".to_owned(),
         Action::Enable(enable) => format!("enable {}", enable.unit),

@@ -59,43 +59,6 @@ impl Component for MesosAgent {
     }
 }
 
-impl Move {
-    fn new(on: &ServiceOnHost<'_>, lists: Vec<String>) -> Option<Self> {
-        let ServiceOnHost { cluster, desired, unit } = on;
-        let own = &unit.tasks.as_ref()?.listed_by;
-        let health = unit.health.first()?;
-        let (path, contains) = ("/metrics/snapshot".to_owned(), None);
-        let probe = match &health.probe {
-            Probe::Https { folder, .. } => Probe::Https { path, contains, folder: folder.clone() },
-            _ => Probe::Http { path, contains },
-        };
-        let agent = HealthCheck { probe, ..health.clone() };
-        let masters = cluster.with_role("mesos-master");
-        let masters = masters.filter_map(|host| Some((host.address, host.port("mesos_master_port")?)));
-        let masters: Vec<(IpAddr, u16)> = masters.collect();
-        // A master that has lost the role leads until it stops, after the agent on the same host.
-        let own_master = masters.first().map(|(_, port)| (agent.address, *port));
-        let own_master = own_master.filter(|own| !masters.contains(own));
-        // Masters use TLS if their agents do.
-        let masters = masters.into_iter().chain(own_master).map(|(address, port)| {
-            Question::of_health(&HealthCheck { address, port, probe: agent.probe.clone() })
-        });
-        let marathons = cluster.with_role("marathon").filter_map(|marathon| {
-            let port = marathon.port("marathon_port")?;
-            Some((marathon.name.clone(), HttpRequest::get(marathon.interface(), port, "/")))
-        });
-        Some(Self {
-            unit: unit.name.clone(),
-            lists,
-            tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
-            within: cluster.rollout.drain_within.into(),
-            masters: masters.collect(),
-            marathons: marathons.collect(),
-            agent: Question::of_health(&agent),
-        })
-    }
-}
-
 /// Moves the tasks of one agent.
 struct Move {
     unit: UnitName,
@@ -151,6 +114,41 @@ impl Procedure for Move {
 }
 
 impl Move {
+    fn new(on: &ServiceOnHost<'_>, lists: Vec<String>) -> Option<Self> {
+        let ServiceOnHost { cluster, desired, unit } = on;
+        let own = &unit.tasks.as_ref()?.listed_by;
+        let health = unit.health.first()?;
+        let (path, contains) = ("/metrics/snapshot".to_owned(), None);
+        let probe = match &health.probe {
+            Probe::Https { folder, .. } => Probe::Https { path, contains, folder: folder.clone() },
+            _ => Probe::Http { path, contains },
+        };
+        let agent = HealthCheck { probe, ..health.clone() };
+        let masters = cluster.with_role("mesos-master");
+        let masters = masters.filter_map(|host| Some((host.address, host.port("mesos_master_port")?)));
+        let masters: Vec<(IpAddr, u16)> = masters.collect();
+        // A master that has lost the role leads until it stops, after the agent on the same host.
+        let own_master = masters.first().map(|(_, port)| (agent.address, *port));
+        let own_master = own_master.filter(|own| !masters.contains(own));
+        // Masters use TLS if their agents do.
+        let masters = masters.into_iter().chain(own_master).map(|(address, port)| {
+            Question::of_health(&HealthCheck { address, port, probe: agent.probe.clone() })
+        });
+        let marathons = cluster.with_role("marathon").filter_map(|marathon| {
+            let port = marathon.port("marathon_port")?;
+            Some((marathon.name.clone(), HttpRequest::get(marathon.interface(), port, "/")))
+        });
+        Some(Self {
+            unit: unit.name.clone(),
+            lists,
+            tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
+            within: cluster.rollout.drain_within.into(),
+            masters: masters.collect(),
+            marathons: marathons.collect(),
+            agent: Question::of_health(&agent),
+        })
+    }
+
     /// Has the agent end its tasks, and waits until they run elsewhere. Their room must be reserved in [`moving`].
     fn leave(&self, on: &mut dyn OnHost, load: &Load) -> Result<(), Stop> {
         let until = on.elapsed() + self.within;
@@ -481,7 +479,7 @@ mod tests {
         (procedure(ended).run(&mut cluster), cluster.done)
     }
 
-    fn procedure(ended: &str) -> Move {
+    pub(super) fn procedure(ended: &str) -> Move {
         let metrics = |port| Question::Http(HttpRequest::get(HERE, port, "/metrics/snapshot"));
         Move {
             unit: "mesos-slave.service".parse().unwrap(),

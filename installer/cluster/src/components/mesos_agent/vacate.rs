@@ -244,3 +244,62 @@ fn accepts(call: &Call, answer: Option<Answer>) -> bool {
 fn pause(on: &mut dyn OnHost) -> Result<(), Stop> {
     on.ask(&[Question::Script(":".to_owned())], PAUSE).map(drop)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use model::HostName;
+
+    /// A host that notes what it is told to do, in a run that is interrupted after so many requests to Marathon.
+    struct Interrupted {
+        requests_left: usize,
+        done: Vec<String>,
+    }
+
+    impl OnHost for Interrupted {
+        fn ask(&mut self, _: &[Question], _: Duration) -> Result<Vec<Answer>, Stop> {
+            Err(Stop::Host)
+        }
+
+        fn ask_other(
+            &mut self,
+            host: &HostName,
+            questions: &[Question],
+            pause: Duration,
+        ) -> Result<Vec<Answer>, Stop> {
+            self.requests_left = self.requests_left.checked_sub(1).ok_or(Stop::Host)?;
+            Ok(self.undo_on_other(host, questions[0].clone(), pause).into_iter().collect())
+        }
+
+        fn undo_on_other(&mut self, _: &HostName, request: Question, _: Duration) -> Option<Answer> {
+            let Question::Http(request) = request else { return None };
+            self.done.extend((request.method == "PUT").then_some(request.body));
+            Some(Answer::Bytes(format!("HTTP/1.1 200 OK\r\n\r\n{}", json!({"app": {}})).into_bytes()))
+        }
+
+        fn run(&mut self, what: &str, _: Command) -> Result<(), Stop> {
+            self.done.push(what.to_owned());
+            Ok(())
+        }
+
+        fn elapsed(&self) -> Duration {
+            Duration::ZERO
+        }
+    }
+
+    #[test]
+    fn an_interrupted_split_gives_the_instances_back_and_starts_the_agent() {
+        let vacate = Vacate { agent: super::super::tests::procedure("0"), rejoined: None };
+        let apps = Apps::from([("/web", Spread { instances: 5, here: 5, ..Spread::default() })]);
+        let done = |requests_left| {
+            let mut host = Interrupted { requests_left, done: Vec::new() };
+            assert_eq!(vacate.split(&mut host, &["web.a".to_owned()].into(), &apps), Err(Stop::Host));
+            host.done
+        };
+        let (down, up) = (r#"{"instances":3}"#, r#"{"instances":5}"#);
+        assert_eq!(done(1), [down, up, "start the agent again"]);
+        assert_eq!(done(2), [down, "stop the agent", up, "start the agent again"]);
+    }
+}
