@@ -337,7 +337,7 @@ fn mistakes_in_templates() {
 
         # outside of its loop
         templates/web/conf:1:45: template: unknown name `a`
-          help: the names here are `cluster`, `ensembles`, `exports`, `host`, `secrets`, `tls` and `vars`
+          help: the names here are `cluster`, `ensembles`, `exports`, `host`, `registry_logins`, `secrets`, `tls` and `vars`
 
         # in a filter's argument
         templates/web/conf:1:29: template: unknown name `hots`
@@ -349,7 +349,7 @@ fn mistakes_in_templates() {
 
         # an item without each
         templates/web/conf:1:4: template: unknown name `item`
-          help: the names here are `cluster`, `ensembles`, `exports`, `host`, `secrets`, `tls` and `vars`
+          help: the names here are `cluster`, `ensembles`, `exports`, `host`, `registry_logins`, `secrets`, `tls` and `vars`
 
         # a part of a text
         templates/web/conf:1:14: template: unknown name `first`

@@ -50,6 +50,7 @@ fn a_reset_takes_away_what_runs_installed_and_nothing_else() {
             "remove /etc/file-1",
             "remove /etc/file-2",
             "remove mesos-1-1.x86_64, remove net-modules-1-1.x86_64, remove zookeeper-1-1.x86_64",
+            "remove the hold on packages",
             "reload systemd",
             "remove the receipt, the records of runs and the uploads",
         ]
@@ -185,8 +186,13 @@ fn a_reset_restores_replaced_files_and_leaves_earlier_services_running() {
         let host = bench.hosts.host("a");
         assert_eq!(host.files, before);
         assert_eq!(
-            host.done[..3],
-            ["stop and disable zookeeper.service", "restore /etc/file-1", "restart mesos.service"]
+            host.done[..4],
+            [
+                "stop and disable zookeeper.service",
+                "restore /etc/file-1",
+                "remove the hold on packages",
+                "restart mesos.service"
+            ]
         );
     }
 }

@@ -120,14 +120,14 @@ impl Judge {
             return self.wrong("/", "an app is a JSON object");
         }
         // Marathon would ignore a misspelt key too, and launch the app without the setting.
+        let mut ignored = Vec::new();
         for key in unknown_keys(app) {
-            if let Some(near) =
-                model::diagnostic::closest(key, KEYS.iter().copied()).filter(|near| app[*near].is_null())
-            {
-                self.wrong(
+            match model::diagnostic::closest(key, KEYS.iter().copied()) {
+                Some(near) => self.wrong(
                     &format!("/{key}"),
                     format!("Marathon does not know this key; did you mean `{near}`?"),
-                );
+                ),
+                None => ignored.push(key),
             }
         }
         self.id(&app["id"]);
@@ -176,7 +176,13 @@ impl Judge {
         };
         match (is_set("cmd"), is_set("args"), is_set("container")) {
             (true, true, _) => self.wrong("/", "has both `cmd` and `args`; Marathon takes one of them"),
-            (false, false, false) => self.wrong("/", "needs `cmd`, `args` or a `container`"),
+            (false, false, false) => {
+                self.wrong("/", "needs `cmd`, `args` or a `container`");
+                // One of them is probably meant to be that.
+                ignored
+                    .iter()
+                    .for_each(|key| self.wrong(&format!("/{key}"), "Marathon does not know this key"));
+            }
             _ => {}
         }
         if !app["ipAddress"].is_null() && (is_set("ports") || is_set("portDefinitions")) {
