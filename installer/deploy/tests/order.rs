@@ -601,3 +601,23 @@ fn a_folder_whose_content_is_unknown_is_not_deleted() {
     assert!(done.of("a").error.as_deref().unwrap().contains("no answer within 10 s"), "{done:?}");
     assert_eq!(bench.hosts.host("a").done, [""; 0]);
 }
+
+#[test]
+fn health_is_read_again_unless_no_service_can_have_noticed_the_change() {
+    for (role, is_read_again) in [("notes", false), ("zookeeper", true)] {
+        let (bench, packages) = Bench::settled();
+        let mut desired = three(&[]);
+        let mut file = bench::desired("a", &[(0, 0)].into(), &[false; 3]).files.into_values().next().unwrap();
+        file.roles = vec![role.parse().unwrap()];
+        desired[0].files.insert("/etc/note".parse().unwrap(), file);
+        // The unit stops after the first facts.
+        bench.hosts.host("a").gathered = 0;
+        bench.hosts.host("a").shaken.insert(desired[0].units[1].name.clone(), "inactive".to_owned());
+        let done = bench.apply(&desired, &packages);
+        assert_eq!(
+            done.of("a").outcome,
+            if is_read_again { Outcome::Failed } else { Outcome::Changed },
+            "{done:?}"
+        );
+    }
+}
