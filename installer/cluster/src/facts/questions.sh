@@ -121,12 +121,19 @@ ask_short() {
     UNKNOWN_TO=/dev/fd/99
     set +f
     unset IFS
-    trap 'echo "$status_mark$?" >&99' EXIT
-    trap 'echo "${status_mark}143" >&99; exit' TERM
-    # A handler would run only when the attempt has ended.
-    [ "$1" != connect ] || trap - TERM EXIT
+    asking_process=$BASHPID
+    # bash 4.2 runs no trap for EXIT in a process substitution, so the trap only covers `set -e` in later ones.
+    # shellcheck disable=SC2317 # scripts call it
+    exit() {
+        set -- "${1-$?}"
+        [ "$BASHPID" != "$asking_process" ] || echo "$status_mark$(($1 & 255))" >&99
+        builtin exit "$1"
+    }
+    trap exit EXIT
+    # For a connection, the handler would run only when the attempt has ended.
+    if [ "$1" = connect ]; then trap - TERM EXIT; else trap 'exit 143' TERM; fi
     ask "$1" "${@:4}"
-    echo "$status_mark$?" >&99
+    exit
 }
 
 # answer_short NUMBER…: asks these $questions, whose answers are short texts, and adds their records. Most questions are of

@@ -26,7 +26,7 @@ hosts = [
 ]
 "#;
 
-const BUILT_IN: &str = ". : [ break cd command continue echo eval exec exit export false kill local printf pwd read return set shift \
+const BUILT_IN: &str = ". : [ break builtin cd command continue echo eval exec exit export false kill local mapfile printf pwd read return set shift \
                         shopt source test trap true ulimit umask unset wait";
 
 /// Programs that hosts need not have, with the reasons.
