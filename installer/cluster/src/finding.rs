@@ -31,10 +31,10 @@ pub struct Finding {
     /// The remedy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<String>,
-    /// The test task concerned, for `verify --tasks`.
+    /// The test task concerned, for `verify --tasks` and `--policy`; for a rule that was not tried, its place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<String>,
-    /// The tested connection between two tasks, for `verify --tasks`.
+    /// The tested connection between two tasks, for `verify --tasks`; for `--policy`, between two groups on any port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<Edge>,
 }

@@ -97,6 +97,7 @@ pub(super) const VERIFY: &str = "\
 Examples:
   calico-mesos-install verify inventory.toml
   calico-mesos-install verify inventory.toml --json
+  calico-mesos-install verify inventory.toml --policy
   calico-mesos-install verify inventory.toml --tasks --junit verify.xml
 
 --tasks changes the cluster for a while: it launches applications below /verify-tasks and removes them again, after

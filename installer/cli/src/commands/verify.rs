@@ -8,6 +8,7 @@ use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish};
 use crate::line::Summary;
 use crate::report::{Format, count_checks, junit, print, show_checks, show_summary_as};
+use cluster::apps::tasks;
 use cluster::finding::Finding;
 use deploy::event::Event;
 use deploy::run::Run;
@@ -16,18 +17,23 @@ use model::diagnostic::parse_duration;
 
 /// Arguments of `verify`.
 #[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("probes").args(["tasks", "policy"]).multiple(true))]
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
     /// Also write the results to this file in JUnit's XML format, for CI systems.
     #[arg(long, value_name = "FILE")]
     junit: Option<camino::Utf8PathBuf>,
-    /// Also launch tasks in net-groups on two agents, and test their connections and DNS names. They are always
+    /// Also launch tasks in each containerizer on two agents, and test their connections and DNS names. They are always
     /// removed afterwards.
     #[arg(long)]
     tasks: bool,
+    /// Also launch tasks in the declared netgroups and networks on two agents, and compare their connections with the rules. They are
+    /// always removed afterwards.
+    #[arg(long)]
+    policy: bool,
     /// The time limit for these tasks to start, for example 90s or 10m.
-    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration, requires = "tasks")]
+    #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration, requires = "probes")]
     timeout: Duration,
 }
 
@@ -37,7 +43,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let reporter = prepared.reporter(common, "verify")?;
     // Locked, because two runs would remove each other's tasks, and a concurrent `apply` would look like a broken
     // cluster.
-    let holder = args.tasks.then(super::lock_owner);
+    let holder = (args.tasks || args.policy).then(super::lock_owner);
     let options = prepared.options(&reporter, holder.as_deref(), BTreeSet::new());
     let mut run = Run::gather(options, &prepared.desired)?;
     super::apps::tasks::refuse_second_run(&run)?;
@@ -55,7 +61,10 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     };
     show(run.verify(&mission)?);
     if args.tasks {
-        super::apps::tasks::run(common, &prepared, &mut run, args.timeout, &mut show)?;
+        super::apps::tasks::run(tasks::run, &prepared, &mut run, args.timeout, &mut show);
+    }
+    if args.policy {
+        super::apps::tasks::run(tasks::verify_policy, &prepared, &mut run, args.timeout, &mut show);
     }
     if let Some(file) = &args.junit {
         let text = junit("verify", &checks, begun.elapsed()).map_err(Failure::usage)?;

@@ -117,6 +117,10 @@ impl Word<'_> {
         };
         let help = match closest(self.text, expected.iter().copied()) {
             Some(meant) => format!("did you mean `{meant}`?"),
+            None if port_range(self.text).is_some() => {
+                "write ports after `to ports`, with commas between".to_owned()
+            }
+            None if cidr(self.text).is_some() => "write an address after `from cidr` or `to cidr`".to_owned(),
             None => format!(
                 "write {} here, as in `allow tcp from netgroup web to ports 80,443`",
                 alternatives(expected)

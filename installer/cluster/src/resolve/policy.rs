@@ -14,7 +14,7 @@ use crate::policy::{
     Site, SiteHost, Tag, WrittenRule,
 };
 use crate::roles::RolePolicy;
-use model::diagnostic::{Mistake, Mistakes, Place, Spanned, closest};
+use model::diagnostic::{self, Mistake, Mistakes, Place, Spanned, closest};
 
 /// The number of mistakes after which no similar name is looked for, which takes a comparison with every group.
 const SUGGESTED: usize = 100;
@@ -23,6 +23,9 @@ const SUGGESTED: usize = 100;
 pub(super) fn resolve(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mistakes) -> Declared {
     let role = cluster.roles.iter().find_map(|role| role.policy.as_ref());
     let mut declared = role.map(|role| without_rules(cluster, role)).unwrap_or_default();
+    if let Some(role) = role {
+        point_to_tables(role, inventory, mistakes);
+    }
     let mut tables = Vec::new();
     for (kind, of_kind) in [(Kind::Netgroup, &inventory.netgroups), (Kind::Network, &inventory.networks)] {
         for (name, table) in of_kind {
@@ -67,6 +70,18 @@ fn without_rules(cluster: &Cluster, role: &RolePolicy) -> Declared {
         other_profiles: other_profiles.filter_map(|name| Tag::new(name.as_str()?).ok()).collect(),
         host: Some(host.name.clone()),
         ..Declared::default()
+    }
+}
+
+/// Gives a better remedy to those who write profiles with rules into the variable that takes only names.
+fn point_to_tables(role: &RolePolicy, inventory: &Inventory, mistakes: &mut Mistakes) {
+    let written = inventory.vars.iter().find(|(name, _)| name.value == role.other_profiles);
+    let Some(diagnostic::Kind::List(items)) = written.map(|(_, value)| &value.kind) else { return };
+    let tables = items.iter().filter(|item| matches!(item.kind, diagnostic::Kind::Table(_)));
+    let help = "write only names here; rules belong into `[netgroups.NAME]` or `[networks.NAME]`, as `inbound = [\"allow …\"]`";
+    for mistake in std::mem::take(mistakes) {
+        let is_of_table = tables.clone().any(|table| table.place == mistake.place);
+        mistakes.push(if is_of_table { mistake.help(help) } else { mistake });
     }
 }
 

@@ -1,4 +1,4 @@
-//! `verify --tasks`: access to Marathon and the hosts through the run's sessions.
+//! `verify --tasks` and `--policy`: access to Marathon and the hosts through the run's sessions.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -7,10 +7,9 @@ use serde_json::Value;
 
 use super::marathon::{self, Marathon, MarathonError};
 use crate::commands::hosts::Prepared;
-use crate::commands::{Common, Exit, Failure};
-use cluster::apps::Catalogue;
+use crate::commands::{Exit, Failure};
 use cluster::apps::api::Call;
-use cluster::apps::tasks::{self, Access, AccessError, Setup};
+use cluster::apps::tasks::{Access, AccessError, Setup};
 use cluster::facts::{Answer, Question};
 use cluster::finding::Finding;
 use cluster::resolve::ClusterHost;
@@ -35,32 +34,29 @@ pub(in crate::commands) fn refuse_second_run(run: &Run<'_>) -> Result<(), Failur
     }
 }
 
-/// Launches the tasks, passes each stage's findings to `show`, and removes the tasks.
+/// Runs a test with tasks, and passes each stage's findings to `show`.
 pub(in crate::commands) fn run(
-    common: &Common,
+    test: fn(&Setup<'_>, &mut dyn Access),
     prepared: &Prepared,
     run: &mut Run<'_>,
     patience: Duration,
     show: &mut dyn FnMut(Vec<Finding>),
-) -> Result<(), Failure> {
-    let data = common.data()?;
-    let catalogue = Catalogue::load(&data).map_err(Failure::usage)?;
+) {
     let cluster = &prepared.cluster;
     let answering = run.hosts.iter().filter(|host| host.connection.is_ok());
     let hosts: Vec<&HostName> = answering.map(|host| &host.resolved.name).collect();
-    let setup = Setup { cluster, hosts, probe: catalogue.probe_command(), patience };
+    let setup = Setup { cluster, hosts, patience };
     let (on, port) = match Marathon::find(run) {
         Ok(marathon) => (marathon.name().clone(), marathon.port()),
         Err(failure) => {
             show(vec![Finding::proof("task-runs", None, false, failure.message())]);
-            return Ok(());
+            return;
         }
     };
     let cancel = &prepared.interrupts.cancel;
     let hosts = run.hosts.iter_mut().map(|host| (host.name().clone(), host)).collect();
     let mut access = OnHosts { hosts, on, port, cancel, begun: Instant::now(), show };
-    tasks::run(&setup, &mut access);
-    Ok(())
+    test(&setup, &mut access);
 }
 
 /// The hosts of the run, one of which provides access to the framework.

@@ -1,37 +1,39 @@
-//! `verify --tasks`: tests the network policy between tasks, and their DNS names.
+//! `verify --tasks` and `verify --policy`: tests with probe tasks on two agents.
 //!
-//! Tasks are launched in net-groups on two agents. Each one is asked which others it reaches, Mesos-DNS is
-//! asked for one of their names, and finally all are removed, also after a failure. `plan` defines the tasks
-//! and the expected results; `run` executes the test through the trait [`Access`], independent of how
-//! Marathon and the hosts are reached.
-//!
-//! Source of the expected policy: `calico_mesos.py` of calico-mesos 0.1.5. The profile of a group accepts connections
-//! from the group's members and allows all outgoing ones; the profile `public` allows everything; the profile of the
-//! host, which every task has, allows only connections with its own host.
+//! Both launch [`Probes`], have them make each [`Attempt`] to connect, compare the results with [`crate::policy`], and remove the probes,
+//! also after a failure. They reach Marathon and the hosts through the trait [`Access`].
 
+mod attempt;
+mod defaults;
+mod launch;
 mod names;
-mod plan;
-mod run;
+mod policy;
+mod selection;
+mod task;
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::api::{ApiError, Call};
 use crate::facts::{Answer, Question};
-use crate::finding::{Finding, NamedCheck};
+use crate::finding::{Finding, Level, NamedCheck};
+use crate::policy::Kind;
 use crate::resolve::Cluster;
 use model::HostName;
 
-pub use plan::{Task, plan};
-pub use run::run;
+pub use attempt::{Attempt, try_all};
+pub use defaults::{plan, run};
+pub use launch::Probes;
+pub use policy::verify_policy;
+pub use task::Task;
 
 /// The Marathon group that contains the tests' applications.
 pub const GROUP: &str = "/verify-tasks";
 
-/// The port of each task's probe. Every task has its own address.
+/// The port at which each probe takes requests. Every task has its own address.
 const PORT: u16 = 9000;
 
 /// Access to Marathon and the hosts.
@@ -80,18 +82,35 @@ pub struct Setup<'a> {
     pub cluster: &'a Cluster,
     /// The reachable hosts, in the order of the inventory.
     pub hosts: Vec<&'a HostName>,
-    /// The command that runs the probe.
-    pub probe: String,
     /// The time limit for the tasks to start.
     pub patience: Duration,
 }
 
+impl Setup<'_> {
+    /// The reachable agents that can put tasks into groups of this kind.
+    fn agents(&self, kind: Kind) -> impl Iterator<Item = &HostName> {
+        let plugin =
+            self.cluster.roles.iter().find_map(|role| Some(role.policy.as_ref()?.plugin(kind).role.as_str()));
+        let hosts = self.hosts.iter().filter_map(|name| self.cluster.host(name.as_str()));
+        hosts
+            .filter(move |host| host.has("mesos-agent") && plugin.is_some_and(|role| host.has(role)))
+            .map(|host| &host.name)
+    }
+}
+
 /// The addresses of the tasks by name, or why a task has none.
-type Running<'a> = BTreeMap<&'a str, Result<IpAddr, String>>;
+pub type Running<'a> = BTreeMap<&'a str, Result<Ipv4Addr, String>>;
+
+fn skip(name: &'static str, why: impl Into<String>) -> Finding {
+    Finding::new(name, None, Level::Skipped, why)
+}
 
 /// The checks.
 pub const CHECKS: &[NamedCheck] = &[
-    NamedCheck { name: "task-runs", about: "`--tasks`: every test task runs and has its own address" },
+    NamedCheck {
+        name: "task-runs",
+        about: "`--tasks`, `--policy`: every test task runs and has its own address",
+    },
     NamedCheck {
         name: "task-reach",
         about: "`--tasks`: the tasks reach exactly those that the policy allows",
@@ -101,5 +120,16 @@ pub const CHECKS: &[NamedCheck] = &[
         about: "`--tasks`: nothing; it is always skipped, and names addresses that Marathon cannot request",
     },
     NamedCheck { name: "dns-task", about: "`--tasks`: the DNS name of a task resolves to its address" },
-    NamedCheck { name: "tasks-removed", about: "`--tasks`: Marathon has removed all test tasks" },
+    NamedCheck {
+        name: "tasks-removed",
+        about: "`--tasks`, `--policy`: all test tasks are removed, with their image",
+    },
+    NamedCheck {
+        name: "policy-reach",
+        about: "`--policy`: probes in the declared groups reach exactly the ports that the rules allow",
+    },
+    NamedCheck {
+        name: "policy-rules",
+        about: "`--policy`: nothing; it counts the rules that were tried, and names the others",
+    },
 ];

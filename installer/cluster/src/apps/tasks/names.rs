@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::plan::Task;
+use super::task::Task;
 use super::{Access, GROUP, Running, Setup};
 use crate::apps::samples::domain;
 use crate::facts::{Answer, Question, dns};
@@ -35,7 +35,9 @@ pub(super) fn checks(
 ) -> Vec<Finding> {
     let servers: Vec<&ClusterHost> = setup.cluster.with_role("mesos-dns").collect();
     let Some(server) = servers.first() else { return Vec::new() };
-    let task = tasks.iter().find_map(|task| Some((task, *running.get(task.name)?.as_ref().ok()?)));
+    let task = tasks
+        .iter()
+        .find_map(|task| Some((task, IpAddr::V4(*running.get(task.name.as_str())?.as_ref().ok()?))));
     let Some((task, address)) = task else {
         return vec![Finding::proof(
             "dns-task",

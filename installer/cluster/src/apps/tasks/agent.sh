@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# What probes need on their agents, and its removal. Each function fails with its reason.
+
+# make_image NAME: an image without files, so that no registry is needed. Its containers mount the programs of the host.
+make_image() {
+    docker inspect --type=image "$1" >/dev/null 2>&1 || tar -cT /dev/null | docker import - "$1" >/dev/null
+}
+
+# remove_image NAME: with its containers, which Mesos would keep for hours.
+remove_image() {
+    docker inspect --type=image "$1" >/dev/null 2>&1 || return 0
+    docker ps -aq --filter "ancestor=$1" | xargs -r docker rm -f >/dev/null && docker rmi "$1" >/dev/null
+}
+
+has_network() { docker network inspect "$1" >/dev/null 2>&1; }
+
+# require_network NAME: without it, Marathon would try to start the probe until the time limit.
+require_network() {
+    has_network "$1" || { echo "Docker has no network $1: run apply first" && false; }
+}
+
+make_network() {
+    has_network "$1" || docker network create --driver calico --ipam-driver calico "$1" >/dev/null
+}
+
+remove_network() { ! has_network "$1" || docker network rm "$1" >/dev/null; }
+
+# calico_key PATH [CURL OPTION...]
+calico_key() {
+    curl --noproxy '*' -sS -m 5 "${@:2}" "http://$(sed -n 's/^ETCD_AUTHORITY=//p' /etc/sysconfig/calico)/v2/keys/calico/v1/$1?recursive=true"
+}
+
+# remove_netgroup NAME: calico-mesos creates its profile, and never removes one.
+remove_netgroup() { calico_key "policy/profile/ng_$1" -X DELETE >/dev/null; }
+
+# await_release ADDRESS...: Marathon forgets a task before Calico does, and until then its group counts as used. The end of the
+# wait is no failure, since another task may have the address by now.
+await_release() {
+    local end=$((SECONDS + 10))
+    while [ $SECONDS -lt $end ] && calico_key "host/$HOSTNAME/workload" | grep -qF -f <(printf '"%s/32\n' "$@"); do
+        sleep 0.5
+    done
+}

@@ -1,0 +1,146 @@
+//! Has probes connect to each other, and compares the results with the policy.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use super::task::Task;
+use super::{Access, PORT, Running};
+use crate::facts::{HttpRequest, Question, json};
+use crate::policy::{Decision, Declared, Packet, Party, Ports, Reason, Service, Verdict};
+use model::HostName;
+
+/// The number of rounds for an unexpected result, with a pause before each, because policy takes a moment to become effective.
+const ROUNDS: usize = 5;
+const PAUSE: Duration = Duration::from_secs(3);
+
+/// The number of connections that a probe tries at once.
+const AT_ONCE: usize = 400;
+
+/// The ports from which Linux connects in a new network namespace.
+const EPHEMERAL: Ports = Ports { first: 32768, last: 61000 };
+
+/// A connection from one running probe to another.
+#[derive(Debug)]
+pub struct Attempt<'a> {
+    /// The sender.
+    pub from: &'a Task,
+    /// The receiver.
+    pub to: &'a Task,
+    /// The protocol and the port.
+    pub service: Service,
+    /// What the policy says.
+    pub decision: Decision,
+    /// Whether the receiver has answered; `None` if the sender has not said.
+    pub reached: Option<bool>,
+    addresses: [Ipv4Addr; 2],
+    parties: [Party; 2],
+}
+
+impl<'a> Attempt<'a> {
+    /// A connection that is not tried yet; `None` unless both probes run and the policy has a verdict for it.
+    pub fn new(
+        declared: &Declared,
+        running: &Running<'_>,
+        (from, to): (&'a Task, &'a Task),
+        service: Service,
+    ) -> Option<Self> {
+        let end = |task: &Task| {
+            let address = *running.get(task.name.as_str())?.as_ref().ok()?;
+            Some((address, declared.site.task(&task.groups).on(task.agent.as_ref()?).at(address)))
+        };
+        let ((source, sender), (destination, receiver)) = (end(from)?, end(to)?);
+        let decision =
+            declared.policy.decide(&sender, &receiver, Packet { service, source_ports: EPHEMERAL });
+        let (addresses, parties) = ([source, destination], [sender, receiver]);
+        (decision.verdict() != Verdict::Depends).then_some(Self {
+            from,
+            to,
+            service,
+            decision,
+            reached: None,
+            addresses,
+            parties,
+        })
+    }
+
+    /// Whether the policy allows it.
+    pub fn must_reach(&self) -> bool {
+        self.decision.verdict() == Verdict::Allowed
+    }
+
+    /// Whether it was tried, with the result that the policy demands.
+    pub fn agrees(&self) -> bool {
+        self.reached == Some(self.must_reach())
+    }
+
+    /// The result and the rules that apply, in words.
+    pub fn outcome(&self, declared: &Declared) -> String {
+        let result = match (self.reached, self.must_reach()) {
+            (Some(true), true) => "reached, as expected",
+            (Some(false), false) => "blocked, as expected",
+            (Some(true), false) => "reached, but must be blocked",
+            (Some(false), true) => "not reached, but must be",
+            (None, _) => return format!("{} does not answer its own host", self.from.name),
+        };
+        let [from, to] = &self.parties;
+        let reasons: Vec<String> =
+            declared.reasons(from, to, &self.decision).iter().map(Reason::to_string).collect();
+        format!("{result}: {}", reasons.join("; "))
+    }
+
+    /// Its name in a request to the probe.
+    fn target(&self) -> Option<String> {
+        match self.service {
+            Service::Tcp(port) => Some(format!("{}:{port}", self.addresses[1])),
+            Service::Udp(port) => Some(format!("{}:{port}/udp", self.addresses[1])),
+            Service::Ping | Service::Other => None,
+        }
+    }
+}
+
+/// Tries all connections, and repeats that while a result is unexpected. Those that were rightly blocked are repeated too: their
+/// receivers may not have been ready.
+pub fn try_all(access: &mut dyn Access, attempts: &mut [Attempt<'_>]) {
+    for round in 0..ROUNDS {
+        if attempts.iter().all(Attempt::agrees) {
+            return;
+        }
+        let mut open: BTreeMap<&HostName, BySender<'_, '_>> = BTreeMap::new();
+        for attempt in attempts.iter_mut().filter(|attempt| !(attempt.agrees() && attempt.must_reach())) {
+            let Some(agent) = &attempt.from.agent else { continue };
+            open.entry(agent).or_default().entry(attempt.addresses[0]).or_default().push(attempt);
+        }
+        let mut pause = if round == 0 { Duration::ZERO } else { PAUSE };
+        for (agent, mut senders) in open {
+            while !senders.is_empty() && !access.is_cancelled() {
+                try_some(access, agent, &mut senders, std::mem::take(&mut pause));
+            }
+        }
+    }
+}
+
+/// Connections by the addresses of their senders.
+type BySender<'x, 'a> = BTreeMap<Ipv4Addr, Vec<&'x mut Attempt<'a>>>;
+
+/// Takes some connections of each probe on an agent, and tries them. Only its own host reaches a probe whatever the rules are.
+fn try_some(access: &mut dyn Access, agent: &HostName, senders: &mut BySender<'_, '_>, pause: Duration) {
+    let (mut taken, mut questions) = (Vec::new(), Vec::new());
+    for (address, open) in senders.iter_mut() {
+        let some = open.split_off(open.len().saturating_sub(AT_ONCE));
+        let targets: Vec<String> = some.iter().filter_map(|attempt| attempt.target()).collect();
+        questions.push(Question::Http(HttpRequest::get(
+            address,
+            PORT,
+            format!("/reach?{}", targets.join(",")),
+        )));
+        taken.push(some);
+    }
+    senders.retain(|_, open| !open.is_empty());
+    for (some, answer) in taken.into_iter().zip(access.ask(agent, &questions, pause)) {
+        let Some(answer) = answer.body().ok().and_then(|body| json(&body)) else { continue };
+        for attempt in some {
+            attempt.reached = attempt.target().and_then(|target| answer["reaches"][target].as_bool());
+        }
+    }
+}

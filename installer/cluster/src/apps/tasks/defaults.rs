@@ -1,0 +1,143 @@
+//! `verify --tasks`: tests addresses, Calico's default policy and DNS names, with probes in groups of their own.
+
+use std::collections::BTreeSet;
+
+use super::attempt::{Attempt, try_all};
+use super::launch::Probes;
+use super::task::{Task, pairs};
+use super::{Access, PORT, Running, Setup, names, skip};
+use crate::finding::{Edge, Finding};
+use crate::policy::Kind::{Netgroup, Network};
+use crate::policy::{Declared, Group, Kind, Profile, Service, Verdict};
+
+/// Name, agent number and groups. The tasks include every kind of pair: on the same and on different agents; in a common group, in
+/// different groups, in several, in `public`, in none; in the same and in different containerizers.
+const TASKS: [(&str, usize, Kind, &[&str]); 12] = [
+    ("one-a", 0, Netgroup, &["verify-one"]),
+    ("one-b", 1, Netgroup, &["verify-one"]),
+    ("one-c", 0, Netgroup, &["verify-one"]),
+    ("two-a", 0, Netgroup, &["verify-two"]),
+    ("two-b", 1, Netgroup, &["verify-two"]),
+    ("both", 1, Netgroup, &["verify-one", "verify-two"]),
+    ("public", 0, Netgroup, &["public"]),
+    ("alone", 1, Netgroup, &[]),
+    ("red-a", 0, Network, &["verify-red"]),
+    ("red-b", 1, Network, &["verify-red"]),
+    ("red-c", 0, Network, &["verify-red"]),
+    ("blue", 0, Network, &["verify-blue"]),
+];
+
+const SERVICE: Service = Service::Tcp(PORT);
+
+/// The tasks of the cluster's containerizers, on the first two agents of each.
+pub fn plan(setup: &Setup<'_>) -> Vec<Task> {
+    let kinds = &setup.cluster.policy.kinds;
+    // A cluster without agents has no containerizer, and is told what is skipped.
+    let possible = TASKS.into_iter().filter(|(_, _, kind, _)| kinds.is_empty() || kinds.contains(kind));
+    let tasks = possible.map(|(name, number, kind, groups)| Task {
+        name: name.to_owned(),
+        groups: groups.iter().filter_map(|name| Group::new(kind, name).ok()).collect(),
+        agent: setup.agents(kind).nth(number).cloned(),
+    });
+    tasks.collect()
+}
+
+/// Launches the tasks, reports the checks to `access`, and removes the tasks in any case.
+pub fn run(setup: &Setup<'_>, access: &mut dyn Access) {
+    let (tasks, mut declared) = (plan(setup), Declared::clone(&setup.cluster.policy));
+    let is_temporary = |group: &&Group| !group.is_public() && !declared.policy.profiles.contains_key(group);
+    let temporary: BTreeSet<Group> =
+        tasks.iter().flat_map(|task| &task.groups).filter(is_temporary).cloned().collect();
+    declared.policy.profiles.extend(temporary.iter().map(|group| (group.clone(), Profile::initial(group))));
+    let probes = Probes { tasks, ports: [PORT].into(), temporary };
+    let test = Test { setup, declared, tasks: &probes.tasks };
+    match probes.obstacle(access) {
+        Some(why) => access.report(test.skipped(&why)),
+        None => probes.run(setup, access, |access, running| test.run(access, running)),
+    }
+}
+
+struct Test<'a> {
+    setup: &'a Setup<'a>,
+    /// The inventory's policy, which may have rules for `public`, with the temporary groups.
+    declared: Declared,
+    tasks: &'a [Task],
+}
+
+impl Test<'_> {
+    fn run(&self, access: &mut dyn Access, running: &Running<'_>) {
+        access.report(self.tasks.iter().map(|task| task.runs(running)).collect());
+        let mut attempts: Vec<Attempt<'_>> = pairs(self.tasks)
+            .filter_map(|pair| Attempt::new(&self.declared, running, pair, SERVICE))
+            .collect();
+        try_all(access, &mut attempts);
+        let reached = pairs(self.tasks).map(|(from, to)| {
+            match attempts.iter().find(|attempt| (attempt.from, attempt.to) == (from, to)) {
+                Some(attempt) => {
+                    let edge = Edge {
+                        must_reach: attempt.must_reach(),
+                        reaches: attempt.reached,
+                        ..self.edge(from, to)
+                    };
+                    reach(from, to, attempt.agrees(), &attempt.outcome(&self.declared)).of_edge(edge)
+                }
+                None => not_tried(from, to, running).of_edge(self.edge(from, to)),
+            }
+        });
+        access.report(reached.chain(one_address_only()).collect());
+        let named = names::checks(self.setup, access, self.tasks, running);
+        access.report(named);
+    }
+
+    /// A connection that is not tried.
+    fn edge(&self, from: &Task, to: &Task) -> Edge {
+        let Declared { policy, site, .. } = &self.declared;
+        let verdict =
+            policy.decide(&site.task(&from.groups), &site.task(&to.groups), SERVICE.into()).verdict();
+        Edge {
+            from: from.name.clone(),
+            to: to.name.clone(),
+            must_reach: verdict == Verdict::Allowed,
+            reaches: None,
+        }
+    }
+
+    /// All checks as skipped.
+    fn skipped(&self, why: &str) -> Vec<Finding> {
+        let runs = self.tasks.iter().map(|task| skip("task-runs", why).of_task(&task.name));
+        let reached =
+            pairs(self.tasks).map(|(from, to)| skip("task-reach", why).of_edge(self.edge(from, to)));
+        let named = names::has_dns(self.setup).then(|| skip("dns-task", why));
+        runs.chain(reached).chain(one_address_only()).chain(named).collect()
+    }
+}
+
+fn reach(from: &Task, to: &Task, holds: bool, seen: &str) -> Finding {
+    Finding::proof(
+        "task-reach",
+        from.agent.as_ref(),
+        holds,
+        format!("{} → {} {}: {seen}", from.name, to.name, from.to_place(to)),
+    )
+}
+
+fn not_tried(from: &Task, to: &Task, running: &Running<'_>) -> Finding {
+    if let Some(unplaced) = [from, to].into_iter().find(|task| task.agent.is_none()) {
+        return skip("task-reach", unplaced.runs(running).seen);
+    }
+    match [from, to].into_iter().find(|task| task.runs(running).fails()) {
+        Some(task) => reach(from, to, false, &format!("not asked: {} does not run", task.name)),
+        None => skip("task-reach", "the policy depends on the source port"),
+    }
+}
+
+/// The checks that Marathon's app definitions do not support.
+fn one_address_only() -> [Finding; 2] {
+    [("several addresses", "one address for each task"), ("static address", "an address that is free")].map(
+        |(what, gets)| {
+            let why =
+                format!("{what}: an application's `ipAddress` can name none; Marathon asks Mesos for {gets}");
+            skip("task-addresses", why).of_task(what)
+        },
+    )
+}

@@ -1,0 +1,230 @@
+//! Launches probes, and removes them with all that they needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::super::api::{AppState, Call, Info};
+use super::super::version::is_from;
+use super::task::{IMAGE, Task};
+use super::{Access, GROUP, Running, Setup};
+use crate::facts::{Answer, Question};
+use crate::finding::Finding;
+use crate::policy::Group;
+use model::HostName;
+
+const FUNCTIONS: &str = include_str!("agent.sh");
+
+/// What an agent prints when all its commands have succeeded.
+const DONE: &str = "completed";
+
+/// The pause on the host between two requests.
+const PAUSE: Duration = Duration::from_secs(2);
+/// The time limit for removing the tasks.
+const REMOVAL: Duration = Duration::from_secs(90);
+/// The number of attempts to clean up an agent. A container may still be stopping.
+const CLEANUPS: usize = 5;
+
+/// Probes that run at the same time.
+#[derive(Debug, Clone)]
+pub struct Probes {
+    /// The tasks.
+    pub tasks: Vec<Task>,
+    /// The TCP and UDP ports on which each answers.
+    pub ports: BTreeSet<u16>,
+    /// The groups that exist only while they run.
+    pub temporary: BTreeSet<Group>,
+}
+
+impl Probes {
+    /// Why the probes cannot run in this cluster. A Marathon that does not answer is left to the launch, which fails.
+    pub(super) fn obstacle(&self, access: &mut dyn Access) -> Option<String> {
+        if self.tasks.iter().all(|task| task.agent.is_none()) {
+            return Some("no agent is among the hosts that were asked".to_owned());
+        }
+        let info = Info::read(&access.marathon(&Call::info(), Duration::ZERO).ok()?);
+        let needs_netgroups = self.tasks.iter().any(|task| task.network().is_none());
+        (needs_netgroups && is_from(&info.kind?, "1.5"))
+            .then(|| format!("Marathon {} no longer has net-groups", info.version))
+    }
+
+    /// Launches the probes, calls `test` with their addresses, and removes them in any case.
+    pub fn run(
+        &self,
+        setup: &Setup<'_>,
+        access: &mut dyn Access,
+        test: impl FnOnce(&mut dyn Access, &Running<'_>),
+    ) {
+        // Tasks left by an interrupted run would conflict with the new ones.
+        let launched = clear(access).and_then(|()| self.launch(setup, access));
+        match &launched {
+            Ok(running) => test(access, running),
+            Err(why) => access.report(vec![Finding::proof("task-runs", None, false, why)]),
+        }
+        let removed = clear(access).and_then(|()| self.clean_up(access, &launched.unwrap_or_default()));
+        access.report(vec![match removed {
+            Ok(()) => Finding::proof("tasks-removed", None, true, format!("Marathon has removed {GROUP}")),
+            Err(why) => Finding::proof("tasks-removed", None, false, why),
+        }]);
+    }
+
+    fn by_agent(&self) -> BTreeMap<&HostName, Vec<&Task>> {
+        let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (agent, task) in self.tasks.iter().filter_map(|task| Some((task.agent.as_ref()?, task))) {
+            found.entry(agent).or_default().push(task);
+        }
+        found
+    }
+
+    fn launch(&self, setup: &Setup<'_>, access: &mut dyn Access) -> Result<Running<'_>, String> {
+        let mut running = self.prepare(access);
+        let can_start = |task: &&Task| task.agent.is_some() && !running.contains_key(task.name.as_str());
+        let tasks: Vec<&Task> = self.tasks.iter().filter(can_start).collect();
+        let apps: Vec<Value> = tasks.iter().filter_map(|task| task.app(&self.ports)).collect();
+        access.marathon(&Call::put_group(GROUP, &apps), Duration::ZERO).map_err(|error| error.to_string())?;
+        // Without the network module a task shares the address of its host, to which no probe may send.
+        let own = |address: Ipv4Addr| match setup
+            .cluster
+            .hosts
+            .iter()
+            .any(|host| host.address == address || host.interface() == address)
+        {
+            true => Err(format!("it has its host's address {address}")),
+            false => Ok(address),
+        };
+        running.extend(
+            wait(setup, access, &tasks).into_iter().map(|(name, address)| (name, address.and_then(own))),
+        );
+        Ok(running)
+    }
+
+    /// Gives Docker the image and the networks. Returns the tasks that cannot start, with the reasons.
+    fn prepare(&self, access: &mut dyn Access) -> Running<'_> {
+        let of_network = |network: &Group| match self.temporary.contains(network) {
+            true => format!("make_network {}", network.name()),
+            false => format!("require_network {}", network.name()),
+        };
+        let mut unable = Running::new();
+        for (agent, mut tasks) in self.by_agent() {
+            tasks.retain(|task| task.network().is_some());
+            let image = tasks.first().map(|_| format!("make_image {IMAGE}"));
+            let commands: Vec<String> = image
+                .into_iter()
+                .chain(tasks.iter().filter_map(|task| task.network()).map(of_network))
+                .collect();
+            if let Err(why) = execute(access, agent, &commands, Duration::ZERO) {
+                unable.extend(tasks.iter().map(|task| (task.name.as_str(), Err(why.clone()))));
+            }
+        }
+        unable
+    }
+
+    /// Removes the containers and the image from all agents, and then the temporary groups.
+    fn clean_up(&self, access: &mut dyn Access, running: &Running<'_>) -> Result<(), String> {
+        let mut work = Vec::new();
+        for (agent, tasks) in self.by_agent() {
+            let addresses = tasks.iter().filter_map(|task| running.get(task.name.as_str())?.as_ref().ok());
+            let addresses: Vec<String> = addresses.map(Ipv4Addr::to_string).collect();
+            let image = tasks.iter().find_map(|task| task.network()).map(|_| format!("remove_image {IMAGE}"));
+            work.push((
+                agent,
+                [format!("await_release {}", addresses.join(" "))].into_iter().chain(image).collect(),
+            ));
+        }
+        for group in &self.temporary {
+            let agent = self
+                .tasks
+                .iter()
+                .filter(|task| task.groups.contains(group))
+                .find_map(|task| task.agent.as_ref());
+            work.extend(
+                agent.map(|agent| (agent, vec![format!("remove_{} {}", group.kind(), group.name())])),
+            );
+        }
+        let failures = work.iter().filter_map(|(agent, commands)| {
+            let first = execute(access, agent, commands, Duration::ZERO);
+            (1..CLEANUPS)
+                .fold(first, |result, _| result.or_else(|_| execute(access, agent, commands, PAUSE)))
+                .err()
+        });
+        let failures: Vec<String> = failures.collect();
+        if failures.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("{}\nThe next such test removes what is left.", failures.join("\n")))
+        }
+    }
+}
+
+/// Calls functions of `agent.sh` until one fails. The names of groups need no quotes.
+fn execute(
+    access: &mut dyn Access,
+    agent: &HostName,
+    commands: &[String],
+    pause: Duration,
+) -> Result<(), String> {
+    if commands.is_empty() {
+        return Ok(());
+    }
+    let script = format!("exec 2>&1\n{FUNCTIONS}\n{} && echo {DONE}", commands.join(" && "));
+    let answer = access.ask(agent, &[Question::Script(script)], pause).pop().unwrap_or(Answer::Nothing);
+    let said = answer.text().unwrap_or_else(|| answer.absence_of_script());
+    if said.lines().last() == Some(DONE) { Ok(()) } else { Err(format!("on {agent}: {}", said.trim())) }
+}
+
+/// Waits until all tasks are running and have addresses.
+fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> Running<'a> {
+    let until = access.elapsed() + setup.patience;
+    let mut running = Running::new();
+    for task in tasks {
+        let mut found = address(access, task, Duration::ZERO);
+        while found.is_err() && !access.is_cancelled() && access.elapsed() < until {
+            found = address(access, task, PAUSE);
+        }
+        running.insert(&task.name, found);
+    }
+    running
+}
+
+/// The address of a task that is running.
+fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4Addr, String> {
+    let answer = access.marathon(&Call::app(&task.id()), pause).map_err(|error| error.to_string())?;
+    let app = AppState::read(&answer["app"]);
+    // Not `is_done`: all apps share one deployment, which a single one can hold up.
+    if app.running == 0 {
+        return Err(app.sentence());
+    }
+    let ipv4 = |address: &IpAddr| match address {
+        IpAddr::V4(address) => Some(*address),
+        IpAddr::V6(_) => None,
+    };
+    let found = app.tasks.iter().flat_map(|task| &task.addresses).find_map(ipv4);
+    found.ok_or_else(|| "it is running, but Marathon does not report its address".to_owned())
+}
+
+/// Removes the group with all its apps, and waits until Marathon has completed it.
+fn clear(access: &mut dyn Access) -> Result<(), String> {
+    let left = |why: String| {
+        format!(
+            "{why}\nRemove {GROUP} and all in it: `curl -X DELETE 'http://MARATHON:8080/v2/groups{GROUP}?force=true'`"
+        )
+    };
+    match access.marathon(&Call::remove_group(GROUP), Duration::ZERO) {
+        Ok(_) => {}
+        Err(error) if error.is_unknown() => return Ok(()),
+        Err(error) => return Err(left(error.to_string())),
+    }
+    let until = access.elapsed() + REMOVAL;
+    loop {
+        match access.marathon(&Call::group(GROUP), PAUSE) {
+            Err(error) if error.is_unknown() => return Ok(()),
+            Err(error) => return Err(left(error.to_string())),
+            Ok(_) if access.elapsed() >= until => {
+                return Err(left(format!("Marathon still has it after {} s", REMOVAL.as_secs())));
+            }
+            Ok(_) => {}
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! `verify --policy`: tests the policy of the inventory, with probes in its groups.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::attempt::{Attempt, try_all};
+use super::launch::Probes;
+use super::selection::{TriedPorts, batches};
+use super::task::{Task, pairs};
+use super::{Access, Running, Setup, skip};
+use crate::finding::{Edge, Finding};
+use crate::policy::{Decision, Declared, Direction, Group, Rule, Service, Verdict};
+use model::diagnostic::{commas, few, quantity};
+
+const REACH: &str = "policy-reach";
+const RULES: &str = "policy-rules";
+
+/// The most characters of a group's name in that of its probes, which is also a part of folder names.
+const LONGEST_NAME: usize = 24;
+
+/// Launches probes in the declared groups, reports the checks to `access`, and removes the probes in any case.
+pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
+    let declared = &*setup.cluster.policy;
+    if declared.policy.profiles.is_empty() {
+        return access.report(vec![skip(REACH, "the inventory declares no netgroups and no networks")]);
+    }
+    let mut test = Test { declared, tried: BTreeSet::new() };
+    for batch in batches(&declared.policy) {
+        if access.is_cancelled() {
+            return;
+        }
+        let ports = TriedPorts::new(&declared.policy, &batch);
+        let probes =
+            Probes { tasks: tasks(setup, &batch), ports: ports.all.clone(), temporary: BTreeSet::new() };
+        match probes.obstacle(access) {
+            Some(why) => access.report(vec![skip(REACH, why)]),
+            None => probes
+                .run(setup, access, |access, running| test.batch(access, &probes.tasks, running, &ports)),
+        }
+    }
+    access.report(test.rules());
+}
+
+/// Two probes in each group: on two agents, or both on the only one.
+fn tasks(setup: &Setup<'_>, batch: &BTreeSet<&Group>) -> Vec<Task> {
+    let mut tasks = Vec::new();
+    for group in batch {
+        let name: String = group
+            .name()
+            .to_lowercase()
+            .chars()
+            .filter(char::is_ascii_alphanumeric)
+            .take(LONGEST_NAME)
+            .collect();
+        let agents = || setup.agents(group.kind());
+        for agent in [agents().next(), agents().take(2).last()] {
+            // The number tells apart the names that differ only in what Marathon does not allow.
+            let name = format!("{}-{name}-{}", group.kind(), tasks.len() + 1);
+            tasks.push(Task { name, groups: vec![Group::clone(group)], agent: agent.cloned() });
+        }
+    }
+    tasks
+}
+
+struct Test<'a> {
+    declared: &'a Declared,
+    /// The rules on which a tried connection has depended, by their offsets in the inventory.
+    tried: BTreeSet<usize>,
+}
+
+impl Test<'_> {
+    fn batch(&mut self, access: &mut dyn Access, tasks: &[Task], running: &Running<'_>, ports: &TriedPorts) {
+        let declared = self.declared;
+        access.report(tasks.iter().map(|task| task.runs(running)).collect());
+        let mut attempts = Vec::new();
+        for (from, to) in pairs(tasks) {
+            let ports = ports
+                .between(&declared.policy.profile(&from.groups[0]), &declared.policy.profile(&to.groups[0]));
+            let services = ports.into_iter().flat_map(|port| [Service::Tcp(port), Service::Udp(port)]);
+            attempts
+                .extend(services.filter_map(|service| Attempt::new(declared, running, (from, to), service)));
+        }
+        try_all(access, &mut attempts);
+        if access.is_cancelled() {
+            return;
+        }
+        let mut by_groups: BTreeMap<[&Group; 2], Vec<&Attempt<'_>>> = BTreeMap::new();
+        for attempt in &attempts {
+            by_groups.entry([&attempt.from.groups[0], &attempt.to.groups[0]]).or_default().push(attempt);
+            if attempt.reached.is_some() {
+                self.note_rules(&attempt.decision);
+            }
+        }
+        let of_pairs = by_groups.iter().map(|(groups, attempts)| self.pair(*groups, attempts));
+        access.report(overview(&attempts, ports).into_iter().chain(of_pairs).collect());
+    }
+
+    /// The rule of one end shows in the result only if the other end lets the connection pass.
+    fn note_rules(&mut self, Decision { outbound, inbound }: &Decision) {
+        for (direction, own, other) in
+            [(Direction::Outbound, outbound, inbound), (Direction::Inbound, inbound, outbound)]
+        {
+            let rule =
+                self.declared.written(direction, &own.cause).filter(|_| other.verdict == Verdict::Allowed);
+            self.tried.extend(rule.map(|rule| rule.place.span().start));
+        }
+    }
+
+    /// The finding for all connections from one group to another.
+    fn pair(&self, groups: [&Group; 2], attempts: &[&Attempt<'_>]) -> Finding {
+        let [from, to] = groups.map(|group| group.label(self.declared.policy.profiles.keys()));
+        let mut wrong: BTreeMap<String, (BTreeSet<Service>, BTreeSet<&str>)> = BTreeMap::new();
+        for attempt in attempts.iter().filter(|attempt| !attempt.agrees()) {
+            let (services, places) = wrong.entry(attempt.outcome(self.declared)).or_default();
+            services.insert(attempt.service);
+            places.insert(attempt.from.to_place(attempt.to));
+        }
+        let allowed: BTreeSet<Service> =
+            attempts.iter().filter(|attempt| attempt.must_reach()).map(|attempt| attempt.service).collect();
+        let finding = if wrong.is_empty() {
+            let reached = if allowed.is_empty() { "nothing".to_owned() } else { commas(&allowed) };
+            Finding::proof(REACH, None, true, format!("{from} → {to}: reached {reached}, as expected"))
+        } else {
+            let lines = wrong.iter().map(|(outcome, (services, places))| {
+                let only = if places.len() == 1 { format!(" {}", commas(places)) } else { String::new() };
+                format!("{from} → {to} {}{only}: {outcome}", few(services))
+            });
+            Finding::proof(REACH, None, false, lines.collect::<Vec<_>>().join("\n"))
+        };
+        let reaches = attempts.iter().filter_map(|attempt| attempt.reached).max();
+        finding.of_edge(Edge { from, to, must_reach: !allowed.is_empty(), reaches })
+    }
+
+    /// The number of tried rules, and each of the others with the reason.
+    fn rules(&self) -> Vec<Finding> {
+        let mut untried = BTreeMap::new();
+        for ((group, direction), list) in &self.declared.lists {
+            for (text, rules) in
+                list.rules.iter().filter(|(text, _)| !self.tried.contains(&text.place.span().start))
+            {
+                let (file, line, why) =
+                    (text.place.source().name(), text.place.line(), why_untried(rules.first()));
+                let seen =
+                    format!("{direction} rule of {group}: `{text}` ({file}:{line}) was not tried: {why}");
+                untried.insert(text.place.span().start, skip(RULES, seen).of_task(&text.place.to_string()));
+            }
+        }
+        let seen = format!(
+            "the probes have tried {} of {}",
+            self.tried.len(),
+            quantity(self.tried.len() + untried.len(), "rule")
+        );
+        [Finding::proof(RULES, None, true, seen)].into_iter().chain(untried.into_values()).collect()
+    }
+}
+
+/// What the connections of a batch have covered.
+fn overview(attempts: &[Attempt<'_>], ports: &TriedPorts) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    if !attempts.is_empty() && attempts.iter().all(Attempt::agrees) {
+        let seen = format!(
+            "{} agree with the policy, on the TCP and UDP ports {}",
+            quantity(attempts.len(), "connection"),
+            commas(&ports.all)
+        );
+        findings.push(Finding::proof(REACH, None, true, seen));
+    }
+    if attempts.iter().all(|attempt| attempt.from.agent == attempt.to.agent) {
+        findings.push(skip(REACH, "connections between agents need probes on two of them"));
+    }
+    findings
+}
+
+fn why_untried(rule: Option<&Rule>) -> &'static str {
+    match rule {
+        None => "its selector has no host",
+        Some(rule) if rule.sides().iter().any(|side| side.cidr.is_some()) => {
+            "probes talk only to probes, not to other addresses"
+        }
+        Some(rule) if rule.protocol.is_some_and(|protocol| !protocol.has_ports()) => {
+            "probes use only TCP and UDP"
+        }
+        Some(rule) if !rule.from.ports.is_empty() => "probes do not choose their source ports",
+        Some(_) => "no connection between the probes depends on it",
+    }
+}

@@ -1,0 +1,73 @@
+//! Selects what `verify --policy` tries: the groups whose probes run together, and the ports.
+
+use std::collections::BTreeSet;
+
+use crate::policy::{Group, Policy, Ports, Profile, Rule};
+
+/// The most groups whose probes run at the same time, one on each of two agents.
+const GROUPS_AT_ONCE: usize = 12;
+
+/// The most ports that are tried between all pairs. With more, each pair tries only those of its own rules.
+const COMMON_PORTS: usize = 24;
+
+/// Where the search for a port that no rule names begins. It is below the ephemeral ports, of which the executor has one.
+const UNNAMED: u16 = 29999;
+
+/// The sets of groups that are tested one after another. Each group meets every other one that its rules name, also by a tag.
+pub(super) fn batches(policy: &Policy) -> Vec<BTreeSet<&Group>> {
+    let mut batches: Vec<BTreeSet<&Group>> = Vec::new();
+    for (group, profile) in &policy.profiles {
+        let tags = profile.all_rules().flat_map(Rule::tags);
+        let bearers = tags.filter_map(|tag| {
+            tag.group().or_else(|| {
+                policy.profiles.iter().find(|(_, other)| other.tags.contains(tag)).map(|(other, _)| other)
+            })
+        });
+        for peer in bearers.chain([group]) {
+            let pair = BTreeSet::from([group, peer]);
+            let missing = |batch: &BTreeSet<&Group>| pair.difference(batch).count();
+            let with_room = batches.iter_mut().filter(|batch| batch.len() + missing(batch) <= GROUPS_AT_ONCE);
+            match with_room.min_by_key(|batch| missing(batch)) {
+                Some(batch) => batch.extend(pair),
+                None => batches.push(pair),
+            }
+        }
+    }
+    batches
+}
+
+/// The ports for one batch.
+pub(super) struct TriedPorts {
+    /// Those that its rules name, with both ends of each range, and the unnamed one.
+    pub(super) all: BTreeSet<u16>,
+    /// A port that no rule names, outside of all ranges if possible.
+    unnamed: Option<u16>,
+}
+
+impl TriedPorts {
+    pub(super) fn new(policy: &Policy, batch: &BTreeSet<&Group>) -> Self {
+        let rules =
+            || batch.iter().filter_map(|group| policy.profiles.get(group)).flat_map(Profile::all_rules);
+        let mut all: BTreeSet<u16> = named(rules()).collect();
+        let free =
+            || (1..=UNNAMED).rev().chain((UNNAMED..=u16::MAX).rev()).filter(|port| !all.contains(port));
+        let is_in_range =
+            |port: u16| rules().flat_map(|rule| &rule.to.ports).any(|range| range.overlaps(Ports::one(port)));
+        let unnamed = free().find(|port| !is_in_range(*port)).or_else(|| free().next());
+        all.extend(unnamed);
+        Self { all, unnamed }
+    }
+
+    /// The ports from a task with one profile to a task with another.
+    pub(super) fn between(&self, from: &Profile, to: &Profile) -> BTreeSet<u16> {
+        match self.all.len() <= COMMON_PORTS {
+            true => self.all.clone(),
+            false => named(from.outbound.iter().chain(&to.inbound)).chain(self.unnamed).collect(),
+        }
+    }
+}
+
+fn named<'a>(rules: impl Iterator<Item = &'a Rule>) -> impl Iterator<Item = u16> {
+    let ends = rules.flat_map(|rule| &rule.to.ports).flat_map(|range| [range.first, range.last]);
+    ends.map(|port| port.max(Ports::ALL.first))
+}
