@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::desired::SystemSetting;
-use crate::policy::Group;
+use crate::policy::Applied;
 use model::{
     Digest, Format, HostName, HostPath, KeyFingerprint, LaterFormat, Nevra, PackageName, RoleName, RunName,
     SettingName, UnitName, Version,
@@ -96,8 +96,8 @@ pub struct Receipt {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub settings: BTreeMap<SettingName, String>,
     /// The declared groups of the network policy, on the host that applies it. Only these are ever removed.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub policy: BTreeSet<Group>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub policy_groups: Applied,
     /// The files that contain a block of the tool.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocks: Vec<HostPath>,
@@ -137,7 +137,7 @@ impl Receipt {
             found_units: BTreeSet::new(),
             data: BTreeMap::new(),
             settings: BTreeMap::new(),
-            policy: BTreeSet::new(),
+            policy_groups: Applied::new(),
             blocks: Vec::new(),
             system: Vec::new(),
             keys: BTreeSet::new(),
@@ -175,7 +175,7 @@ impl Receipt {
         for (name, value) in &other.settings {
             self.settings.entry(name.clone()).or_insert_with(|| value.clone());
         }
-        self.policy.extend(other.policy.iter().cloned());
+        self.policy_groups.extend(other.policy_groups.clone());
         self.blocks = union(self.blocks, &other.blocks);
         self.system = union(self.system, &other.system);
         self.keys.extend(other.keys.iter().cloned());

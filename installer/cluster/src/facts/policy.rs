@@ -1,16 +1,14 @@
 //! The stored network policy. What to read depends on the receipt, so it is a question of its own, after the other facts.
 
-use std::collections::BTreeSet;
-
 use super::{Answer, Facts, Question};
 use crate::desired::DesiredHost;
-use crate::policy::{Group, Stored};
+use crate::policy::{Applied, Stored};
 
 impl Facts {
     /// The groups that earlier runs have declared.
-    pub fn earlier_groups(&self) -> &BTreeSet<Group> {
-        static NONE: BTreeSet<Group> = BTreeSet::new();
-        self.receipt.as_ref().map_or(&NONE, |receipt| &receipt.policy)
+    pub fn earlier_groups(&self) -> &Applied {
+        static NONE: Applied = Applied::new();
+        self.receipt.as_ref().map_or(&NONE, |receipt| &receipt.policy_groups)
     }
 
     /// The question for the stored policy, if the plan of this host needs it.

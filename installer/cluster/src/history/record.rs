@@ -164,7 +164,7 @@ impl Record {
             settings: settings.map(|setting| (setting.name.clone(), setting.wanted.clone())).collect(),
             policy: match &desired.policy {
                 Some(desired) => Some(desired.policy.clone()),
-                None => cluster.policy.policy.profiles.is_empty().then(Policy::default),
+                None => cluster.policy.policy.is_empty().then(Policy::default),
             },
             mirrored: packages.iter().flat_map(|set| set.digests(&desired.mirrored)).collect(),
             members: Some(members(cluster)),
@@ -322,7 +322,8 @@ impl Record {
         let ours = self.packages.iter().map(|built| package(&built.nevra.name, false));
         // If another host applied the policy at that time, it is unknown here and stays as it is.
         let policy = inventory.policy.as_deref().zip(self.policy);
-        let policy = policy.map(|(now, policy)| Arc::new(DesiredPolicy { policy, ..now.clone() }));
+        let policy =
+            policy.map(|(now, policy)| Arc::new(DesiredPolicy { policy, is_rollback: true, ..now.clone() }));
         let desired = DesiredHost {
             packages: ours.chain(self.provided.iter().map(|name| package(name, true))).collect(),
             files,

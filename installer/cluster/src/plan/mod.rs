@@ -173,8 +173,9 @@ pub fn receipt(
     receipt.blocks = desired.blocks.keys().cloned().collect();
     receipt.system = system::owned(desired, facts);
     receipt.keys = keys::owned(desired, facts);
-    receipt.policy =
-        desired.policy.iter().flat_map(|desired| desired.policy.profiles.keys()).cloned().collect();
+    if let Some(policy) = &desired.policy {
+        receipt.policy_groups = policy.applied(facts.earlier_groups(), facts.stored_policy().ok());
+    }
     receipt.roles = desired.roles.clone();
     receipt.files = desired.files.iter().map(|(path, file)| (path.clone(), file.digest())).collect();
     // Members that left an ensemble stay known, since the others may not have forgotten them yet.

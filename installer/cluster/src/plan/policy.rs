@@ -11,16 +11,17 @@ const SHOWN: usize = 200;
 /// The step that brings the stored policy to the desired one, if they differ.
 pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
     let desired = desired.policy.as_ref()?;
-    let (whole, nothing) = (desired.change(facts.earlier_groups()), Stored::default());
-    let (change, stored, reason) = match facts.stored_policy() {
-        Ok(stored) => (whole.without(stored), stored, "the cluster has another policy".to_owned()),
-        Err(cause) => {
-            (whole, &nothing, format!("the policy cannot be read yet, and is taken as empty: {cause}"))
-        }
-    };
+    let change = desired.change(facts.earlier_groups(), facts.stored_policy().ok());
     if change.is_empty() {
         return None;
     }
+    let nothing = Stored::default();
+    let (stored, reason) = match facts.stored_policy() {
+        Ok(stored) => (stored, "the cluster has another policy".to_owned()),
+        Err(cause) => {
+            (&nothing, format!("the policy cannot be read yet, so all of it is shown as new: {cause}"))
+        }
+    };
     let effects = change.effects(&stored.policy, &desired.site);
     let action = SetPolicy {
         written: change.written.iter().map(|(group, _)| group.clone()).collect(),

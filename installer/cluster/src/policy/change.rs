@@ -1,6 +1,5 @@
 //! The difference between the stored and the desired policy: what to write, and which connections open and close.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use schemars::JsonSchema;
@@ -11,26 +10,10 @@ use super::decide::{End, Packet, Path, Verdict};
 use super::group::{Group, Kind, Tag};
 use super::party::{Party, Site};
 use super::profile::{Direction, Policy, Profile};
-use super::program::Program;
 use super::rule::{Action, Rule};
 use super::stored::Stored;
 use super::traffic::Traffic;
 use model::diagnostic::few;
-
-/// The policy that a host applies for the whole cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DesiredPolicy {
-    /// The profiles of the declared groups.
-    pub policy: Policy,
-    /// The addresses of the cluster.
-    pub site: Site,
-    /// Whether the host can manage networks.
-    pub has_networks: bool,
-    /// The tags of the profiles that the inventory creates without a table.
-    pub other_profiles: BTreeSet<Tag>,
-    /// The program that reads and writes.
-    pub program: Program,
-}
 
 /// A change of the stored policy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -72,35 +55,6 @@ pub struct Obstacle {
     pub remedy: String,
 }
 
-impl DesiredPolicy {
-    /// The groups that `earlier` runs have declared, and this one does not.
-    fn dropped<'a>(&self, earlier: &'a BTreeSet<Group>) -> impl Iterator<Item = &'a Group> {
-        let manageable = earlier.iter().filter(|group| self.has_networks || group.kind() == Kind::Netgroup);
-        manageable.filter(|group| !self.policy.profiles.contains_key(group))
-    }
-
-    /// The script that reads what a plan must know; `None` if no group is declared or dropped.
-    pub fn question(&self, earlier: &BTreeSet<Group>) -> Option<String> {
-        let kinds: BTreeSet<Kind> =
-            self.policy.profiles.keys().chain(self.dropped(earlier)).map(Group::kind).collect();
-        let has_dropped = self.dropped(earlier).next().is_some();
-        (!kinds.is_empty()).then(|| self.program.read(kinds.contains(&Kind::Network), has_dropped))
-    }
-
-    /// The change that leads to this policy from any other.
-    pub fn change(&self, earlier: &BTreeSet<Group>) -> Change {
-        let mut change =
-            Change { written: self.policy.profiles.clone().into_iter().collect(), removed: Vec::new() };
-        for group in self.dropped(earlier) {
-            match self.other_profiles.contains(&Tag::Group(group.clone())) {
-                true => change.written.push((group.clone(), Profile::initial(group))),
-                false => change.removed.push(group.clone()),
-            }
-        }
-        change
-    }
-}
-
 impl Change {
     /// Whether it changes nothing.
     pub fn is_empty(&self) -> bool {
@@ -108,8 +62,7 @@ impl Change {
     }
 
     /// The part of the change that the cluster still lacks.
-    #[must_use]
-    pub fn without(self, stored: &Stored) -> Self {
+    pub(super) fn without(self, stored: &Stored) -> Self {
         let Self { written, mut removed } = self;
         let resolved =
             written.into_iter().map(|(group, profile)| (group, profile.with_tags(|tag| stored.resolve(tag))));
@@ -155,7 +108,14 @@ impl Change {
             let old = stored.policy.profiles.get(group);
             let [mut before, after] =
                 [old, new].map(|profile| profile.map(|profile| lines(group, profile)).unwrap_or_default());
-            before.extend(stored.foreign.get(group).into_iter().flatten().map(|part| format!("{part}\n")));
+            before.extend(
+                stored
+                    .foreign
+                    .get(group)
+                    .into_iter()
+                    .flatten()
+                    .map(|part| format!("{part} (not counted in the connections)\n")),
+            );
             let [old, new] = [old, new]
                 .map(|profile| profile.map_or_else(|| "/dev/null".to_owned(), |_| group.to_string()));
             TextDiff::from_lines(before.as_str(), after.as_str())

@@ -9,6 +9,7 @@
 mod change;
 mod decide;
 mod declared;
+mod desired;
 mod group;
 mod import;
 mod matrix;
@@ -22,9 +23,10 @@ mod syntax;
 mod traffic;
 mod warnings;
 
-pub use change::{Change, DesiredPolicy, Effect, Obstacle};
+pub use change::{Change, Effect, Obstacle};
 pub use decide::{Cause, Decision, Packet, Ruling, Service, Verdict};
 pub use declared::{Declared, DeclaredList, Reason};
+pub use desired::{Applied, DesiredPolicy};
 pub use group::{Group, Kind, NameError, Tag};
 pub use import::import;
 pub use matrix::{Matrix, Reach};

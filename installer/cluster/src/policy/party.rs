@@ -40,7 +40,7 @@ pub struct Party {
     /// A task's groups, in the order in which their rules apply.
     pub groups: Vec<Group>,
     /// The host that it is, or that it runs on. A task without one counts as running on another host than its peer.
-    pub(super) host: Option<HostName>,
+    pub host: Option<HostName>,
     /// The addresses of which it has one.
     pub(super) address: Ipv4Net,
     /// The same for the source of its packets to tasks.

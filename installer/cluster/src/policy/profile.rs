@@ -99,6 +99,11 @@ pub struct Policy {
 }
 
 impl Policy {
+    /// Whether it has no group.
+    pub fn is_empty(&self) -> bool {
+        self.profiles.is_empty()
+    }
+
     /// The profile that applies to a group. A net-group without one gets Calico's default with its first task. A network without one
     /// does not exist, so nothing reaches it.
     pub fn profile(&self, group: &Group) -> Cow<'_, Profile> {

@@ -41,6 +41,12 @@ impl Declared {
                 return Err(error(format!("`{names}` is in the pool of tasks"), help));
             }
             Some(IpNet::V4(address)) => self.site.machine(address),
+            None if names.is_empty() => {
+                return Err(error(
+                    format!("`{text}` has no name"),
+                    "name one group, host or address; a selector can stand for several",
+                ));
+            }
             None if names.contains(',') => self.in_several(names)?,
             None => self.named(names)?,
         };

@@ -46,7 +46,7 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     }
     if tables.is_empty() {
         eprintln!("{} the cluster has no netgroups and no networks", "note:".cyan());
-    } else if !declared.policy.profiles.is_empty() {
+    } else if !declared.policy.is_empty() {
         eprintln!(
             "{} these tables replace the netgroups and networks that the inventory has",
             "note:".cyan()

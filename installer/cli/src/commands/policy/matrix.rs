@@ -17,7 +17,7 @@ Add a table `[netgroups.NAME]` or `[networks.NAME]` (docs/policy.md), or read a 
 
 pub(super) fn print(declared: &Declared) {
     let matrix = Matrix::new(&declared.policy, &declared.site);
-    if declared.policy.profiles.is_empty() {
+    if declared.policy.is_empty() {
         println!("{NOTHING}");
     } else if matrix.parties.len() <= COLUMNS {
         println!("{}\n\n{LEGEND}", grid(&matrix));

@@ -5,7 +5,8 @@ use clap::value_parser;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Answer;
 use crate::report::{Paint as _, json_line, println};
-use cluster::policy::{Declared, Packet, Ports, Service, Verdict};
+use cluster::policy::{Declared, Packet, Party, Ports, Service, Verdict};
+use model::HostName;
 
 /// The connection to decide about.
 #[derive(Debug, clap::Args)]
@@ -100,5 +101,22 @@ pub(super) fn answer(
             "That matches only some of these connections. Ask with `GROUP@ADDRESS`, `GROUP@HOST`, one address or `--source-port`."
         );
     }
+    if let Some(host) = differs_on_own_host(declared, [sender, receiver], packet, verdict) {
+        println!(
+            "That holds for a task on another host than {host}. For one on it, ask with `GROUP@{host}`."
+        );
+    }
     Ok(exit)
+}
+
+/// The host at one end of a connection, if the verdict is another one for the tasks that run on it.
+fn differs_on_own_host(
+    declared: &Declared,
+    ends: [Party; 2],
+    packet: Packet,
+    verdict: Verdict,
+) -> Option<HostName> {
+    let host = ends.iter().find(|end| !end.is_task())?.host.clone()?;
+    let [from, to] = ends.map(|end| if end.host.is_none() { end.on(&host) } else { end });
+    (declared.policy.decide(&from, &to, packet).verdict() != verdict).then_some(host)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::attempt::{Attempt, try_all};
 use super::launch::Probes;
 use super::task::{Task, pairs};
-use super::{Access, PORT, Running, Setup, names, skip};
+use super::{Access, PORT, Running, Setup, containerizer, names, skip};
 use crate::finding::{Edge, Finding};
 use crate::policy::Kind::{Netgroup, Network};
 use crate::policy::{Declared, Group, Kind, Profile, Service, Verdict};
@@ -31,9 +31,10 @@ const SERVICE: Service = Service::Tcp(PORT);
 
 /// The tasks of the cluster's containerizers, on the first two agents of each.
 pub fn plan(setup: &Setup<'_>) -> Vec<Task> {
-    let kinds = &setup.cluster.policy.kinds;
-    // A cluster without agents has no containerizer, and is told what is skipped.
-    let possible = TASKS.into_iter().filter(|(_, _, kind, _)| kinds.is_empty() || kinds.contains(kind));
+    let has = &setup.cluster.containerizers;
+    // A cluster without a containerizer is told what is skipped.
+    let possible =
+        TASKS.into_iter().filter(|(_, _, kind, _)| has.is_empty() || has.contains(containerizer(*kind)));
     let tasks = possible.map(|(name, number, kind, groups)| Task {
         name: name.to_owned(),
         groups: groups.iter().filter_map(|name| Group::new(kind, name).ok()).collect(),

@@ -177,15 +177,16 @@ fn execute(
 /// Waits until all tasks are running and have addresses.
 fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> Running<'a> {
     let until = access.elapsed() + setup.patience;
-    let mut running = Running::new();
-    for task in tasks {
-        let mut found = address(access, task, Duration::ZERO);
-        while found.is_err() && !access.is_cancelled() && access.elapsed() < until {
-            found = address(access, task, PAUSE);
+    let mut pause = Duration::ZERO;
+    loop {
+        let states =
+            tasks.iter().map(|task| (task.name.as_str(), address(access, task, std::mem::take(&mut pause))));
+        let running: Running<'a> = states.collect();
+        if running.values().all(Result::is_ok) || access.is_cancelled() || access.elapsed() >= until {
+            return running;
         }
-        running.insert(&task.name, found);
+        pause = PAUSE;
     }
-    running
 }
 
 /// The address of a task that is running.

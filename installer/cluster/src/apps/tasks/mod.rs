@@ -89,12 +89,17 @@ pub struct Setup<'a> {
 impl Setup<'_> {
     /// The reachable agents that can put tasks into groups of this kind.
     fn agents(&self, kind: Kind) -> impl Iterator<Item = &HostName> {
-        let plugin =
-            self.cluster.roles.iter().find_map(|role| Some(role.policy.as_ref()?.plugin(kind).role.as_str()));
         let hosts = self.hosts.iter().filter_map(|name| self.cluster.host(name.as_str()));
         hosts
-            .filter(move |host| host.has("mesos-agent") && plugin.is_some_and(|role| host.has(role)))
+            .filter(move |host| host.has("mesos-agent") && host.containerizers.contains(containerizer(kind)))
             .map(|host| &host.name)
+    }
+}
+
+fn containerizer(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Netgroup => "mesos",
+        Kind::Network => "docker",
     }
 }
 

@@ -20,7 +20,7 @@ const LONGEST_NAME: usize = 24;
 /// Launches probes in the declared groups, reports the checks to `access`, and removes the probes in any case.
 pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
     let declared = &*setup.cluster.policy;
-    if declared.policy.profiles.is_empty() {
+    if declared.policy.is_empty() {
         return access.report(vec![skip(REACH, "the inventory declares no netgroups and no networks")]);
     }
     let mut test = Test { declared, tried: BTreeSet::new() };
@@ -28,7 +28,7 @@ pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
         if access.is_cancelled() {
             return;
         }
-        let ports = TriedPorts::new(&declared.policy, &batch);
+        let ports = TriedPorts::new(declared, &batch);
         let probes =
             Probes { tasks: tasks(setup, &batch), ports: ports.all.clone(), temporary: BTreeSet::new() };
         match probes.obstacle(access) {

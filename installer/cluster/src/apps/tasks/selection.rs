@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::policy::{Group, Policy, Ports, Profile, Rule};
+use crate::policy::{Declared, Group, Policy, Ports, Profile, Rule, WrittenRule};
 
 /// The most groups whose probes run at the same time, one on each of two agents.
 const GROUPS_AT_ONCE: usize = 12;
@@ -45,9 +45,15 @@ pub(super) struct TriedPorts {
 }
 
 impl TriedPorts {
-    pub(super) fn new(policy: &Policy, batch: &BTreeSet<&Group>) -> Self {
-        let rules =
-            || batch.iter().filter_map(|group| policy.profiles.get(group)).flat_map(Profile::all_rules);
+    pub(super) fn new(declared: &Declared, batch: &BTreeSet<&Group>) -> Self {
+        // From their texts, since a rule whose selector has no host is in no profile.
+        let texts = declared
+            .lists
+            .iter()
+            .filter(|((group, _), _)| batch.contains(group))
+            .flat_map(|(_, list)| &list.rules);
+        let written: Vec<Rule> = texts.map(|(text, _)| WrittenRule::parse(text).0.rule).collect();
+        let rules = || written.iter();
         let mut all: BTreeSet<u16> = named(rules()).collect();
         let free =
             || (1..=UNNAMED).rev().chain((UNNAMED..=u16::MAX).rev()).filter(|port| !all.contains(port));

@@ -1,0 +1,81 @@
+//! The policy that a host applies for the whole cluster, and what becomes of groups that are no longer declared.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::change::Change;
+use super::group::{Group, Kind, Tag};
+use super::party::Site;
+use super::profile::{Policy, Profile};
+use super::program::Program;
+use super::stored::Stored;
+
+/// The groups that runs have declared, each with the profile that it had before, if it existed.
+pub type Applied = BTreeMap<Group, Option<Profile>>;
+
+/// The policy that a host applies for the whole cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DesiredPolicy {
+    /// The profiles of the declared groups.
+    pub policy: Policy,
+    /// The addresses of the cluster.
+    pub site: Site,
+    /// Whether the host can manage networks.
+    pub has_networks: bool,
+    /// The tags of the profiles that the inventory creates without a table.
+    pub other_profiles: BTreeSet<Tag>,
+    /// Whether it is the policy of an earlier run.
+    pub is_rollback: bool,
+    /// The program that reads and writes.
+    pub program: Program,
+}
+
+impl DesiredPolicy {
+    /// The groups that earlier runs have declared, and this one does not.
+    fn dropped<'a>(&self, earlier: &'a Applied) -> impl Iterator<Item = (&'a Group, &'a Option<Profile>)> {
+        let manageable =
+            earlier.iter().filter(|(group, _)| self.has_networks || group.kind() == Kind::Netgroup);
+        manageable.filter(|(group, _)| !self.policy.profiles.contains_key(group))
+    }
+
+    /// The script that reads what a plan must know; `None` if no group is declared or dropped.
+    pub fn question(&self, earlier: &Applied) -> Option<String> {
+        let has_dropped = self.dropped(earlier).next().is_some();
+        let declares_networks = self.policy.profiles.keys().any(|group| group.kind() == Kind::Network);
+        let with_networks = self.has_networks && (declares_networks || has_dropped);
+        (has_dropped || !self.policy.is_empty()).then(|| self.program.read(with_networks, has_dropped))
+    }
+
+    /// The change that leads to this policy from the `stored` one, or from any if that is unknown.
+    pub fn change(&self, earlier: &Applied, stored: Option<&Stored>) -> Change {
+        let mut change =
+            Change { written: self.policy.profiles.clone().into_iter().collect(), removed: Vec::new() };
+        for (group, found) in self.dropped(earlier) {
+            let is_used = stored.is_none_or(|stored| stored.tasks.contains_key(group));
+            match self.remaining(group, found.as_ref(), is_used) {
+                Some(profile) => change.written.push((group.clone(), profile)),
+                None => change.removed.push(group.clone()),
+            }
+        }
+        match stored {
+            Some(stored) => change.without(stored),
+            None => change,
+        }
+    }
+
+    /// The profile that a dropped group keeps; `None` if it is removed. A rollback must help tasks that a group's first rules have
+    /// cut off, so it gives them the rules that they would have without the table.
+    fn remaining(&self, group: &Group, found: Option<&Profile>, is_used: bool) -> Option<Profile> {
+        let exists_anyway = self.other_profiles.contains(&Tag::Group(group.clone()))
+            || self.is_rollback && is_used && group.kind() == Kind::Netgroup;
+        found.filter(|_| self.is_rollback).cloned().or_else(|| exists_anyway.then(|| Profile::initial(group)))
+    }
+
+    /// What the receipt notes of this policy, given the one that is `stored` before the run.
+    pub fn applied(&self, earlier: &Applied, stored: Option<&Stored>) -> Applied {
+        let found = |group: &Group| match earlier.get(group) {
+            Some(found) => found.clone(),
+            None => stored?.policy.profiles.get(group).cloned(),
+        };
+        self.policy.profiles.keys().map(|group| (group.clone(), found(group))).collect()
+    }
+}
