@@ -71,9 +71,10 @@ def isolate(args):
 
 
 def profiles_of(hostname, address, groups):
-    """Returns a profile for the task's own host, and one for each net-group; `public` accepts all connections."""
+    """Returns a profile for the task's own host, and one for each net-group; `public` comes first, and accepts everyone."""
     own = (model.ALLOW | {side: f"{address}/32"} for side in ("src_net", "dst_net"))
     public = model.profile("public", model.ALLOW, model.ALLOW)
+    groups = sorted(groups, key=lambda group: group != "public")
     of_groups = (public if group == "public" else model.closed_profile(f"ng_{group}") for group in groups)
     return [model.profile(f"default_{hostname}", *own), *of_groups]
 

@@ -3,13 +3,14 @@
 import hashlib
 import ipaddress
 import re
+from typing import Any
 
 from etcd import Failed
 
-PROTOCOLS = ("tcp", "udp", "icmp")
+PROTOCOLS = ("tcp", "udp", "icmp", "icmpv6")
 SIDES = {"from": "src", "to": "dst"}
 PARTS = {"tag": "tag", "cidr": "net", "ports": "ports"}
-KEYS = {"action", "protocol"} | {f"{side}_{part}" for side in SIDES.values() for part in PARTS.values()}
+KEYS = {"action", "protocol", "icmp_type", "icmp_code"} | {f"{side}_{part}" for side in SIDES.values() for part in PARTS.values()}
 
 
 def from_words(words):
@@ -21,6 +22,8 @@ def from_words(words):
             rule["action"] = word
         elif word in PROTOCOLS and len(rule) == 1:
             rule["protocol"] = word
+        elif word in ("type", "code") and words:
+            rule[f"icmp_{word}"] = int(words.pop(0))
         elif word in SIDES and rule:
             side = SIDES[word]
         elif side and word in PARTS and words:
@@ -42,6 +45,7 @@ def port_of(text):
 def to_words(rule):
     """Returns a rule as calicoctl shows it."""
     words = [rule["action"], rule.get("protocol")]
+    words += [f"{part} {rule[f'icmp_{part}']}" for part in ("type", "code") if f"icmp_{part}" in rule]
     for word, side in SIDES.items():
         parts = [(name, rule.get(f"{side}_{PARTS[name]}")) for name in ("ports", "tag", "cidr")]
         shown = [f"{name} {','.join(map(str, part)) if name == 'ports' else part}" for name, part in parts if part]
@@ -52,6 +56,14 @@ def to_words(rule):
 def set_of(tag):
     """Returns the set of a tag's addresses. Users choose tags, so their names are not used."""
     return "felix-v4-" + hashlib.sha256(str(tag).encode()).hexdigest()[:16]
+
+
+def split(rule: dict[str, Any]) -> list[dict[str, Any]]:
+    """Returns rules with few enough ports for iptables, which takes 15 and counts a range as two."""
+    for key in ("src_ports", "dst_ports"):
+        if isinstance(ports := rule.get(key), list) and len(ports) > 7:
+            return [*split(rule | {key: ports[:7]}), *split(rule | {key: ports[7:]})]
+    return [rule]
 
 
 def to_iptables(rule):
@@ -70,10 +82,13 @@ def matches(rule):
         raise ValueError("not understood")
     if protocol:
         yield f"-p {protocol}"
+    if protocol == "icmp" and "icmp_type" in rule:
+        yield "--icmp-type " + "/".join(str(int(rule[key])) for key in ("icmp_type", "icmp_code") if key in rule)
     for side in SIDES.values():
         if f"{side}_tag" in rule:
             yield f"-m set --match-set {set_of(rule[f'{side}_tag'])} {side}"
-        if f"{side}_net" in rule:
+        # Felix leaves out a network of IPv6, and applies the rest of the rule.
+        if f"{side}_net" in rule and ":" not in rule[f"{side}_net"]:
             yield f"--{side} {ipaddress.IPv4Network(rule[f'{side}_net'], strict=False)}"
         if f"{side}_ports" in rule:
             if protocol not in ("tcp", "udp"):

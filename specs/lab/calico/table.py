@@ -34,7 +34,7 @@ def wanted(tree, host):
             sets.setdefault(rules.set_of(tag), []).extend(one.addresses)
         for direction, side, way in (("from", "-i", "outbound"), ("to", "-o", "inbound")) if one.host == host else ():
             name = f"felix-{direction}-{one.id[:11]}"
-            lines = [rules.to_iptables(rule) for profile in own for rule in profile[f"{way}_rules"]]
+            lines = [rules.to_iptables(part) for profile in own for rule in profile[f"{way}_rules"] for part in rules.split(rule)]
             chains[name] = [*filter(None, lines), "-j DROP"]
             chains[f"felix-{direction.upper()}-ENDPOINT"].insert(0, f"{side} {one.interface} -g {name}")
     # A rule may name a tag that no address bears.
