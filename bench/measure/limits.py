@@ -29,6 +29,14 @@ def inventory(count: int, right: str, wrong: str) -> str:
     return HEAD + "".join(table.replace(right, wrong) for table in tables)
 
 
+def policy(groups: int, rules: int) -> str:
+    """An inventory with so many net-groups, and so many rules in each."""
+    def table(group: int) -> str:
+        inbound = [f"allow tcp from netgroup g{(group + rule) % groups} to ports {8000 + rule}" for rule in range(rules - 2)]
+        return f"[netgroups.g{group}]\ninbound = {inbound}\noutbound = ['deny tcp to hosts @master ports 2181', 'allow']\n"
+    return inventory(100, "", "") + "".join(map(table, range(groups)))
+
+
 def validate(tool: pathlib.Path, file: pathlib.Path, text: str, times: int = 1, expected: int = 2) -> dict[str, float]:
     """The processor time and the MiB of `validate` for a file that has `text` so many times."""
     with file.open("w") as opened:
@@ -41,7 +49,7 @@ def validate(tool: pathlib.Path, file: pathlib.Path, text: str, times: int = 1, 
 
 
 def measure(tool: pathlib.Path, folder: pathlib.Path) -> dict[str, object]:
-    """The figures of each mistake with 1,000 and with 10,000 hosts, and those of each refusal."""
+    """The figures of each mistake with 1,000 and with 10,000 hosts, of each refusal, and of a large policy."""
     file = folder / "limits.toml"
     rack = '[[hosts]]\nname = "r{0}-{{1..10000}}"\naddress = "10.{0}.0.{{1..10000}}"\nroles = ["agent"]\n'
     beyond = {
@@ -54,4 +62,4 @@ def measure(tool: pathlib.Path, folder: pathlib.Path) -> dict[str, object]:
     refusals = {what: validate(tool, file, text, times) for what, (text, times) in beyond.items()}
     mistakes = {what: [validate(tool, file, inventory(count, *change), expected=0 if what == CORRECT else 2) for count in (1000, 10_000)]
                 for what, change in MISTAKES.items()}
-    return {"mistakes": mistakes, "refusals": refusals}
+    return {"mistakes": mistakes, "refusals": refusals, "policy": validate(tool, file, policy(200, 20), expected=0)}

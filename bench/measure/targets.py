@@ -69,6 +69,8 @@ def offline(figures):
 def limits(figures):
     correct = figures["mistakes"]["correct"][1]["cpu"]
     yield Target("10,000 hosts with the slowest mistake", "× correct ones", 3, max(many["cpu"] for what, (_, many) in figures["mistakes"].items() if what != "correct") / correct)
+    if "policy" in figures:
+        yield Target("a policy of 200 groups with 20 rules each", "s", 1, figures["policy"]["cpu"])
     yield Target("the slowest refusal", "s", 1, max(run["cpu"] for run in figures["refusals"].values()))
     yield Target("the largest refusal", "MB", 200, max(map(megabytes, figures["refusals"].values())))
 

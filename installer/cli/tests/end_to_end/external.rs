@@ -23,9 +23,10 @@ fn a_cluster_uses_the_services_of_others() {
         key = "tls/master-1.key"
     };
     lab.set("external", "etcd", etcd);
+    lab.set("netgroups", "web", toml::toml! { inbound = ["allow tcp to ports 80"] });
     lab.on("agent-1", &format!("echo '{} master-1' >>/etc/hosts", lab.address(101)));
     assert_eq!(lab.apply().exit(0).totals(), [1, 0, 0, 0, 0]);
     lab.on("agent-1", "! rpm -q zookeeper && ! rpm -q etcd");
-    lab.run("verify", &[]).exit(0);
+    lab.run("verify", &["--policy"]).exit(0);
     assert_eq!(lab.apply().exit(0).totals(), [0, 1, 0, 0, 0]);
 }

@@ -42,6 +42,7 @@ mod own_role;
 mod packages;
 #[path = "../common/page.rs"]
 mod page;
+mod policy;
 mod refusals;
 mod rights;
 mod signed;

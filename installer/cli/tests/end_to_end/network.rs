@@ -77,6 +77,10 @@ fn who_reaches_whom() {
     network.rules_open_and_close();
     network.the_host_has_its_own_traffic();
     network.what_ended_is_taken_away();
+    crate::policy::guides::policy(&network.lab);
+    crate::policy::guides::stars(&network.lab);
+    crate::policy::life::import_to_removal(&network.lab);
+    crate::policy::random::felix_agrees(&network.lab);
     crate::tasks::who_of_the_tasks_reaches_whom(&network.lab);
     network.groups_of_tasks();
     network.addresses_belong_to_one();

@@ -14,6 +14,7 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
         all.iter().filter(is_named).cloned().collect::<Vec<_>>()
     };
     lab.set_hosts(with(&["master-1", "agent-1", "agent-2"]));
+    lab.set("networks", "web", toml::toml! { inbound = ["allow tcp to ports 80"] });
     lab.apply().exit(0);
 
     for (request, expected) in [

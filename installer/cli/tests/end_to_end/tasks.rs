@@ -129,7 +129,7 @@ pub(crate) fn who_of_the_tasks_reaches_whom(lab: &Lab) {
 
     let proof = lab.run("verify", &["--tasks"]).exit(0);
     let edges: Vec<&Value> = proof.events.iter().filter(|event| event["name"] == "task-reach").collect();
-    assert_eq!(edges.len(), 8 * 7, "{proof}");
+    assert_eq!(edges.len(), 12 * 11, "{proof}");
     for check in edges {
         assert_eq!(check["level"], "passed", "{check}");
         assert_eq!(check["edge"]["reaches"], check["edge"]["must_reach"], "{check}");

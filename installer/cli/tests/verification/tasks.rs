@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use calico_mesos_install::report::{count_checks, screen, show_checks};
 use cluster::apps::api::Call;
-use cluster::apps::tasks::{Access, AccessError, Setup, Task, plan};
+use cluster::apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
 use cluster::data::Data;
 use cluster::facts::{Answer, Question};
 use cluster::finding::{Finding, Level};
+use cluster::policy::Group;
 use cluster::resolve::Cluster;
 use model::HostName;
 use serde_json::{Value, json};
@@ -18,6 +19,10 @@ use super::common;
 
 /// A cluster whose agents have routes and filters, with calico-node in Docker.
 fn cluster(agents: usize, containerizer: &str) -> Cluster {
+    with_policy(agents, containerizer, "")
+}
+
+fn with_policy(agents: usize, containerizer: &str, tables: &str) -> Cluster {
     let text = format!(
         r#"
         cluster = {{ name = "t", release = "lab", containerizers = ["{containerizer}"] }}
@@ -26,6 +31,7 @@ fn cluster(agents: usize, containerizer: &str) -> Cluster {
             {{ name = "m1", address = "10.0.0.1", roles = ["master"] }},
             {{ name = "a{{1..{agents}}}", address = "10.0.0.{{11..{}}}", roles = ["agent"] }},
         ]
+        {tables}
     "#,
         10 + agents
     );
@@ -53,6 +59,8 @@ struct Fake {
     /// The number of requests before the operator presses Ctrl-C.
     patience: usize,
     requests: Vec<String>,
+    /// What agents were told to prepare and to remove.
+    commands: Vec<String>,
     /// The reported findings, each with the number of requests and probes before it.
     reported: Vec<(usize, Finding)>,
     probes: usize,
@@ -86,6 +94,7 @@ impl Fake {
             sticky: false,
             patience: usize::MAX,
             requests: Vec::new(),
+            commands: Vec::new(),
             reported: Vec::new(),
             probes: 0,
             elapsed: Duration::ZERO,
@@ -121,7 +130,7 @@ impl Fake {
         let targets = path.strip_prefix("/reach?").unwrap().split(',');
         let reached: serde_json::Map<String, Value> = targets
             .map(|target| {
-                let to = at(target.strip_suffix(":9000").unwrap().parse().unwrap());
+                let to = at(target.split(':').next().unwrap().parse().unwrap());
                 (target.to_owned(), (self.reaches)(from, to).into())
             })
             .collect();
@@ -135,7 +144,10 @@ impl Fake {
             answer[3] |= 3;
             return Answer::Bytes(answer);
         }
-        let IpAddr::V4(address) = self.address("/verify-tasks/one-a") else { panic!("not IPv4") };
+        let first = ["/verify-tasks/one-a", "/verify-tasks/red-a"]
+            .into_iter()
+            .find(|id| self.apps.as_ref().unwrap().contains_key(*id));
+        let IpAddr::V4(address) = self.address(first.unwrap()) else { panic!("not IPv4") };
         answer[7] = 1;
         answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4]);
         answer.extend(Ipv4Addr::octets(&address));
@@ -185,6 +197,10 @@ impl Access for Fake {
             {
                 Answer::Bytes(b"9.9.9.9\n10.0.0.1\n".to_vec())
             }
+            Question::Script(script) if script.ends_with("echo completed") => {
+                self.commands.push(format!("{host}: {}", script.lines().last().unwrap()));
+                Answer::Bytes(b"completed\n".to_vec())
+            }
             Question::Script(_) => Answer::Bytes(b"9.9.9.9\n".to_vec()),
             Question::Resolve(name) => {
                 assert_eq!(name, "one-a-verify-tasks.marathon.mesos");
@@ -219,7 +235,6 @@ fn setup(cluster: &Cluster) -> Setup<'_> {
     Setup {
         cluster,
         hosts: cluster.hosts.iter().map(|host| &host.name).collect(),
-        probe: "exec probe".to_owned(),
         patience: Duration::from_secs(300),
     }
 }
@@ -238,8 +253,7 @@ fn outcome(mut fake: Fake) -> (Vec<Finding>, Fake) {
 
 #[test]
 fn the_plan_has_a_pair_of_every_kind() {
-    let agents: [HostName; 2] = ["a1".parse().unwrap(), "a2".parse().unwrap()];
-    let tasks = plan(&agents.iter().collect::<Vec<_>>());
+    let tasks = plan(&setup(&cluster(2, "mesos")));
     let pair = |fits: &dyn Fn(&Task, &Task) -> bool| {
         tasks.iter().any(|from| tasks.iter().any(|to| from.name != to.name && fits(from, to)))
     };
@@ -255,7 +269,7 @@ fn the_plan_has_a_pair_of_every_kind() {
         }
     }
     assert!(pair(&|a, b| a.groups.len() == 2 && shares(a, b)), "several groups");
-    assert!(pair(&|a, b| a.groups.is_empty() && b.groups == ["public"]), "from no group to public");
+    assert!(pair(&|a, b| a.groups.is_empty() && b.groups == [Group::public()]), "from no group to public");
 }
 
 #[test]
@@ -327,7 +341,7 @@ fn a_wall_that_is_missing_and_one_too_many_are_found() {
     let found = broken(&checks);
     assert!(
         found.contains(
-            &"task-reach: one-a → two-b on another agent: reached, but must be blocked: they share no group"
+            &"task-reach: one-a → two-b on another agent: reached, but must be blocked: no inbound rule of netgroup verify-two matches"
                 .to_owned()
         )
     );
@@ -340,7 +354,8 @@ fn a_wall_that_is_missing_and_one_too_many_are_found() {
     let (checks, fake) = outcome(Fake { reaches: one_agent, ..Fake::new() });
     let found = broken(&checks);
     assert!(found.contains(
-        &"task-reach: one-a → one-b on another agent: not reached, but must be: both are in the group verify-one"
+        &"task-reach: one-a → one-b on another agent: not reached, but must be: outbound default of netgroup verify-one: \
+          `allow`; inbound default of netgroup verify-one: `allow from netgroup verify-one`"
             .to_owned()
     ));
     assert!(found.iter().all(|text| text.contains("on another agent")), "{found:?}");
@@ -358,8 +373,8 @@ fn people_see_a_table_of_who_reaches_whom() {
     };
     insta::assert_snapshot!("table_of_tasks", shown(&checks));
     // Skipped checks are reported once, without a table.
-    let cluster = cluster(2, "docker");
-    let mut fake = Fake::new();
+    let cluster = cluster(2, "mesos");
+    let mut fake = Fake { info: json!({"version": "1.5.0"}), ..Fake::new() };
     insta::assert_snapshot!("table_of_tasks_skipped", shown(&run(&setup(&cluster), &mut fake)));
 }
 
@@ -401,17 +416,16 @@ fn with_one_agent_what_needs_two_is_skipped() {
 #[test]
 fn where_nothing_would_be_proved_everything_is_skipped_and_nothing_launched() {
     let mesos = cluster(2, "mesos");
-    let docker = cluster(2, "docker");
     for (setup, info, why) in [
         (setup(&mesos), json!({"version": "1.5.0"}), "Marathon 1.5.0 no longer has net-groups"),
-        (setup(&docker), json!({"version": "1.1.2"}), "which only the containerizer mesos has"),
+        (Setup { hosts: Vec::new(), ..setup(&mesos) }, json!({"version": "1.1.2"}), "no agent is among"),
     ] {
         let mut fake = Fake { info, ..Fake::new() };
         let checks = run(&setup, &mut fake);
         assert!(checks.iter().all(|check| check.level == Level::Skipped), "{checks:?}");
         assert!(checks.iter().any(|check| check.name == "dns-task"));
         assert!(checks[0].seen.contains(why), "{}", checks[0].seen);
-        assert_eq!(fake.requests, ["GET /v2/info"]);
+        assert!(fake.requests.iter().all(|request| request == "GET /v2/info"), "{:?}", fake.requests);
     }
 }
 
@@ -448,4 +462,55 @@ fn what_marathon_does_not_let_go_of_is_told() {
     let removed = checks.iter().find(|check| check.name == "tasks-removed").unwrap();
     assert!(!removed.ok && removed.seen.contains("still has it after 90 s"), "{}", removed.seen);
     assert!(removed.seen.contains("curl -X DELETE"), "{}", removed.seen);
+}
+
+#[test]
+fn a_cluster_with_only_docker_is_tested_in_networks_that_are_removed_again() {
+    let mut fake = Fake { reaches: |from, to| from["container"] == to["container"], ..Fake::new() };
+    let checks = run(&setup(&cluster(2, "docker")), &mut fake);
+    assert_eq!(broken(&checks), [""; 0]);
+    assert_eq!(
+        checks.iter().filter(|check| check.edge.is_some() && check.level == Level::Passed).count(),
+        4 * 3
+    );
+    let at = |host: &str, command: &str| {
+        fake.commands.iter().position(|line| line.starts_with(host) && line.contains(command)).unwrap()
+    };
+    assert!(at("a2", "make_image") < at("a2", "remove_image"));
+    assert!(
+        at("a2", "remove_image") < at("a1", "remove_network verify-red"),
+        "a network with containers cannot be removed"
+    );
+}
+
+fn policy_findings(tables: &str, mut fake: Fake) -> (Vec<Finding>, Fake) {
+    verify_policy(&setup(&with_policy(2, "mesos", tables)), &mut fake);
+    assert!(fake.apps.is_none());
+    (fake.reported.iter().map(|(_, finding)| finding.clone()).collect(), fake)
+}
+
+#[test]
+fn a_policy_that_is_not_in_force_fails_with_its_pairs_and_names_what_was_not_tried() {
+    let tables = r#"
+        netgroups.Web_1.inbound = ["allow tcp from hosts m1 to ports 80", "allow icmp", "allow udp from ports 53"]
+        netgroups.db.inbound = ["allow tcp from netgroup Web_1 to ports 5432", "allow from netgroup db"]"#;
+    let (checks, _) = policy_findings(tables, Fake::new());
+    insta::assert_snapshot!(
+        "policy_not_in_force",
+        anstream::adapter::strip_str(&screen(&show_checks(&checks, &|_| None))).to_string()
+    );
+}
+
+#[test]
+fn many_groups_are_tested_in_turns_that_cover_every_rule() {
+    let table =
+        |number| format!("netgroups.g{number}.inbound = ['deny from netgroup g{}']\n", (number + 7) % 30);
+    let (checks, fake) = policy_findings(
+        &(0..30).map(table).collect::<String>(),
+        Fake { reaches: |_, _| false, ..Fake::new() },
+    );
+    assert_eq!(broken(&checks), [""; 0]);
+    assert_eq!(checks.last().unwrap().seen, "the probes have tried 30 of 30 rules");
+    let launches = fake.requests.iter().filter(|request| request.starts_with("PUT")).count();
+    assert!((3..=5).contains(&launches), "{launches}");
 }

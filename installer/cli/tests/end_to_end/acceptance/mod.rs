@@ -8,7 +8,7 @@ pub(crate) mod certificates;
 pub(crate) mod expiry;
 pub(crate) mod failures;
 pub(crate) mod hosts;
-mod samples;
+pub(crate) mod samples;
 mod secrets;
 mod unified_image;
 
@@ -24,6 +24,10 @@ const STEPS: &[Step] = &[
     ("first apply, 1 master and 2 agents", hosts::first_apply),
     ("second apply", hosts::second_apply),
     ("verify --tasks", samples::verify_tasks),
+    ("policy: the guide, and a rule removed by hand", |lab| crate::policy::guides::policy(lab)),
+    ("policy: the stars", |lab| crate::policy::guides::stars(lab)),
+    ("policy: import, rollback, removal", |lab| crate::policy::life::import_to_removal(lab)),
+    ("policy: 20 random ones against Felix", |lab| crate::policy::random::felix_agrees(lab)),
     ("ten samples, both stars policies, marathon-lb", samples::launch),
     ("secrets in three runs, 1 master", secrets::replace_in_turn),
     ("reboot of the master", failures::reboot_master),

@@ -13,7 +13,7 @@ pub(super) fn verify_tasks(lab: &mut Lab) {
     let proof = lab.run("verify", &["--tasks"]).exit(0);
     let passed =
         proof.events.iter().filter(|event| event["name"] == "task-reach" && event["level"] == "passed");
-    assert_eq!(passed.count(), 8 * 7, "{proof}");
+    assert_eq!(passed.count(), 12 * 11, "{proof}");
 }
 
 pub(super) fn launch(lab: &mut Lab) {
@@ -40,7 +40,7 @@ pub(super) fn launch(lab: &mut Lab) {
 }
 
 /// The agent of one star, and a script that connects from its network to another star.
-fn connection(lab: &Lab, from: &str, to: &str) -> (String, String) {
+pub(crate) fn connection(lab: &Lab, from: &str, to: &str) -> (String, String) {
     let tasks = lab.marathons_tasks();
     let [from, to] =
         [from, to].map(|name| tasks.iter().find(|task| task["appId"] == format!("/stars/{name}")).unwrap());

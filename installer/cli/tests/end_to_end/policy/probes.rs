@@ -1,0 +1,94 @@
+//! The probes of `verify`, kept running while a test changes the policy.
+
+use std::net::Ipv4Addr;
+use std::time::{Duration, Instant};
+
+use cluster::apps::api::Call;
+use cluster::apps::tasks::{Access, AccessError, Probes, Running, Setup, Task};
+use cluster::facts::{Answer, HttpRequest, Nonce, Question};
+use cluster::finding::Finding;
+use cluster::resolve::Cluster;
+use model::HostName;
+use serde_json::Value;
+
+use crate::eventually::LIMIT;
+use crate::harness::Lab;
+
+/// A probe's name, its agent and its groups.
+pub(super) type Probe = (&'static str, &'static str, &'static [&'static str]);
+
+/// Runs `test` while these probes answer on the `ports`.
+pub(super) fn with_probes(
+    lab: &Lab,
+    cluster: &Cluster,
+    probes: &[Probe],
+    ports: &[u16],
+    test: impl FnOnce(&mut dyn Access, &[Task], &Running<'_>),
+) {
+    let task = |(name, agent, groups): &Probe| Task {
+        name: (*name).to_owned(),
+        groups: groups.iter().map(|group| (*group).to_owned().try_into().unwrap()).collect(),
+        agent: Some(agent.parse().unwrap()),
+    };
+    let probes = Probes {
+        tasks: probes.iter().map(task).collect(),
+        ports: ports.iter().copied().collect(),
+        temporary: [].into(),
+    };
+    let setup =
+        Setup { cluster, hosts: cluster.hosts.iter().map(|host| &host.name).collect(), patience: LIMIT };
+    probes.run(&setup, &mut BySsh { lab, begun: Instant::now() }, |access, running| {
+        assert!(running.values().all(Result::is_ok), "{running:?}");
+        test(access, &probes.tasks, running);
+    });
+}
+
+/// Has a probe connect to one TCP port, once.
+pub(super) fn connect(from: Ipv4Addr, to: Ipv4Addr, port: u16) -> Question {
+    Question::Http(HttpRequest::get(from, 9000, format!("/reach?{to}:{port}")))
+}
+
+/// The answer to [`connect`]; `None` if the probe gave none.
+pub(super) fn has_connected(answer: &Answer) -> Option<bool> {
+    Some(answer.body().ok()?.contains("true"))
+}
+
+struct BySsh<'a> {
+    lab: &'a Lab,
+    begun: Instant,
+}
+
+impl Access for BySsh<'_> {
+    fn marathon(&mut self, call: &Call, pause: Duration) -> Result<Value, AccessError> {
+        let request = HttpRequest {
+            method: call.method,
+            body: call.body.clone(),
+            ..HttpRequest::get(self.lab.address(101), 8080, &call.path)
+        };
+        let answers = self.ask(&"master-1".parse().unwrap(), &[Question::Http(request)], pause);
+        Ok(call.read(answers[0].text().unwrap_or_default().as_bytes())?)
+    }
+
+    fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer> {
+        let nonce = Nonce::new(1);
+        let command = Question::command(questions, &nonce, pause);
+        let script = format!(
+            "cat <<'INPUT' | {}\n{}INPUT",
+            command.to_shell(),
+            String::from_utf8_lossy(command.input())
+        );
+        Question::answers(&self.lab.on(host.as_str(), &script), &nonce, questions).unwrap()
+    }
+
+    fn report(&mut self, findings: Vec<Finding>) {
+        assert!(findings.iter().all(|finding| finding.ok), "{findings:?}");
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.begun.elapsed()
+    }
+
+    fn is_cancelled(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,41 @@
+//! Network policy without hosts: mistakes, decisions, plans, and the command `policy`.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::print_stdout,
+    reason = "a test stops at the first surprise"
+)]
+
+mod changes;
+mod command;
+#[path = "../../../cluster/tests/common/mod.rs"]
+mod common;
+mod decisions;
+#[path = "../common/fuzz.rs"]
+mod fuzz;
+mod mistakes;
+
+use std::sync::Arc;
+
+use cluster::data::Data;
+use cluster::policy::Declared;
+
+/// An inventory that begins with these lines.
+fn inventory(lines: &str) -> String {
+    format!(
+        r#"{lines}
+        cluster = {{ name = "t", release = "lab", containerizers = ["mesos", "docker"] }}
+        hosts = [
+            {{ name = "m1", address = "10.0.0.1", roles = ["master"] }},
+            {{ name = "a{{1..3}}", address = "10.0.0.{{11..13}}", roles = ["agent"] }},
+        ]"#
+    )
+}
+
+#[track_caller]
+fn declared(lines: &str) -> Arc<Declared> {
+    let (cluster, mistakes) = common::resolve(&inventory(lines), &Data::built_in());
+    assert!(mistakes.is_empty(), "{mistakes}");
+    cluster.policy
+}
