@@ -140,9 +140,22 @@ impl Release {
         }
     }
 
+    /// Gives the tool's own package the version of this program, if a site wrote its file for an earlier one.
+    fn take_own_version(&mut self) {
+        let own = env!("CARGO_PKG_VERSION");
+        let version = |text: &str| text.parse::<model::Version>().ok();
+        for recipe in self.packages.values_mut() {
+            let is_own = recipe.sources.values().any(|source| matches!(source, Source::Itself {}));
+            if is_own && version(&recipe.version).is_some_and(|pinned| Some(pinned) < version(own)) {
+                own.clone_into(&mut recipe.version);
+            }
+        }
+    }
+
     fn read(data: &Data, name: &str) -> Result<Self, BuildError> {
         let (mut release, mut document) = definition::read::<Self>(data, "releases", "release", name)?;
         release.take_former_names(data, &document);
+        release.take_own_version();
         let mut mistakes = release.mistakes(&document);
         mistakes.extend(compatibility::check(data, &document)?);
         mistakes.into_iter().for_each(|mistake| document.push(mistake));
@@ -275,6 +288,16 @@ pub(crate) mod tests {
     }
 
     pub(crate) const FOLDER: &str = "sources.s = { kind = \"folder\", path = \"p\" }\n";
+
+    #[test]
+    fn the_file_of_an_earlier_tool_builds_this_one() {
+        let packages = format!(
+            "[packages.a]\nversion = '0.1.0'\nsources.s.kind = 'self'\n[packages.b]\nversion = '0.1.0'\n{FOLDER}"
+        );
+        let versions: Vec<String> =
+            parse(&packages).unwrap().packages.into_values().map(|it| it.version).collect();
+        assert_eq!(versions, [env!("CARGO_PKG_VERSION"), "0.1.0"]);
+    }
 
     #[test]
     fn mistakes_are_refused_where_they_are() {
