@@ -18,8 +18,8 @@ calico_keys() {
     printf %s "$answer" | json_field '/node/nodes/*/key'
 }
 
-# own_endpoints: prints the keys of this host's endpoints, a line each: …/workload/ORCHESTRATOR/WORKLOAD/endpoint/ID. Call it with `once`.
-own_endpoints() {
+# endpoint_keys: prints the keys of this host's endpoints, a line each: …/workload/ORCHESTRATOR/WORKLOAD/endpoint/ID. Call it with `once`.
+endpoint_keys() {
     local host
     read -r host </proc/sys/kernel/hostname
     { ask_calico "v1/host/$host/workload?recursive=true" || { [ $? = 4 ] && echo '{}'; }; } |

@@ -317,3 +317,15 @@ fn docker_is_unhealthy_if_a_working_etcd_does_not_hear_from_it() {
         assert_eq!(said == "it is not cut off", is_healthy, "{registered} {uptime}: {said}");
     }
 }
+
+#[test]
+fn no_function_of_the_library_replaces_another() {
+    let (data, mut names) = (Data::built_in(), std::collections::BTreeSet::new());
+    for path in data.below("templates/lib") {
+        let file = data.text(path).unwrap();
+        let lines = file.text().lines().filter(|line| !line.starts_with([' ', '#']));
+        for (name, _) in lines.filter_map(|line| line.split_once("() ")) {
+            assert!(names.insert(name.to_owned()), "{path} defines {name} again");
+        }
+    }
+}
