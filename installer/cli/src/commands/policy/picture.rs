@@ -160,12 +160,16 @@ impl Arrow {
         let (start, end) = (from.frame.edge_towards(control), to.frame.edge_towards(control));
         // Arrows cross in their middles, so the label is a little behind.
         let along = 0.58;
+        let on_curve = start.towards(control, along).towards(control.towards(end, along), along);
+        // On a flat arrow it would hide the head, so it moves to the outside of the bend.
+        let is_flat = (b.y - a.y).abs() < BOX_HEIGHT;
+        let shift = if is_flat { PADDING.copysign(a.x - b.x) } else { 0.0 };
         Self {
             title: format!("{} → {}: {reach}", from.title, to.title),
             label: shortened(reach.to_string(), LONGEST_TEXT),
             is_certain: !reach.allowed.is_empty(),
             curve: [start, control, end],
-            label_at: start.towards(control, along).towards(control.towards(end, along), along),
+            label_at: Point::new(on_curve.x, on_curve.y + shift),
         }
     }
 }
