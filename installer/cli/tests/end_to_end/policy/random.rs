@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use cluster::apps::tasks::{Access, Attempt, Running, Task, try_all};
-use cluster::facts::{Answer, Question};
+use cluster::facts::Question;
 use cluster::policy::{Declared, Service, Verdict};
 use model::Digest;
 
@@ -154,7 +154,8 @@ fn wrong_with_hosts(
             let (address, host) =
                 (running[task.name.as_str()].clone().unwrap(), task.agent.as_ref().unwrap());
             let party = declared.site.task(&task.groups).on(host).at(address);
-            questions.push(Question::Connect { address: address.to_string(), port: SSH });
+            questions
+                .push(Question::Script(format!("timeout 2 bash -c ': </dev/tcp/{address}/{SSH}'; echo $?")));
             ends.push((machine(own), party.clone()));
             for (target, _) in agents.iter().filter(|_| *host == agent.name) {
                 questions.push(connect(address, **target, SSH));
@@ -165,7 +166,7 @@ fn wrong_with_hosts(
             let reached = if from.is_task() {
                 has_connected(&answer).unwrap()
             } else {
-                matches!(answer, Answer::Bytes(_))
+                answer.text().unwrap().trim() == "0"
             };
             let contrary = if reached { Verdict::Denied } else { Verdict::Allowed };
             if declared.policy.decide(from, to, Service::Tcp(SSH).into()).verdict() == contrary {
