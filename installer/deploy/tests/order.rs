@@ -258,6 +258,22 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
     assert!(bench.apply(&desired, &packages).reports.iter().all(|report| report.changes == 0));
 }
 
+/// With expired certificates, for example, it can be neither read nor written before the restarts.
+#[test]
+fn an_unreadable_setting_that_an_agent_stores_is_set_after_its_restart() {
+    let (bench, packages) = Bench::settled();
+    let mut desired = three(&[(0, 7), (1, 7)]);
+    desired.iter_mut().for_each(|host| host.units[1].rolling = cluster::desired::Rolling::AgentsAtOnce);
+    let (name, wanted) = ("leaks".parse().unwrap(), "none".to_owned());
+    let (read, write) = ("".into(), "".into());
+    desired[0].units[1].settings =
+        vec![Setting { name, wanted, read, write, stored_by_unit: true, recurs: true }];
+    bench.hosts.host("a").unreadable = 2;
+    let done = bench.apply(&desired, &packages);
+    let place = |step: &str| done.begun.iter().position(|begun| begun.contains(step)).unwrap();
+    assert!(place("a: wait for mesos.service") < place("a: set leaks"), "{:?}", done.begun);
+}
+
 #[test]
 fn a_setting_that_cannot_be_read_during_an_election_is_read_again() {
     for (unreadable, outcome) in [(2, Outcome::Changed), (100, Outcome::Failed)] {

@@ -91,16 +91,17 @@ impl<'a> Order<'a> {
                 .peekable();
             let is_set = |step: &usize| matches!(plan.steps[*step].action, Action::Set(_));
             part(Move::Prepare, std::iter::from_fn(|| steps.next_if(is_set)).collect());
+            if is_unavailable && is_together(unit) {
+                // With the settings that the unit stores, which follow its restart.
+                together.units.extend(steps.peek().map(|_| unit));
+                together.steps.extend(steps);
+                continue;
+            }
             let (later, steps): (Vec<usize>, Vec<usize>) = steps.partition(is_set);
             part(Move::Configure, later);
             let kind =
                 voters[&unit.name].start(unit, is_restarted(unit), plan.unhealthy.contains(&unit.name));
-            if is_unavailable && is_together(unit) {
-                if !steps.is_empty() {
-                    together.units.push(unit);
-                    together.steps.extend(steps);
-                }
-            } else if matches!(kind, Move::Restart | Move::Join) {
+            if matches!(kind, Move::Restart | Move::Join) {
                 part(kind, steps);
             } else {
                 // Members become healthy only together, so a start and its wait are apart.

@@ -58,7 +58,7 @@ impl Work<'_> {
         }
         for unit in self.units.values() {
             let needed = unit.needs.iter().filter_map(|role| gates.get(role));
-            let starts = [self.of(unit, Move::STARTS), self.of(unit, &[Prepare])].concat();
+            let starts = [self.of(unit, Move::STARTS), self.of(unit, &[Prepare, Configure])].concat();
             self.graph.hold(&starts, needed.flat_map(|[healthy, set, _]| [*healthy, *set]).flatten());
             let is_apart =
                 |role: &&RoleName| [*role, &unit.role].iter().any(|it| !self.order.together.contains(it));
