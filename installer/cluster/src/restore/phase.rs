@@ -52,7 +52,12 @@ impl Restoration<'_> {
     /// Orders the plans of all hosts. Within a phase, the rules of `apply` hold.
     pub fn order(&self, hosts: &[PlannedHost<'_>], limits: Rollout) -> Graph {
         let phase_of = |host: &PlannedHost<'_>, step: &Step| self.phase(host.desired, step);
-        rollout::in_phases(hosts, phase_of, |hosts| rollout::graph(hosts, limits), Phase::ends)
+        rollout::in_phases(
+            hosts,
+            phase_of,
+            |hosts| stopped_agents_at_once(rollout::graph(hosts, limits)),
+            Phase::ends,
+        )
     }
 
     pub(super) fn phase(&self, desired: &DesiredHost, step: &Step) -> Phase {
@@ -94,4 +99,15 @@ impl Restoration<'_> {
             self.restored_on(host).flat_map(|(role, _)| RoleData::new(self.cluster, host, role).paths());
         paths.any(|path| camino::Utf8Path::new(file.as_str()).starts_with(path))
     }
+}
+
+/// Lifts the limit on restarts for agents that the restore has stopped. It would protect nothing, and their tasks do not wait long.
+fn stopped_agents_at_once(mut graph: Graph) -> Graph {
+    for window in &mut graph.windows {
+        for node in window.returning.drain(..) {
+            graph.nodes[node].window = None;
+            window.unavailable = window.unavailable.saturating_sub(1);
+        }
+    }
+    graph
 }
