@@ -9,7 +9,7 @@ const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 
 /// Erases the data of a master, and its memory of earlier passwords.
 const ERASE: &str = "systemctl stop marathon mesos-master etcd zookeeper &&
-rm -rf /var/lib/{etcd,zookeeper,mesos}/* /var/lib/calico-mesos-install/{passwords,runs}";
+rm -rf /var/lib/{etcd,zookeeper,mesos} /var/lib/calico-mesos-install/{passwords,runs}";
 
 const CALICOCTL: &str = "ETCD_AUTHORITY=127.0.0.1:379 calicoctl";
 
@@ -90,7 +90,10 @@ fn launch(lab: &Lab, id: &str, instances: usize) {
 /// One master of three returns with an empty disk. That takes no restore, and prevents no backup.
 pub(crate) fn repair_one_master(lab: &mut Lab) {
     keeping_tasks(lab, || {
-        lab.on("master-1", &format!("{ERASE} && systemctl start zookeeper etcd mesos-master marathon"));
+        lab.on(
+            "master-1",
+            &format!("{ERASE} && systemctl start --no-block zookeeper etcd mesos-master marathon"),
+        );
         lab.eventually_on("master-2", "etcd has a leader", &format!("{ETCDCTL} get saved"));
         let mode = "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep Mode: <&3";
         lab.eventually_on("master-2", "ZooKeeper has a leader", mode);
