@@ -255,7 +255,9 @@ fn the_first_start_of_etcd_deletes_only_a_truncated_database() {
     let (place, host) = (Place::new(), host("m1", "", |_| ()));
     let unit = host.units.iter().find(|unit| unit.name.as_str() == "etcd.service").unwrap();
     let script = unit.first_start.as_ref().unwrap().script.replace("/run/systemd", "/var/lib/systemd");
-    for (name, script) in [("etcdctl", ""), ("start", ""), ("runuser", "shift 3; exec \"$@\"")] {
+    for (name, script) in
+        [("etcdctl", ""), ("install", ""), ("start", ""), ("runuser", "shift 3; exec \"$@\"")]
+    {
         place.program(name, script);
     }
     place.make("etcd/default.etcd/member/snap");

@@ -26,7 +26,7 @@ hosts = [
 ]
 "#;
 
-const BUILT_IN: &str = ". : [ break builtin cd command continue echo eval exec exit export false kill local mapfile printf pwd read return set shift \
+const BUILT_IN: &str = ". : [ break builtin cd command continue declare echo eval exec exit export false hash kill local mapfile printf pwd read return set shift \
                         shopt source test trap true ulimit umask unset wait";
 
 /// Programs that hosts need not have, with the reasons.
@@ -216,6 +216,8 @@ fn every_program_that_scripts_call_comes_with_a_package_or_is_checked() {
     for folder in ["installer/cluster/src", "installer/deploy/src"] {
         add_folder(&mut own, &top().join(folder));
     }
+    // For backups, the tool takes Python on a host without it.
+    own.commands.remove("tar");
     let (mut unchecked, mut all) = (BTreeMap::new(), BTreeSet::new());
     for host in hosts().iter().filter(|host| ["m1", "a1", "a2"].contains(&host.host.as_str())) {
         let mut calls = Calls::default();

@@ -75,7 +75,7 @@ fn new_tasks_get_addresses_of_their_own(lab: &Lab) {
         addresses.len() >= 4 && BTreeSet::from_iter(&addresses).len() == addresses.len(),
         "{addresses:?}"
     );
-    lab.apps("remove", &["--file", lab.path("app.json").as_str()]).exit(0);
+    lab.apps("remove", &["/afterwards"]).exit(0);
 }
 
 /// Launches tasks that have addresses of their own.

@@ -5,6 +5,10 @@ use std::process::Command;
 use super::replacing_tasks;
 use crate::harness::{Lab, text};
 
+/// Prints the certificate of the host `$0` with yesterday as its end.
+const SIGN_AGAIN: &str = "openssl x509 -in $0.pem -x509toreq -key $0.key -copy_extensions copy |
+openssl x509 -req -CA ca.pem -CAkey ca.key -copy_extensions copy -days -1";
+
 pub(crate) fn renew_expired_certificates(lab: &mut Lab) {
     for host in lab.inventory["hosts"].as_array().unwrap() {
         expire(lab, host["name"].as_str().unwrap());
@@ -19,9 +23,8 @@ pub(crate) fn renew_expired_certificates(lab: &mut Lab) {
 /// Gives the certificate of a host an end in the past, here and on the host, which saves waiting for it.
 fn expire(lab: &Lab, host: &str) {
     let file = lab.path(&format!("tls/{host}.pem"));
-    let mut sign = Command::new("openssl");
-    sign.args(["x509", "-in", file.as_str(), "-CA", "ca.pem", "-CAkey", "ca.key", "-days", "-1"]);
-    let signed = sign.current_dir(lab.path("tls")).output().unwrap();
+    let signed =
+        Command::new("sh").args(["-c", SIGN_AGAIN, host]).current_dir(lab.path("tls")).output().unwrap();
     assert!(signed.status.success(), "{}", text(&signed.stderr));
     let expired = text(&signed.stdout);
     fs_err::write(file, &expired).unwrap();
