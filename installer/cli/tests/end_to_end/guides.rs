@@ -13,20 +13,19 @@ use crate::subnet::Subnet;
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
 
 /// The folder in which the guides are followed. Its lab is deleted at the end of the test in any case.
-struct Desk {
+pub(crate) struct Desk {
     folder: tempfile::TempDir,
     /// Replaces the documents' default network, which may be in use.
     subnet: Subnet,
 }
 
 impl Desk {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let folder = tempfile::Builder::new().prefix("guides-").tempdir().unwrap();
         let subnet = Subnet::claim();
         let cidr = subnet.cidr();
         let desk = Self { folder, subnet };
         let root = desk.root();
-        std::os::unix::fs::symlink(packages(), root.join("dist")).unwrap();
         // The tool as a reader would call it, except for the network.
         fs_err::create_dir(root.join("bin")).unwrap();
         let script = format!(
@@ -38,13 +37,14 @@ impl Desk {
         desk
     }
 
-    fn root(&self) -> &Utf8Path {
+    pub(crate) fn root(&self) -> &Utf8Path {
         Utf8Path::from_path(self.folder.path()).unwrap()
     }
 
-    /// Executes the commands of a document but those that are `done` with the same output, and returns them.
-    fn follow(&self, page: &Page, done: &[Shown]) -> Vec<Shown> {
-        let is_for_hosts = |block: &&Block| block.kind == "console" && block.marker.as_deref() == Some("lab");
+    /// Executes the commands of the blocks with this `marker` but those that are `done` with the same output, and returns them.
+    pub(crate) fn follow(&self, page: &Page, marker: &str, done: &[Shown]) -> Vec<Shown> {
+        let is_for_hosts =
+            |block: &&Block| block.kind == "console" && block.marker.as_deref() == Some(marker);
         let shown = page.blocks.iter().filter(is_for_hosts).flat_map(|block| {
             block.shown().into_iter().map(move |shown| (block, shown.in_network(&self.subnet.prefix)))
         });
@@ -73,13 +73,14 @@ impl Drop for Desk {
 #[test]
 fn the_guides_lead_where_they_say() {
     let desk = Desk::new();
+    std::os::unix::fs::symlink(packages(), desk.root().join("dist")).unwrap();
     let mut count = 0;
     for page in page::book() {
-        let done = desk.follow(&page, &[]);
+        let done = desk.follow(&page, "lab", &[]);
         count += done.len();
         // The README shows the same installation, and goes on from there.
         if page.path.ends_with("quick-start.md") {
-            assert!(!desk.follow(&Page::read("README.md".as_ref()), &done).is_empty());
+            assert!(!desk.follow(&Page::read("README.md".as_ref()), "lab", &done).is_empty());
         }
     }
     assert!(count > 10, "only {count} commands are marked");

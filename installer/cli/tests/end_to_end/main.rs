@@ -54,5 +54,6 @@ mod taking_back;
 mod tasks;
 mod tls;
 mod trespass;
+mod tutorial;
 mod unreachable;
 mod workload;
