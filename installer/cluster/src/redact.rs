@@ -39,8 +39,9 @@ const FORMS: [&str; 7] = [
 static PATTERNS: LazyLock<Vec<Regex>> =
     LazyLock::new(|| FORMS.iter().filter_map(|form| Regex::new(form).ok()).collect());
 
+/// A long word. The line of a certificate counts as one, so that no part of it looks like a generated secret.
 static LONG_WORD: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new(&format!("[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
+    LazyLock::new(|| Regex::new(&format!("(?m)^[A-Za-z0-9+/]{{64}}$|[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
 
 /// Removes the secrets of a cluster from texts.
 pub struct Redactor {

@@ -175,7 +175,9 @@ impl Tail {
 /// The last lines of a journal, without those that would hide the cause of a failure: the frames of stack traces, and all but the last
 /// of lines that differ only in numbers, such as one for each health check.
 pub fn telling_lines(journal: &str) -> Vec<String> {
-    let is_telling = |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with("at ");
+    let is_telling = |line: &&str| {
+        !line.trim().is_empty() && !["at ", "... "].iter().any(|frame| line.trim_start().starts_with(*frame))
+    };
     let mut alike: BTreeMap<String, (usize, usize, &str)> = BTreeMap::new();
     for (age, line) in journal.lines().rev().filter(is_telling).take(JOURNAL).enumerate() {
         let (_, count, _) =
