@@ -43,7 +43,7 @@ if [ ${#places[@]} -gt 0 ]; then
     while IFS= read -r -d '' file; do
         [ ${#files[@]} -lt "$most_files" ] || { record missing "only the newest $most_files log files were taken" && break; }
         files+=("$file")
-    done < <(find -H "${places[@]}" -type f ! -empty -newermt "$seconds seconds ago" \
+    done < <(find -H "${places[@]}" -type f -newermt "$seconds seconds ago" \
         ! -regex '.*\.\(gz\|xz\|bz2\|zst\|zip\|lz4\)' -printf '%T@ %s %p\0' 2>/dev/null | sort -z -r -u)
 fi
 

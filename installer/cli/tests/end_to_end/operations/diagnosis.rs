@@ -35,11 +35,13 @@ pub(super) fn a_full_disk_is_named(lab: &Lab) {
     assert!(services.iter().all(|service| service["healthy"] == false || service["log"].is_null()));
     on_disk("rm filler; mount -o remount,size=1500m .");
 
+    // The stand-in of Felix logs only failures.
+    lab.on("agent-1", "echo a line of Felix >>/var/log/calico/felix/current");
     let out = lab.path("after-the-crash");
     lab.run("logs", &["--out", out.as_str()]).exit(0);
     let read = |name: &str| fs_err::read_to_string(out.join(name)).unwrap();
     assert!(read("master-1/journal/zookeeper.service.log").contains("No space left"));
-    assert!(!read("agent-1/files/var/log/calico/felix/current").is_empty());
+    assert!(read("agent-1/files/var/log/calico/felix/current").contains("a line of Felix"));
     assert_eq!(read("agent-1/config/etc/mesos-slave/ip").trim(), lab.address(102));
     lab.run("logs", &["--out", out.as_str()]).exit(2);
 }
