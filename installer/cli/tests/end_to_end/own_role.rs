@@ -8,7 +8,7 @@ const ROLE: &str = r#"
     files = [{ template = "echoes/echoes.service", path = "/etc/systemd/system/echoes.service" }]
     data = ["echoes_dir"]
     backup = { contains = "what was said" }
-    vars.echoes_dir = { type = "path", default = "/srv/echoes", description = "What was said" }
+    vars.echoes_dir = { type = "path", default = "/var/lib/echoes", description = "What was said" }
     ports = [{ port = "echoes_port", description = "whoever asks" }]
     vars.echoes_port = { type = "port", default = 8099, description = "Where it listens" }
 
@@ -58,25 +58,24 @@ fn a_role_from_outside_works_like_a_built_in_one() {
 fn its_data_is_saved_and_restored(lab: &mut Lab, roles: &str) {
     const LIST: &str = "find . -printf '%p %y %m %u %l\\n' | sort && cksum 'a folder/large' .hidden";
     // The large file takes several chunks.
-    let fill = "mkdir -p '/srv/echoes/a folder' && cd /srv/echoes && head -c 9M /dev/urandom >'a folder/large' && \
+    let fill = "mkdir -p '/var/lib/echoes/a folder' && cd /var/lib/echoes && head -c 9M /dev/urandom >'a folder/large' && \
                 echo said >.hidden && ln .hidden twin && ln -s 'a folder' link && chmod 750 . .hidden && chown -R nobody .";
     let saved = lab.on("agent-1", &format!("{fill} && {LIST}"));
     let file = lab.path("site.backup");
     lab.run("backup", &["--roles", roles, "--out", file.as_str()]).exit(0);
 
-    lab.set("vars", "echoes_dir", "/srv/moved");
-    lab.on("agent-1", "mkdir /srv/moved && echo newer >/srv/moved/.hidden");
+    lab.set("vars", "echoes_dir", "/var/lib/moved");
+    lab.on("agent-1", "mkdir /var/lib/moved && echo newer >/var/lib/moved/.hidden");
     let unasked = lab.run("restore", &[file.as_str(), "--roles", roles]).exit(2);
     assert!(unasked.planned("agent-1").contains(&"load-data".to_owned()) && unasked.started().is_empty());
     // Python has packed the data, since the host had no tar.
     lab.on("agent-1", "! command -v tar && dnf -qy install tar && command -v gzip");
     lab.run("restore", &[file.as_str(), "--roles", roles, "--yes"]).exit(0);
-    assert_eq!(lab.on("agent-1", &format!("cd /srv/moved && {LIST}")), saved);
-    let state =
-        "cd /var/lib/calico-mesos-install && cat backup/before-restore-*/srv/moved/.hidden && ls transfer";
+    assert_eq!(lab.on("agent-1", &format!("cd /var/lib/moved && {LIST}")), saved);
+    let state = "cd /var/lib/calico-mesos-install && cat backup/before-restore-*/var/lib/moved/.hidden && ls transfer";
     assert_eq!(lab.on("agent-1", state), "newer");
 
-    lab.on("agent-1", "ln -s ../echoes /srv/moved/outside");
+    lab.on("agent-1", "ln -s ../echoes /var/lib/moved/outside");
     let refused = lab.run("backup", &["--roles", roles, "--out", file.as_str()]).exit(4);
     assert!(refused.stderr.contains("`../echoes` leads outside its folder"), "{refused}");
 }
