@@ -7,9 +7,9 @@ mod bench;
 use std::process::Command;
 
 use bench::{Bench, three};
-use cluster::plan::ON_DISK_SCRIPT;
 use cluster::shell::HOLD;
 
+const ON_DISK: &str = include_str!("../../cluster/src/plan/actions/on_disk.sh");
 const SET: &str = include_str!("../../cluster/src/plan/actions/hold.sh");
 
 #[test]
@@ -24,7 +24,7 @@ fn the_hold_joins_the_sites_own_list_and_leaves_no_trace() {
         fs_err::write(folder.path().join("conf"), before).unwrap();
         let run = |script: &str, arguments: &[&str]| {
             let script =
-                format!("{HOLD}{ON_DISK_SCRIPT}locate_hold() {{ hold_file=conf hold_key={key}; }}\n{script}");
+                format!("{HOLD}{ON_DISK}locate_hold() {{ hold_file=conf hold_key={key}; }}\n{script}");
             let output = Command::new("sh")
                 .args(["-c", &script, "sh"])
                 .args(arguments)
