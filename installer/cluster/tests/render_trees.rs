@@ -168,9 +168,10 @@ fn a_new_agent_changes_no_other_host() {
         (common::rendered(&before, &Data::built_in()), common::rendered(&after, &Data::built_in()));
     let (mut before, mut after) = (before.unwrap(), after.unwrap());
     after.retain(|host| host.host.as_str() != "agent-0");
-    // Settings of the whole cluster are applied by the first host of a role, which may be another one now.
-    for unit in before.iter_mut().chain(&mut after).flat_map(|host| &mut host.units) {
-        unit.settings.clear();
+    // The policy and the settings of the whole cluster are applied by the first host of a role, which may be another one now.
+    for host in before.iter_mut().chain(&mut after) {
+        host.policy = None;
+        host.units.iter_mut().for_each(|unit| unit.settings.clear());
     }
     // All other hosts get the new name in /etc/hosts, which no service reads at its start, and the
     // new address in their firewalls.
@@ -261,9 +262,9 @@ fn a_certificate_allows_the_keys_of_the_hosts_roles() {
     let users: Vec<_> = settings.filter(|setting| setting.name.as_str() == "etcd-users").collect();
     assert_eq!(users.len(), 1);
     assert_eq!(users[0].wanted, "both agent-1 master-1 backup");
-    let functions = users[0].read.split("second=").next().unwrap();
-    let script = format!("{functions}\nwanted_users | sed 's/-[0-9]*\"/\"/'");
-    let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+    let functions = users[0].read.split("\nanswers=$(ask_etcd").next().unwrap();
+    let script = format!("{functions}\netcd_wanted_users \"$RIGHTS\" \"$CLIENTS\" | sed 's/-[0-9]*\"/\"/'");
+    let output = std::process::Command::new("bash").args(["-c", &script]).output().unwrap();
     insta::assert_snapshot!(String::from_utf8_lossy(&output.stdout).replace(",\"", ",\n  \""), @r#"
     both {"role":"both",
       "permissions":{"kv":{"read":["/calico/*",
