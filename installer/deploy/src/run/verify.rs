@@ -35,6 +35,11 @@ fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
 }
 
+/// The unit of a wait, unless it leaves the host: that wait is a step of its departure, and is planned for healthy units too.
+fn staying<'h>(host: &'h HostRun<'_>, wait: &AwaitHealthy) -> Option<&'h ManagedUnit> {
+    host.desired().units.iter().find(|unit| unit.name == wait.unit)
+}
+
 fn is_up(host: &HostRun<'_>, _: &HostPlan, unit: &UnitName) -> bool {
     host.stopped().all(|name| name != unit)
 }
@@ -93,9 +98,9 @@ impl Run<'_> {
             if next.is_empty() {
                 return self.ask_unknown_again(mission);
             }
-            self.await_all(mission, |_, plan| {
+            self.await_all(mission, |host, plan| {
                 let allowed = |wait: &AwaitHealthy| {
-                    let unit = wait.managed.get().ok().filter(|unit| next.contains(&unit.name))?;
+                    let unit = staying(host, wait).filter(|unit| next.contains(&unit.name))?;
                     if unit.needs.iter().chain([&unit.role]).any(|role| started.contains(role)) {
                         return Some(brief_wait(unit, unit.patience));
                     }
@@ -122,7 +127,7 @@ impl Run<'_> {
             for unit in &host.desired().units {
                 *is_healthy.entry(&unit.role).or_default() |= !plan.unhealthy.contains(&unit.name);
             }
-            waiting.extend(plan.waits_for_running().filter_map(|(wait, _)| wait.managed.get().ok()));
+            waiting.extend(plan.waits_for_running().filter_map(|(wait, _)| staying(host, wait)));
         }
         let can_recover =
             |unit: &ManagedUnit| unit.needs.iter().all(|role| is_healthy.get(role) != Some(&false));

@@ -47,7 +47,7 @@ impl Model for Masters {
     }
 
     fn member(&self, all: &Ensemble, at: Place, _host: &MemoryHost, script: &str) -> String {
-        let list: Vec<&str> = script.split_whitespace().filter(|word| word.contains("@10.0.0.")).collect();
+        let list: Vec<&str> = script.split([' ', '\'']).filter(|word| word.contains("@10.0.0.")).collect();
         match &all.servers[at].process {
             Some(Process { quorum: 1, .. }) => "member leader quorum=1".to_owned(),
             Some(Process { quorum, .. }) => format!("member follower quorum={quorum} {}", list.join(" ")),
