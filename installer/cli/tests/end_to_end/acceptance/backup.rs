@@ -26,14 +26,14 @@ pub(crate) fn restore_all_masters(lab: &mut Lab) {
     let file = lab.path("cluster.backup");
     let rule = "rule add inbound allow tcp from tag web to ports 5432";
     lab.on("agent-1", &format!("{CALICOCTL} profile add saved && {CALICOCTL} profile saved {rule}"));
-    lab.on("agent-1", "docker network create --driver calico --ipam-driver calico saved");
-    lab.on("agent-1", "docker run -d --name ended --net saved busybox");
+    lab.on("agent-1", "docker network create --driver calico --ipam-driver calico kept");
+    lab.on("agent-1", "docker run -d --name ended --net kept busybox");
     lab.on("master-1", &format!("{ETCDCTL} put saved 'by version 3'"));
     let tasks = lab.tasks();
     lab.run("backup", &["--out", file.as_str()]).exit(0);
 
     // Marathon does not know this container, so only the restore can keep its address from being used twice.
-    lab.on("agent-1", "docker run -d --name newer --net saved busybox && docker rm -f ended");
+    lab.on("agent-1", "docker run -d --name newer --net kept busybox && docker rm -f ended");
     launch(lab, "newer", 1);
     for master in MASTERS {
         lab.on(master, ERASE);
@@ -52,7 +52,7 @@ pub(crate) fn restore_all_masters(lab: &mut Lab) {
     assert!(lab.on("agent-1", &format!("{CALICOCTL} profile saved rule show")).contains("5432"));
     assert_eq!(lab.on("master-3", &format!("{ETCDCTL} get saved --print-value-only")), "by version 3");
     // Docker refuses that for a network which it does not have, or which has endpoints.
-    lab.on("agent-1", "docker network rm saved");
+    lab.on("agent-1", "docker network rm kept");
     let verified = lab.run("verify", &["--tasks"]).exit(0);
     assert_eq!(lab.await_tasks(tasks.len()), tasks, "the saved tasks have kept running: {verified}");
     new_tasks_get_addresses_of_their_own(lab);
