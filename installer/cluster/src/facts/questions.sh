@@ -149,11 +149,12 @@ answer_short() {
     for number; do
         end=''
         [ "${kinds[number]}" != value ] || end=$newline
-        IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 said
-        case $?$is_late:${kinds[number]}:$said in
+        IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 said && cut_off='' || cut_off=$is_late
+        case $cut_off:${kinds[number]}:$said in
         *"$UNKNOWN_MARK"*) status=75 said=${said#*"$UNKNOWN_MARK"} ;;
         *"$status_mark"*) status=${said#*"$status_mark"} status=${status%%"$newline"*} said=${said%%"$status_mark"*} ;;
-        1yes:value:* | 1yes:*:) status=143 ;;
+        # A connection that was made has its status. "No route to host" comes just at the time limit, and can lack one.
+        :connect:* | yes:connect:* | yes:value:* | yes:*:) status=143 ;;
         *) status=0 ;;
         esac
         case ${kinds[number]}:$status:$said in

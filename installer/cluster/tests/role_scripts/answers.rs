@@ -243,6 +243,16 @@ fn a_source_is_read_once_and_its_failure_reaches_all_who_ask() {
 }
 
 #[test]
+fn a_connection_that_ends_without_a_status_was_not_made() {
+    let scripts = [include_str!("../../src/facts/records.sh"), include_str!("../../src/facts/questions.sh")];
+    let killed_after_its_error = "ask() { echo 'No route to host'; kill -KILL $BASHPID; }";
+    let ask = "ask_all 100 < <(printf 'connect\\tq\\t600\\t127.0.0.1\\t1\\n')";
+    let script = [scripts[0], scripts[1], killed_after_its_error, ask].join("\n");
+    let said = std::process::Command::new("bash").args(["-c", &script]).output().unwrap().stdout;
+    assert_eq!(String::from_utf8(said).unwrap(), "answer\tq\t143\tNo route to host \n");
+}
+
+#[test]
 fn a_stopped_docker_is_not_started_by_a_question() {
     let services = Services::new(Form::Recorded, Vec::new());
     services.place.main_process(0);
