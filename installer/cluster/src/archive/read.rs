@@ -99,7 +99,7 @@ fn entries(mut rest: Section) -> Result<BTreeMap<String, Section>, Flaw> {
     if rest.size() < BLOCK {
         return Err(Flaw::Cut);
     }
-    if rest.size() > BLOCK && rest.size() % BLOCK != 0 {
+    if rest.size() > BLOCK && !rest.size().is_multiple_of(BLOCK) {
         return Err(altered("there are bytes behind its end"));
     }
     check_padding(&rest)?;
