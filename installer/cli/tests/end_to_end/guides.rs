@@ -26,10 +26,10 @@ impl Desk {
         let cidr = subnet.cidr();
         let desk = Self { folder, subnet };
         let root = desk.root();
-        // The tool as a reader would call it, except for the network.
+        // The tool as a reader would call it, except for the network. `report last` must not find the runs of other tests.
         fs_err::create_dir(root.join("bin")).unwrap();
         let script = format!(
-            "#!/bin/sh\nif [ \"${{1:-}} ${{2:-}}\" = 'lab up' ]; then\n  shift 2\n  exec {TOOL} lab up --subnet {cidr} \"$@\"\nfi\nexec {TOOL} \"$@\"\n"
+            "#!/bin/sh\nexport XDG_STATE_HOME={root}/.state\nif [ \"${{1:-}} ${{2:-}}\" = 'lab up' ]; then\n  shift 2\n  exec {TOOL} lab up --subnet {cidr} \"$@\"\nfi\nexec {TOOL} \"$@\"\n"
         );
         let tool = root.join("bin/calico-mesos-install");
         fs_err::write(&tool, script).unwrap();
