@@ -68,7 +68,7 @@ fn interrupt_a_restore(lab: &Lab, file: &str) {
 }
 
 fn new_tasks_get_addresses_of_their_own(lab: &Lab) {
-    launch(lab, "afterwards", 2);
+    launch(lab, "afterwards", 3);
     let said: Vec<String> = lab.agents().iter().map(|agent| lab.on(agent, ADDRESSES)).collect();
     let addresses: Vec<&str> = said.iter().flat_map(|said| said.lines()).collect();
     assert!(
@@ -81,7 +81,8 @@ fn new_tasks_get_addresses_of_their_own(lab: &Lab) {
 /// Launches tasks that have addresses of their own.
 fn launch(lab: &Lab, id: &str, instances: usize) {
     let app = serde_json::json!({
-        "id": format!("/{id}"), "cmd": "sleep 86400", "cpus": 0.01, "mem": 32, "instances": instances, "ipAddress": {},
+        "id": format!("/{id}"), "cmd": "sleep 86400", "cpus": 0.01, "mem": 32, "instances": instances,
+        "ipAddress": { "groups": [id] },
     });
     fs_err::write(lab.path("app.json"), app.to_string()).unwrap();
     lab.apps("launch", &["--file", lab.path("app.json").as_str()]).exit(0);
