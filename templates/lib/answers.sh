@@ -19,7 +19,7 @@ no_answer() {
 # once FUNCTION [ARGUMENT…]: sets $shared to the output of a function, and returns its status. Of the scripts that make the same
 # call in one gathering, the first runs it, and the others wait for its result.
 once() {
-    local pipes=PIPES_OF_$1 lock store status length call="$*" kept
+    local pipes=PIPES_OF_$1 lock store status length call="$*" kept=''
     if [ -z "${!pipes-}" ]; then
         shared=$("$@")
         return
@@ -31,8 +31,8 @@ once() {
     if [ "${kept:0:${#call}+1}" = "$call:" ]; then
         shared=${kept:${#call}+1}
     else
-        shared=$(UNKNOWN_TO=/dev/fd/99 && "$@" 99>&1)
-        status=$?
+        # Under `set -e`, a failure must not end the script while it has the lock.
+        shared=$(UNKNOWN_TO=/dev/fd/99 && "$@" 99>&1) && status=0 || status=$?
     fi
     kept=$call:$shared
     # More than a pipe holds would block.

@@ -14,15 +14,20 @@ http_ask() {
             set_tls_options "$2"
             exec curl -gsiN --noproxy '*' --connect-timeout 2 -m "$timeout" "${tls_options[@]}" "$1"
         fi
-        # Starting curl costs as much as ten other programs. `echo` sends all lines in one piece: some services read only once.
+        # Starting curl costs as much as ten other programs. Some services read only once, and from its second use on, `echo` sends
+        # all lines in one piece.
         printf -v line 'GET %s HTTP/1.0\r\nHost: %s\r\n%s\r\n' "$path" "$authority" "${3-}"
+        echo >/dev/null
         exec <>"/dev/tcp/${authority%:*}/${authority##*:}" && echo -n "$line" >&0 && exec cat
     )
     while IFS=$'\r' read -r -u "$from" -t "$timeout" line || { [ $? -le 128 ] || kill $!; false; }; do
         [ -n "$line" ] || { http_status=$status && break; }
         [[ -n $status || ! $line =~ ^HTTP/[0-9.]+\ ([0-9]+) ]] || status=${BASH_REMATCH[1]}
     done
-    [ -z "$http_status" ] || http_body=$(<"/dev/fd/$from")
+    if [ -n "$http_status" ]; then
+        IFS= read -r -u "$from" -t "$timeout" -N 1000000000 http_body || [ $? -le 128 ] || { http_status='' http_body='' && kill $!; }
+        http_body=${http_body%$'\n'}
+    fi
     exec {from}<&-
     [ -n "$http_status" ]
 }

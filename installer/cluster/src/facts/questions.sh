@@ -30,9 +30,10 @@ authorize() {
 }
 
 # exchange TEXT: sends the escaped text to descriptor 3 and prints the answer. The text may contain a password, so it is in no
-# argument list. `echo` sends all lines in one piece, because some services read only once.
+# argument list. Some services read only once, and from its second use on, `echo` sends all lines in one piece.
 exchange() {
     printf -v text %b "$1"
+    echo >/dev/null
     echo -n "$text" >&3
     exec cat <&3
 }
@@ -136,10 +137,10 @@ ask_short() {
     exit
 }
 
-# answer_short NUMBER…: asks these $questions, whose answers are short texts, and adds their records. Most questions are of
-# this kind, and each takes only one process here.
+# answer_short NUMBER…: asks these $questions, whose answers are short texts, within $limit seconds, and adds their records. Most
+# questions are of this kind, and each takes only one process here.
 answer_short() {
-    is_late='' outputs=()
+    is_late='' outputs=() patience=$((limit + 1))
     trap 'is_late=yes' TERM
     for number; do
         # shellcheck disable=SC2086 # its fields
@@ -149,7 +150,13 @@ answer_short() {
     for number; do
         end=''
         [ "${kinds[number]}" != value ] || end=$newline
-        IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 said && cut_off='' || cut_off=$is_late
+        # The time limit does not reach a program in another process group, such as `timeout`.
+        [ -z "$is_late" ] || patience=3
+        cut_off=''
+        IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 -t "$patience" said || {
+            [ $? -le 128 ] || is_late=yes
+            cut_off=$is_late
+        }
         case $cut_off:${kinds[number]}:$said in
         *"$UNKNOWN_MARK"*) status=75 said=${said#*"$UNKNOWN_MARK"} ;;
         *"$status_mark"*) status=${said#*"$status_mark"} status=${status%%"$newline"*} said=${said%%"$status_mark"*} ;;

@@ -243,6 +243,53 @@ fn a_source_is_read_once_and_its_failure_reaches_all_who_ask() {
 }
 
 #[test]
+fn a_strict_script_does_not_keep_a_source_from_the_others() {
+    let services = Services::new(Form::Recorded, Vec::new());
+    let strict = "set -eu\nfailing() { echo said; return 3; }\nonce failing";
+    let facts = services.gather(&[strict, strict, strict]);
+    let causes: Vec<&String> = facts.failed_facts.values().collect();
+    assert_eq!(causes, ["its script ends with status 3"; 3]);
+}
+
+#[test]
+fn a_member_that_does_not_list_the_others_is_unknown() {
+    let services = Services::new(Form::Recorded, Vec::new());
+    fs_err::remove_file(services.place.path("bin/etcdctl-list")).unwrap();
+    assert!(
+        services.ask(&script("etcd/member.fact", "")).unwrap_err().ends_with("does not list its members")
+    );
+}
+
+#[test]
+fn a_body_that_stalls_is_no_answer() {
+    let (services, stalling) =
+        (Services::new(Form::Recorded, Vec::new()), TcpListener::bind("127.0.0.1:0").unwrap());
+    let address = stalling.local_addr().unwrap();
+    std::thread::spawn(move || {
+        let (mut client, _) = stalling.accept().unwrap();
+        write!(client, "HTTP/1.0 200 OK\r\n\r\npart").unwrap();
+        std::io::copy(&mut client, &mut std::io::sink())
+    });
+    assert_eq!(
+        services
+            .ask(&format!("HTTP_TIMEOUT=1 http_get {address} /; echo \" ended with $?\""))
+            .unwrap()
+            .trim(),
+        "ended with 1"
+    );
+}
+
+#[test]
+fn a_program_in_another_process_group_does_not_hold_up_the_gathering() {
+    let scripts = [include_str!("../../src/facts/records.sh"), include_str!("../../src/facts/questions.sh")];
+    // It answers only if it is waited for.
+    let ask = r#"ask_all 100 < <(printf 'value\tq\t1\ttimeout 20 sh -c "sleep 15; echo late"; true\n')"#;
+    let script = [scripts[0], scripts[1], ask].join("\n");
+    let said = std::process::Command::new("bash").args(["-c", &script]).output().unwrap().stdout;
+    assert!(String::from_utf8(said).unwrap().starts_with("unanswered\tq\t143"));
+}
+
+#[test]
 fn a_connection_that_ends_without_a_status_was_not_made() {
     let scripts = [include_str!("../../src/facts/records.sh"), include_str!("../../src/facts/questions.sh")];
     let killed_after_its_error = "ask() { echo 'No route to host'; kill -KILL $BASHPID; }";
