@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cluster::archive::Archive;
 use cluster::data::Data;
 use cluster::facts::{Facts, PackageManager};
-use cluster::plan::HostPlan;
+use cluster::plan::{HostPlan, RoleData};
 use cluster::receipt::Receipt;
 use cluster::render::{Templates, render_round};
 use cluster::resolve::Cluster;
@@ -92,5 +92,29 @@ fn a_restore_refuses_an_installed_cluster_that_shares_only_its_name() {
     assert!(is_refused(&installed));
     assert!(!is_refused(&Facts { machine_id: "a survivor".into(), ..installed }));
     assert!(!is_refused(&new_host()));
-    assert_eq!(restoration.former_members().len(), 3, "the services of master-1 must not run any more");
+    assert_eq!(
+        restoration.former_members(&[].into()).len(),
+        3,
+        "the services of master-1 must not run any more"
+    );
+}
+
+#[test]
+fn a_former_master_without_roles_must_take_part_or_be_off() {
+    let (_, archive) = inputs();
+    let address = archive.manifest.parts.iter().flat_map(|part| &part.members).next().unwrap().ip();
+    let old = format!("hosts = [{{ name = 'a', address = '{address}', roles = [] }},");
+    let cluster = common::resolve(&INVENTORY.replace("hosts = [", &old), &Data::built_in()).0;
+    let restoration = Restoration::new(&cluster, &archive, "run");
+    assert_eq!(restoration.former_members(&[].into()).len(), 3);
+    assert_eq!(restoration.former_members(&[&cluster.host("a").unwrap().name].into()).len(), 0);
+}
+
+#[test]
+fn a_data_folder_at_the_top_level_is_set_aside_and_never_purged() {
+    let inventory = format!("vars.zookeeper_data_dir = '/zookeeper'\n{INVENTORY}");
+    let cluster = common::resolve(&inventory, &Data::built_in()).0;
+    let (master, role) = (cluster.host("new-1").unwrap(), cluster.roles.get("zookeeper").unwrap());
+    assert_eq!(RoleData::new(&cluster, master, role).paths(), ["/zookeeper/version-2"]);
+    assert!(cluster.purgeable_folders(master).iter().all(|folder| folder.as_str() != "/zookeeper"));
 }

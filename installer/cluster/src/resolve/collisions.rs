@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use serde_json::{Map, Value as Json};
 
-use super::{Cluster, ClusterHost, SYSTEM};
+use super::{Cluster, ClusterHost, has_system_folder};
 use crate::inventory::{Inventory, Offer};
 use crate::roles::{PathRef, Role, VarKind};
 use model::diagnostic::{Kind, Mistake, Mistakes, Place, Value, commas};
@@ -278,9 +278,7 @@ pub(super) fn folders(cluster: &Cluster, host: &ClusterHost, mistakes: &mut Mist
             );
         }
         // Logs may be directly in the folder for logs.
-        let mut below = SYSTEM.iter().filter_map(|of| of.strip_prefix(path.as_str().trim_end_matches('/')));
-        let has_system = below.any(|rest| rest.is_empty() || rest.starts_with('/'));
-        if let Some(value) = written.filter(|_| has_system && path.as_str() != "/var/log") {
+        if let Some(value) = written.filter(|_| has_system_folder(&path) && path.as_str() != "/var/log") {
             let message =
                 format!("`{}` would keep its data in {path}, which belongs to the system", role.name);
             mistakes.push(

@@ -179,11 +179,16 @@ impl Cluster {
     pub fn data_folders(&self, host: &ClusterHost) -> Vec<HostPath> {
         let folders =
             self.roles_of(host).flat_map(|role| &role.data).filter_map(|folder| host.folder(folder));
-        let mut folders: Vec<HostPath> =
-            folders.filter(|path| path.as_str().split('/').count() > 2).collect();
-        folders.retain(|path| !SYSTEM.contains(&path.as_str()));
+        let mut folders: Vec<HostPath> = folders.filter(|path| !has_system_folder(path)).collect();
         folders.sort();
         folders.dedup();
+        folders
+    }
+
+    /// The data folders that `reset --purge-data` may delete. One at the top level, such as `/data`, is often shared with others.
+    pub fn purgeable_folders(&self, host: &ClusterHost) -> Vec<HostPath> {
+        let mut folders = self.data_folders(host);
+        folders.retain(|path| path.as_str().split('/').count() > 2);
         folders
     }
 }
@@ -212,6 +217,12 @@ const SYSTEM: [&str; 12] = [
     "/var/lib",
     "/var/log",
 ];
+
+/// Whether a folder is one of the system's, or contains one.
+fn has_system_folder(path: &HostPath) -> bool {
+    let mut below = SYSTEM.iter().filter_map(|of| of.strip_prefix(path.as_str().trim_end_matches('/')));
+    below.any(|rest| rest.is_empty() || rest.starts_with('/'))
+}
 
 impl ClusterHost {
     /// The address of its interface in the cluster's network, where its services can be asked on the host itself.
@@ -354,10 +365,14 @@ impl Cluster {
     /// # Errors
     /// A part matches no host, or no host is left.
     pub fn select(&self, selector: &Selector) -> Result<BTreeSet<HostName>, SelectorError> {
-        selector.select(self.hosts.iter().map(|host| Candidate {
+        selector.select(self.candidates())
+    }
+
+    fn candidates(&self) -> impl Iterator<Item = Candidate<'_>> {
+        self.hosts.iter().map(|host| Candidate {
             name: &host.name,
             roles: host.roles.iter().map(|role| role.as_str()).collect(),
             groups: host.groups.iter().map(GroupName::as_str).collect(),
-        }))
+        })
     }
 }

@@ -1,7 +1,7 @@
 //! The refusals and the consequences of a restore.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use model::diagnostic::few;
 use model::{HostName, RoleName};
@@ -89,21 +89,23 @@ impl<'a> Restoration<'a> {
         self.restored_on(host).any(|(role, _)| role.ensemble.is_some())
     }
 
-    /// The members at the time of the backup whose hosts the inventory lacks, so that the restore cannot stop them.
-    pub fn former_members(&self) -> BTreeMap<SocketAddr, &'a RoleName> {
+    /// The members at the time of the backup that the restore cannot stop: it neither needs their hosts nor has `planned` for them.
+    pub fn former_members(&self, planned: &BTreeSet<&HostName>) -> BTreeMap<SocketAddr, &'a RoleName> {
+        let is_reached =
+            |host: &&'a ClusterHost| self.roles_on(host).next().is_some() || planned.contains(&host.name);
+        let reached: BTreeSet<IpAddr> =
+            self.cluster.hosts.iter().filter(is_reached).map(|host| host.address).collect();
         let parts = self.manifest.parts.iter().filter(|part| self.restored.contains_key(&part.role));
         let members = parts.flat_map(|part| part.members.iter().map(move |address| (*address, &part.role)));
-        members
-            .filter(|(address, _)| self.cluster.hosts.iter().all(|host| host.address != address.ip()))
-            .collect()
+        members.filter(|(address, _)| !reached.contains(&address.ip())).collect()
     }
 
     /// The refusal because one of these still runs.
     pub fn still_runs(address: SocketAddr, role: &RoleName) -> Finding {
         let seen = format!(
-            "{role} still runs at {address}, which the inventory lacks, and its data could spread to the restored members"
+            "{role} still runs at {address}, which is not in this run, and its data could spread to the restored members"
         );
-        let remedy = "Switch that host off, or keep it in the inventory with `roles = []`. If the inventory has none of the backup's \
+        let remedy = "Switch that host off, or include it in the run with `roles = []`. If the inventory has none of the backup's \
                       hosts, as in a rehearsal, add `--skip-check left-members`.";
         Finding::new("left-members", None, Level::Failed, seen).with_remedy(remedy)
     }

@@ -101,9 +101,10 @@ impl<'a> Run<'a> {
         self.options.cluster.hosts.iter().filter_map(refusal).collect()
     }
 
-    /// Has a member try the ports of those members in the backup that the inventory lacks.
+    /// Has a member try the ports of those members in the backup that this run does not reach.
     fn running_former_members(&mut self, restoration: &Restoration<'a>) -> Vec<Finding> {
-        let former = restoration.former_members();
+        let planned = self.hosts.iter().filter(|host| matches!(host.plan, Some(Ok(_))));
+        let former = restoration.former_members(&planned.map(HostRun::name).collect());
         let mut members = self.hosts.iter_mut().filter(|host| restoration.is_member(host.resolved));
         let Some(host) = members.find(|host| host.connection.is_ok()) else { return Vec::new() };
         let connect =

@@ -59,6 +59,23 @@ pub(crate) fn restore_all_masters(lab: &mut Lab) {
     lab.await_tasks(tasks.len());
 }
 
+/// The only master is replaced by another host while it still runs, and then takes its place again.
+pub(super) fn restore_on_another_master(lab: &mut Lab) {
+    let (file, tasks) = (lab.path("cluster.backup"), lab.tasks().len());
+    for (old, new) in [("master-1", "master-2"), ("master-2", "master-1")] {
+        lab.run("backup", &["--out", file.as_str()]).exit(0);
+        lab.set_roles(old, &[]);
+        lab.set_roles(new, &["master"]);
+        let refused = lab.run("restore", &[file.as_str(), "--yes", "--limit", "@master,@agent"]).exit(4);
+        assert!(refused.to_string().contains("etcd still runs at"), "{refused}");
+        lab.run("restore", &[file.as_str(), "--yes"]).exit(0);
+        lab.on(old, "! systemctl is-active etcd zookeeper mesos-master marathon");
+        lab.run("verify", &[]).exit(0);
+    }
+    lab.await_tasks(tasks);
+    new_tasks_get_addresses_of_their_own(lab);
+}
+
 /// Kills the tool when the services are stopped, and some data is in place.
 fn interrupt_a_restore(lab: &Lab, file: &str) {
     let mut restore = lab.begin_command("restore", &[file, "--yes"]);
