@@ -118,6 +118,10 @@ fn groups_and_exported_apps_are_read() {
     let ids: Vec<_> = read(group).iter().map(|app| app["id"].clone()).collect();
     assert_eq!(ids, ["/shop/web", "/shop/db/a", "/shop/db/b"]);
 
+    let web = json!({"id": "web", "cmd": "x", "dependencies": ["db", "/shop/cache"]});
+    let apps = read(json!({"id": "shop", "_comment": "ignored", "apps": [web]}));
+    assert_eq!(apps[0]["dependencies"], json!(["/shop/db", "/shop/cache"]));
+
     let plain = json!({"id": "/web", "cmd": "x", "fetch": [{"uri": "u", "extract": false}]});
     let mut shown = plain.clone();
     (shown["uris"], shown["version"], shown["tasksRunning"]) = (json!(["u"]), json!("2016"), json!(1));

@@ -277,7 +277,7 @@ impl Judge {
 }
 
 /// The valid keys of an app, in all supported versions.
-const KEYS: [&str; 41] = [
+pub(super) const KEYS: [&str; 41] = [
     "acceptedResourceRoles",
     "args",
     "backoffFactor",

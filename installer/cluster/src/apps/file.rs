@@ -2,7 +2,9 @@
 
 use serde_json::{Map, Value};
 
+use super::definition::KEYS;
 use super::{AppDefinition, BadDefinition};
+use model::diagnostic::closest;
 
 /// What Marathon adds to the apps that it shows. With `version`, it would take a request for a return to that version.
 const STATUS: [&str; 11] = [
@@ -45,11 +47,14 @@ fn collect(value: Value, parent: &str, is_group: bool, found: &mut Found) {
     if let (1, Some(app)) = (fields.len(), fields.get_mut("app")) {
         return collect(app.take(), parent, false, found);
     }
-    if let Some(Value::String(id)) = fields.get_mut("id")
-        && !(parent.is_empty() || id.is_empty() || id.starts_with('/'))
-    {
-        *id = format!("{}/{id}", parent.trim_end_matches('/'));
-    }
+    fields.get_mut("id").into_iter().for_each(|id| put_below(id, parent));
+    // In a group they are relative to it (`toApp` in GroupUpdate.scala), and in a request for one app to that app.
+    let dependencies =
+        fields.get_mut("dependencies").and_then(Value::as_array_mut).filter(|_| !parent.is_empty());
+    dependencies
+        .into_iter()
+        .flatten()
+        .for_each(|id| put_below(id, &format!("/{}", parent.trim_matches('/'))));
     fields.retain(|key, _| !STATUS.contains(&key.as_str()));
     if is_group || fields.contains_key("apps") || fields.contains_key("groups") {
         return group(fields, parent, found);
@@ -65,6 +70,15 @@ fn collect(value: Value, parent: &str, is_group: bool, found: &mut Found) {
     found.push(Value::Object(fields).try_into());
 }
 
+/// Puts the id of a group before a relative id.
+fn put_below(id: &mut Value, parent: &str) {
+    if let Value::String(id) = id
+        && !(parent.is_empty() || id.is_empty() || id.starts_with('/'))
+    {
+        *id = format!("{}/{id}", parent.trim_end_matches('/'));
+    }
+}
+
 fn group(fields: Map<String, Value>, parent: &str, found: &mut Found) {
     let id = fields.get("id").and_then(Value::as_str).unwrap_or(parent).to_owned();
     let mut wrong = Vec::new();
@@ -74,9 +88,11 @@ fn group(fields: Map<String, Value>, parent: &str, found: &mut Found) {
             "id" if value.is_string() => {}
             "apps" | "groups" if value.is_array() => collect(value, &id, key == "groups", found),
             "apps" | "groups" | "dependencies" | "pods" if is_empty(&value) => {}
-            "dependencies" => {
-                wrong.push("  /dependencies: apps are launched one by one; write it into them".to_owned())
-            }
+            "dependencies" => wrong.push(
+                "  /dependencies: apps are launched in the order of the file; put those groups first, and remove this"
+                    .to_owned(),
+            ),
+            _ if is_comment(&key) => {}
             _ => {
                 wrong.push(format!("  /{key}: a group has the text `id`, and the lists `apps` and `groups`"))
             }
@@ -85,6 +101,11 @@ fn group(fields: Map<String, Value>, parent: &str, found: &mut Found) {
     if !wrong.is_empty() {
         found.push(Err(BadDefinition { app: format!("the group /{}", id.trim_matches('/')), wrong }));
     }
+}
+
+/// Marathon ignores any other key of a group. One that looks like a key of a group or of an app was meant to have an effect.
+fn is_comment(key: &str) -> bool {
+    closest(key, ["apps", "groups", "pods", "scaleBy"].into_iter().chain(KEYS.iter().copied())).is_none()
 }
 
 fn is_empty(value: &Value) -> bool {

@@ -24,6 +24,9 @@ const STEPS: &[Step] = &[
     ("first apply, 1 master and 2 agents", hosts::first_apply),
     ("second apply", hosts::second_apply),
     ("verify --tasks", samples::verify_tasks),
+    ("definitions with Marathon's defaults", |lab| {
+        crate::operations::definitions::what_marathon_has_a_default_for_is_accepted(lab)
+    }),
     ("policy: the guide, and a rule removed by hand", |lab| crate::policy::guides::policy(lab)),
     ("policy: the stars", |lab| crate::policy::guides::stars(lab)),
     ("policy: import, rollback, removal", |lab| crate::policy::life::import_to_removal(lab)),
@@ -47,6 +50,7 @@ const STEPS: &[Step] = &[
     ("reboot of all hosts, in turn", crate::operations::reboots::an_application_answers_throughout),
     ("3 to 1 masters", hosts::remove_masters),
     ("removing an agent", hosts::remove_agent),
+    ("restore on another master, and back", backup::restore_on_another_master),
     ("reset --purge-data", hosts::reset),
 ];
 

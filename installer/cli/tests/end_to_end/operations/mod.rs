@@ -1,6 +1,6 @@
 //! Operating a cluster: reboots, patches, diagnosis, private registries, and the operator's own applications.
 
-mod definitions;
+pub(crate) mod definitions;
 mod diagnosis;
 mod patching;
 pub(crate) mod reboots;
