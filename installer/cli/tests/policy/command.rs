@@ -35,6 +35,7 @@ fn only_a_denial_ends_with_status_1() {
         ("--from db --to db", 2, "lacks a port"),
         ("--from m1 --to a1 --port 1", 2, "neither"),
         ("--from 192.168.0.1 --to db --port 1", 2, "GROUP@192.168.0.1"),
+        ("--from db@10.9.0.1 --to db --port 1", 2, "no task can have the address 10.9.0.1"),
     ] {
         let (ended, said) = policy(arguments);
         assert!(ended == status && said.contains(part), "{arguments}: {ended}: {said}");

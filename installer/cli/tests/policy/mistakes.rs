@@ -9,7 +9,11 @@ fn mistakes(text: &str) -> String {
     common::resolve(text, &Data::built_in()).1.to_string()
 }
 
-const SPELLINGS: [(&str, &str); 6] = [
+const SPELLINGS: [(&str, &str); 7] = [
+    (
+        "allow from cidr 10.1/16 to cidr 10.2.3.4/255.255.0.0",
+        "allow from cidr 10.1.0.0/16 to cidr 10.2.0.0/16",
+    ),
     ("  ALLOW\tTcp  From NetGroup Web TO Ports 80 , 443 ", "allow tcp from netgroup Web to ports 80,443"),
     (
         "deny udp to cidr 10.9.8.7/16 ports 1 - 5,7:7 from tag ng_db",
@@ -102,6 +106,7 @@ fn rules_that_mislead_are_warned_of() {
         ]
         netgroups.web.outbound = ["deny to cidr 10.0.0.0/24", "allow"]
         netgroups.mute.outbound = []
+        netgroups.open.inbound = ["allow from cidr 192.168.0.0/16", "deny from netgroup web"]
         networks.shop.outbound = ["allow from netgroup web", "allow icmpv6"]
         vars.ip_pool_ipip = true"#,
     );
@@ -113,7 +118,7 @@ fn sound_rules_get_no_warning() {
     let policy = declared(
         r#"netgroups.web.inbound = ["deny tcp to ports 80", "allow tcp to ports 80:81", "allow udp to ports 80", "allow to netgroup db"]
         netgroups.web.outbound = ["allow tcp to hosts @agent ports 5051", "deny"]
-        netgroups.db.inbound = ["deny from hosts a1", "allow from hosts @agent", "allow from tag old", "allow from tag t", "allow from tag public"]
+        netgroups.db.inbound = ["deny from hosts a1", "allow from hosts @marathon-lb,@agent", "allow from tag old", "allow from tag t", "allow from tag public"]
         networks.shop = { inbound = ["allow from tag shop", "allow from tag default_a1"], outbound = [], tags = ["t"] }
         vars.calico_profiles = ["old"]"#,
     );

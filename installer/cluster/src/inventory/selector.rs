@@ -129,6 +129,19 @@ impl Selector {
         &self,
         hosts: impl IntoIterator<Item = Candidate<'a>>,
     ) -> Result<BTreeSet<HostName>, SelectorError> {
+        let selected = self.select_any(hosts, |_| false)?;
+        if selected.is_empty() { Err(SelectorError::Nothing(self.text())) } else { Ok(selected) }
+    }
+
+    /// The selected hosts, which may be none.
+    ///
+    /// # Errors
+    /// A part matches no host, and is no role or group that `may_be_empty`.
+    pub fn select_any<'a>(
+        &self,
+        hosts: impl IntoIterator<Item = Candidate<'a>>,
+        may_be_empty: impl Fn(&str) -> bool,
+    ) -> Result<BTreeSet<HostName>, SelectorError> {
         let hosts: Vec<_> = hosts.into_iter().collect();
         let mut selected = BTreeSet::new();
         if self.terms.iter().all(|term| term.takes_away) {
@@ -137,7 +150,7 @@ impl Selector {
         for term in &self.terms {
             let matching: Vec<&HostName> =
                 hosts.iter().filter(|host| term.means(host)).map(|host| host.name).collect();
-            if matching.is_empty() {
+            if matching.is_empty() && !matches!(&term.what, What::Tag(tag) if may_be_empty(tag)) {
                 return Err(SelectorError::Unknown { text: term.text.clone(), help: term.help(&hosts) });
             }
             for name in matching {
@@ -148,7 +161,7 @@ impl Selector {
                 }
             }
         }
-        if selected.is_empty() { Err(SelectorError::Nothing(self.text())) } else { Ok(selected) }
+        Ok(selected)
     }
 
     fn text(&self) -> String {

@@ -125,9 +125,14 @@ impl Group {
     /// Its name, with the kind in front if one of the `others` has the same.
     pub fn label<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> String {
         match others.into_iter().any(|other| other.name == self.name && other.kind != self.kind) {
-            true => format!("{}:{}", self.kind, self.name),
+            true => self.full_label(),
             false => self.name().to_owned(),
         }
+    }
+
+    /// Its name with the kind in front.
+    pub(super) fn full_label(&self) -> String {
+        format!("{}:{}", self.kind, self.name)
     }
 
     /// The header of its table in an inventory.

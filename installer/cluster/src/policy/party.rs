@@ -90,8 +90,11 @@ impl Site {
 
     /// A task of each group, with its name.
     pub(super) fn tasks(&self, groups: &BTreeSet<&Group>) -> Vec<(String, Party)> {
-        let task =
-            |group: &Group| (group.label(groups.iter().copied()), self.task(std::slice::from_ref(group)));
+        let label = |group: &Group| match self.hosts.values().any(|host| host.name.as_str() == group.name()) {
+            true => group.full_label(),
+            false => group.label(groups.iter().copied()),
+        };
+        let task = |group: &Group| (label(group), self.task(std::slice::from_ref(group)));
         groups.iter().copied().map(task).collect()
     }
 

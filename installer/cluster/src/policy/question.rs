@@ -107,7 +107,14 @@ impl Declared {
             return Err(error(format!("`@{place}` follows something that is not a group"), "remove it"));
         }
         if let Ok(address) = place.parse::<Ipv4Addr>() {
-            return Ok(task.at(address));
+            let pool = self.site.pool;
+            return match pool.contains(&address) {
+                true => Ok(task.at(address)),
+                false => Err(error(
+                    format!("no task can have the address {address}"),
+                    format!("write one in the pool {pool}"),
+                )),
+            };
         }
         let host = self.host_names().find(|name| name.as_str() == place);
         let help = || suggestion(place, "hosts", self.host_names().map(HostName::as_str));

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use std::ops::Range;
 use std::str::FromStr;
 
-use ipnet::IpNet;
+use ipnet::{IpNet, Ipv4Net};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::group::{Group, Kind, NameError, Tag};
@@ -91,8 +91,19 @@ pub(super) fn port_range(text: &str) -> Option<Ports> {
 
 /// Parses a network or a single address. The bits behind the prefix are dropped, as iptables does.
 pub(super) fn cidr(text: &str) -> Option<IpNet> {
-    let cidr = text.parse::<IpNet>().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))?;
-    Some(cidr.trunc())
+    let cidr = text.parse::<IpNet>().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from));
+    Some(cidr.or_else(|| older_cidr(text).map(IpNet::V4))?.trunc())
+}
+
+/// Parses `10.1/16` or `10.1.0.0/255.255.0.0`, which calicoctl takes as well.
+fn older_cidr(text: &str) -> Option<Ipv4Net> {
+    let (address, mask) = text.split_once('/')?;
+    let padding = ".0".repeat(3_usize.checked_sub(address.matches('.').count())?);
+    let address = format!("{address}{padding}").parse().ok()?;
+    match mask.parse() {
+        Ok(length) => Ipv4Net::new(address, length).ok(),
+        Err(_) => Ipv4Net::with_netmask(address, mask.parse().ok()?).ok(),
+    }
 }
 
 /// A keyword or a value. It is empty at the end of the rule.

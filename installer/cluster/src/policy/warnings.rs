@@ -26,7 +26,7 @@ pub fn warnings(declared: &Declared) -> Mistakes {
             found.extend(
                 review
                     .of_rule(&text.place, rules)
-                    .or_else(|| shadowed(&text.place, rules, &list.rules[..index])),
+                    .or_else(|| shadowed(&text.place, rules, &list.rules[..index], declared.site.pool)),
             );
         }
         found.extend(review.executors(list));
@@ -178,14 +178,19 @@ fn ipv6(place: &Place, rule: &Rule) -> Option<Mistake> {
 }
 
 /// The warning for a written rule whose packets are all decided by the `earlier` ones.
-fn shadowed(place: &Place, rules: &[Rule], earlier: &[(Spanned<String>, Vec<Rule>)]) -> Option<Mistake> {
+fn shadowed(
+    place: &Place,
+    rules: &[Rule],
+    earlier: &[(Spanned<String>, Vec<Rule>)],
+    pool: Ipv4Net,
+) -> Option<Mistake> {
     let mut first = None;
     for rule in rules {
         let (own, mut decided) = (rule.to.matched_ports(), Vec::new());
         for (text, others) in earlier {
             let ports = others
                 .iter()
-                .filter(|other| includes(other, rule))
+                .filter(|other| includes(other, rule, pool))
                 .flat_map(|other| other.to.matched_ports());
             decided.extend(ports.copied().filter(|range| own.iter().any(|ports| ports.overlaps(*range))));
             first = first.or((!decided.is_empty()).then_some(&text.place));
@@ -202,14 +207,15 @@ fn shadowed(place: &Place, rules: &[Rule], earlier: &[(Spanned<String>, Vec<Rule
     Some(warning.also(first?, "this rule comes first"))
 }
 
-/// Whether `wide` matches every packet that `narrow` matches, apart from the destination port.
-fn includes(wide: &Rule, narrow: &Rule) -> bool {
+/// Whether `wide` matches every packet that `narrow` matches, apart from the destination port. Only tasks, which are in the
+/// `pool`, have tags.
+fn includes(wide: &Rule, narrow: &Rule, pool: Ipv4Net) -> bool {
     fn is_implied<T: PartialEq>(wide: &Option<T>, narrow: &Option<T>) -> bool {
         wide.is_none() || wide == narrow
     }
     let includes_party = |wide: &Side, narrow: &Side| {
-        is_implied(&wide.tag, &narrow.tag)
-            && wide.ipv4().is_none_or(|cidr| cidr.contains(&narrow.ipv4().unwrap_or_default()))
+        let addresses = narrow.ipv4().or(narrow.tag.as_ref().map(|_| pool)).unwrap_or_default();
+        is_implied(&wide.tag, &narrow.tag) && wide.ipv4().is_none_or(|cidr| cidr.contains(&addresses))
     };
     is_implied(&wide.protocol, &narrow.protocol)
         && includes_party(&wide.from, &narrow.from)

@@ -8,7 +8,7 @@ use ipnet::{IpNet, Ipv4Net};
 use serde_json::Value as Json;
 
 use super::{Cluster, ClusterHost};
-use crate::inventory::{Inventory, PolicyTable, SelectorError};
+use crate::inventory::{Inventory, PolicyTable, Selector, SelectorError};
 use crate::policy::{
     Declared, DeclaredList, Direction, Group, Kind, MOST_GROUPS, MOST_RULES, NameError, Profile, Rule, Side,
     Site, SiteHost, Tag, WrittenRule,
@@ -244,11 +244,8 @@ fn addresses(
     inventory: &Inventory,
 ) -> Result<Vec<Ipv4Net>, SelectorError> {
     let is_defined = |name: &str| cluster.roles.get(name).is_some() || inventory.groups.contains_key(name);
-    let names = match cluster.select(&selector.parse()?) {
-        // A role or a group may get its hosts later, so that is only a warning.
-        Err(_) if selector.strip_prefix('@').is_some_and(is_defined) => BTreeSet::new(),
-        selected => selected?,
-    };
+    // A role or a group may get its hosts later.
+    let names = selector.parse::<Selector>()?.select_any(cluster.candidates(), is_defined)?;
     let hosts = names.iter().filter_map(|name| cluster.host(name.as_str()));
     let all = hosts.flat_map(|host| [host.address, host.interface()]).filter_map(ipv4).map(Ipv4Net::from);
     Ok(Ipv4Net::aggregate(&all.collect()))

@@ -141,6 +141,7 @@ impl Node {
         let kind = party.kind.map_or("addresses", Kind::keyword);
         let note = match within.filter(|reach| !reach.is_empty()) {
             Some(reach) => format!("{kind} ↻ {reach}"),
+            None if party.kind.is_none() && title == ANYONE => "tasks and addresses".to_owned(),
             None => kind.to_owned(),
         };
         let [name, note] = [title.to_owned(), note].map(|text| shortened(text, LONGEST_TEXT));
