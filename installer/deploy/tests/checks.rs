@@ -413,7 +413,7 @@ fn settings_of_others_on_a_host_are_found() {
         (
             "mesos_agent_control_groups",
             "freezer memory",
-            "exclude control-groups a1: it lacks these control groups of version 1: freezer",
+            "exclude control-groups a1: it lacks these controllers of cgroups v1: freezer",
         ),
         ("mesos_agent_programs", "noexec", "warn executables a1: noexec prevents"),
         ("calico_mesos_unpacks", "no", "warn executables a1: /tmp is mounted"),
