@@ -39,8 +39,10 @@ fn receipts_open_whole() {
         assert_eq!(std::mem::replace(&mut written["format"], json!(1)), 2);
         assert_eq!(written, json(release, "receipt.json"));
     }
-    let written: Json = serde_json::from_str(&receipt("0.2.0").to_text()).unwrap();
-    assert_eq!(written, json("0.2.0", "receipt.json"));
+    for release in &RELEASES[2..] {
+        let written: Json = serde_json::from_str(&receipt(release).to_text()).unwrap();
+        assert_eq!(written, json(release, "receipt.json"));
+    }
     assert_later(&Receipt::from_text(LATER.as_bytes()).unwrap_err().to_string());
 }
 
@@ -118,8 +120,9 @@ fn read(record: &Json, (cluster, desired): &(Cluster, DesiredHost)) -> Result<Ea
 #[test]
 fn records_of_all_formats_open_whole() {
     let lab = lab("", "");
-    let five = (json("0.2.0", "record.json"), "0.2.0", &self::lab("225.101", "196.101"));
-    for (record, version, lab) in records().map(|record| (record, "0.1.0", &lab)).into_iter().chain([five]) {
+    let moved = self::lab("225.101", "196.101");
+    let five = RELEASES[2..].iter().map(|release| (json(release, "record.json"), *release, &moved));
+    for (record, version, lab) in records().map(|record| (record, "0.1.0", &lab)).into_iter().chain(five) {
         let EarlierState { origin, desired, packages, .. } = read(&record, lab).unwrap();
         let then = record.get("desired").unwrap_or(&record);
         let each = |list: &Json, key: &str| {

@@ -34,6 +34,7 @@ fn calico() {
     an_address_is_in_a_block_a_handle_and_an_endpoint(&lab, &here);
     felix_writes_its_rules_with_legacy_iptables(&lab);
     allowed_connections_meet_the_policy_of_forward(&lab, &there);
+    the_node_runs_on_without_felix(&lab);
     felix_and_the_plugin_use_the_kernels_host_name(&lab);
     felix_ends_with_a_loose_rp_filter_and_is_restarted_silently(&lab);
     an_address_is_reserved_until_cleanup(&lab, &here);
@@ -179,8 +180,16 @@ fn allowed_connections_meet_the_policy_of_forward(lab: &Lab, other: &str) {
         lab.eventually_on("agent-1", "the other task", &ask);
         lab.on("agent-1", &format!("{tool} -P FORWARD DROP && ! {ask}"));
         lab.run("verify", &[]).exit(1).assert_check("packets-forwarded", "agent-1", &["DROP"]);
+        lab.run("plan", &[]).assert_check("forwarding", "agent-1", &["DROP"]);
         lab.on("agent-1", &format!("{tool} -P FORWARD ACCEPT"));
     }
+}
+
+fn the_node_runs_on_without_felix(lab: &Lab) {
+    lab.on("agent-1", &format!("{NODE} sv -w 60 down /etc/service/felix && systemctl is-active calico"));
+    let plan = lab.run("plan", &[]).exit(0);
+    assert!(Value::from(plan.events.clone()).to_string().contains("Felix is not running"), "{plan}");
+    lab.on("agent-1", &format!("{NODE} sv -w 60 up /etc/service/felix"));
 }
 
 fn felix_and_the_plugin_use_the_kernels_host_name(lab: &Lab) {
