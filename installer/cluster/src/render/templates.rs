@@ -17,6 +17,8 @@ pub struct Templates {
     pub(super) library: Library,
     /// The uses of former names.
     notes: Mistakes,
+    /// Whether the context needs the former names. Finding that out takes longer than rendering a host.
+    pub(super) has_former_names: bool,
 }
 
 /// A template, with what it reads.
@@ -67,7 +69,12 @@ impl Templates {
     /// # Errors
     /// All mistakes in all templates.
     pub fn load(data: &Data, roles: &Catalogue) -> Result<Self, Mistakes> {
-        let mut templates = Self { by_name: BTreeMap::new(), library: library(data), notes: Mistakes::new() };
+        let mut templates = Self {
+            by_name: BTreeMap::new(),
+            library: library(data),
+            notes: Mistakes::new(),
+            has_former_names: false,
+        };
         let mut notes = Mistakes::new();
         let mut mistakes = Mistakes::new();
         let mut broken = Vec::new();
@@ -104,18 +111,14 @@ impl Templates {
                 }
             }
         }
-        mistakes.or(Self { notes: notes.sorted(), ..templates })
+        let mut texts = templates.by_name.values().map(|it| it.template.source().text());
+        let has_former_names = !notes.is_empty() || texts.any(former_names::may_read);
+        mistakes.or(Self { notes: notes.sorted(), has_former_names, ..templates })
     }
 
     /// The uses of former names, each with its successor.
     pub fn notes(&self) -> &Mistakes {
         &self.notes
-    }
-
-    /// Whether the context needs the former names.
-    pub(super) fn has_former_names(&self) -> bool {
-        !self.notes.is_empty()
-            || self.by_name.values().any(|it| former_names::may_read(it.template.source().text()))
     }
 
     /// All names that the templates of a role can use.

@@ -42,7 +42,7 @@ const TELLING: usize = 16;
 /// # Errors
 /// All mistakes on all hosts.
 pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHost>, Mistakes> {
-    let of_cluster = match templates.has_former_names() {
+    let of_cluster = match templates.has_former_names {
         true => Shared::new("cluster", &former_names::cluster(cluster)),
         false => Shared::new("cluster", &ClusterContext::new(cluster)),
     };
@@ -98,7 +98,7 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
 fn context_of_host(cluster: &Cluster, templates: &Templates, host: &ClusterHost) -> [Shared; 2] {
     [
         Shared::new("exports", &exported(cluster, host)),
-        match templates.has_former_names() {
+        match templates.has_former_names {
             true => Shared::new("host", &former_names::host(cluster, host)),
             false => Shared::new("host", &HostContext::new(host)),
         },
