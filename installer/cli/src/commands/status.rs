@@ -1,5 +1,6 @@
 //! `status`: shows the current state of every host's services.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::host_args::HostArgs;
@@ -9,8 +10,9 @@ use crate::line::Summary;
 use crate::report::{
     Format, HostStatus, count_services, json_line, print, show_findings, show_services, show_summary_as,
 };
-use cluster::facts::problems;
+use cluster::facts::{Facts, problems};
 use cluster::finding::Finding;
+use cluster::plan::{HostPlan, take_unknown};
 use cluster::redact::Redactor;
 use cluster::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
@@ -113,12 +115,23 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
     });
     let services = services.collect();
     let drift = match host.drift() {
-        Some(Ok(plan)) if plan.changes() == 0 => host.unknown_drift().map_or(Ok(0), Err),
-        Some(Ok(plan)) => Ok(plan.changes()),
+        Some(Ok(plan)) => known_drift(host, plan.clone(), facts),
         Some(Err(error)) => Err(with_causes(error)),
         None => Err("it was not planned".to_owned()),
     };
     Ok(HostStatus { services, drift })
+}
+
+/// The number of changes in a plan, or what is unknown if there are none.
+///
+/// `apply` writes an unknown setting after it has started that setting's service on another host, but that is no drift of this one.
+fn known_drift(host: &HostRun<'_>, mut plan: HostPlan, facts: &Facts) -> Result<usize, String> {
+    let mut unknown = take_unknown(&mut plan, host.desired(), facts, &BTreeSet::new());
+    unknown.extend(host.unknown_drift());
+    match plan.changes() {
+        0 if !unknown.is_empty() => Err(unknown.join("; ")),
+        changes => Ok(changes),
+    }
 }
 
 /// The outcome for a host: changed if it differs from the inventory.
