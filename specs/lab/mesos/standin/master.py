@@ -132,7 +132,14 @@ def work(flags):
     os.makedirs(f"{flags['work_dir']}/replicated_log", exist_ok=True)  # a stopped master is a member by this folder
     master = Master(flags, program.Identity(flags, "master", 5050))
     web.Server(master.identity.address).start(master.answer)
-    session.elect(session.path, master.published, master.see)
+
+    def see(leader, contenders):
+        master.see(leader, contenders)
+        if leader:
+            # The replicas of the real master's log find each other below this znode (src/master/main.cpp).
+            session.call("ensure_path", f"{session.path}/log_replicas")
+
+    session.elect(session.path, master.published, see)
     return session
 
 

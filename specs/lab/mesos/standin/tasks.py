@@ -164,7 +164,7 @@ class Tasks(dict):
         record |= {"environment": env, "sandbox": f"{work_dir}/{place}", "container": number, "addresses": []}
         record["docker"] = f"mesos-{agent}.{number}" if needed == "docker" else None
         # If the module is inactive, tasks get the host's network without a warning, like in the real agent.
-        record["own_network"] = bool(app["ipAddress"] and needed == "mesos" and self.network.commands)
+        record["own_network"] = bool(app["ipAddress"] is not None and needed == "mesos" and self.network.commands)
         record["statuses"] = [{"state": "TASK_STAGING", "timestamp": time.time(), "message": ""}]
         task = Task(f"{work_dir}/meta/{place}", record)
         for folder in (record["sandbox"], f"{task.folder}/tasks/{name}"):
