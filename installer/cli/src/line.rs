@@ -218,7 +218,7 @@ pub enum AppOutcome {
     Accepted,
     /// Some tasks were not running within the time limit.
     Waiting,
-    /// The framework refused it or did not answer.
+    /// The framework refused it or did not answer, or an app that it depends on is not running.
     Failed,
     /// Its tasks were stopped.
     Removed,

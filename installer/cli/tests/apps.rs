@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
 use std::process::{Child, Command, Output};
 
-use cluster::apps::{AppDefinition, Catalogue, Samples, definitions, probe_command};
+use cluster::apps::{AppDefinition, BadDefinition, Catalogue, Definitions, Samples, probe_command};
 use cluster::data::Data;
 use cluster::resolve::Cluster;
 use eventually::{LIMIT, eventually};
@@ -107,10 +107,50 @@ fn names_in_samples_are_those_of_mesos_dns() {
     assert!(rendered.apps[0].to_line().contains("b-stars.prod-marathon1.eu.mesos:9000"));
 }
 
+fn definitions(file: serde_json::Value) -> Result<Definitions, Vec<BadDefinition>> {
+    let mut read = Definitions::default();
+    read.add(file).map(|()| read)
+}
+
+#[test]
+fn apps_are_launched_after_the_apps_and_groups_that_they_depend_on() {
+    let order = |file| {
+        let Definitions { apps, dependencies, .. } = definitions(file).unwrap();
+        dependencies.sorted(apps).map(|apps| apps.iter().map(AppDefinition::id).collect::<Vec<_>>())
+    };
+    let app = |id: &str, dependencies: &[&str]| json!({"id": id, "cmd": "x", "dependencies": dependencies});
+    let groups = json!([
+        {"id": "web", "dependencies": ["../db", "/elsewhere"], "groups": [{"id": "eu", "apps": [app("a", &[])]}]},
+        {"id": "db", "apps": [app("copy", &["main"]), app("main", &[])]},
+        {"id": "db2", "apps": [app("report", &["/shop/web"])]},
+    ]);
+    assert_eq!(
+        order(json!([app("/last", &["../shop"]), {"id": "shop", "groups": groups}, app("/free", &[])]))
+            .unwrap(),
+        ["/shop/db/main", "/free", "/shop/db/copy", "/shop/web/eu/a", "/shop/db2/report", "/last"]
+    );
+    let cycle = order(json!([app("a", &["/b"]), app("b", &["/a"]), app("c", &[])])).unwrap_err();
+    assert!(cycle.to_string().contains("form a cycle: /a, /b\n"), "{cycle}");
+}
+
+#[test]
+fn ignored_keys_of_apps_and_groups_get_a_note() {
+    let file = json!({"id": "shop", "_owner": "sales", "apps": [{"id": "web", "cmd": "x", "_why": "web"}]});
+    let mut notes = definitions(file).unwrap().notes;
+    notes.sort();
+    assert_eq!(
+        notes,
+        [
+            "Marathon ignores the key `_owner` of the group /shop",
+            "Marathon ignores the key `_why` of the app /shop/web"
+        ]
+    );
+}
+
 #[test]
 fn groups_and_exported_apps_are_read() {
     let read = |file| -> Vec<serde_json::Value> {
-        definitions(file).unwrap().iter().map(|app| serde_json::to_value(app).unwrap()).collect()
+        definitions(file).unwrap().apps.iter().map(|app| serde_json::to_value(app).unwrap()).collect()
     };
     let inner = json!({"id": "db", "apps": [{"id": "a", "cmd": "x"}, {"id": "/shop/db/b", "cmd": "x"}]});
     let group =
@@ -132,7 +172,7 @@ fn groups_and_exported_apps_are_read() {
     let empty = json!({"id": "a", "cmd": "x", "fetch": [], "uris": []});
     assert_eq!(read(empty), [json!({"id": "a", "cmd": "x", "fetch": []})]);
 
-    let bad = definitions(json!({"id": "g", "dependencies": ["/h"], "cmd": "x", "apps": [{"id": "a"}]}));
+    let bad = definitions(json!({"id": "g", "dependencies": "/h", "cmd": "x", "apps": [{"id": "a"}]}));
     let bad: Vec<String> = bad.unwrap_err().iter().map(ToString::to_string).collect();
     assert!(bad[0].starts_with("the app g/a has 1") && bad[1].starts_with("the group /g has 2"), "{bad:?}");
 }

@@ -37,6 +37,11 @@ impl ApiError {
     pub fn is_unknown(&self) -> bool {
         self.status == 404
     }
+
+    /// Whether Marathon refuses a change because a deployment of the app has not ended.
+    pub fn is_locked(&self) -> bool {
+        self.status == 409
+    }
 }
 
 impl Call {
@@ -87,6 +92,15 @@ impl Call {
     /// Removes a group with all its apps, even during a deployment.
     pub fn remove_group(id: &str) -> Self {
         Self { method: "DELETE", path: format!("/v2/groups{id}?force=true"), body: String::new() }
+    }
+
+    /// With `force`, a change of an app cancels the deployments that are in its way.
+    #[must_use]
+    pub fn forced(mut self, force: bool) -> Self {
+        if force {
+            self.path.push_str("?force=true");
+        }
+        self
     }
 
     fn get(path: &str) -> Self {

@@ -30,7 +30,7 @@ impl AppDefinition {
     }
 
     /// The keys that Marathon ignores, such as comments.
-    pub fn ignored_keys(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn ignored_keys(&self) -> impl Iterator<Item = &str> {
         unknown_keys(&self.0)
     }
 
@@ -88,7 +88,7 @@ fn unknown_keys(app: &Value) -> impl Iterator<Item = &str> {
 }
 
 /// The parts of an id, which Marathon resolves like a path (`PathId.canonicalPath`).
-fn parts_of_id(id: &str) -> Vec<&str> {
+pub(super) fn parts_of_id(id: &str) -> Vec<&str> {
     let mut parts = Vec::new();
     for part in id.split('/') {
         match part {

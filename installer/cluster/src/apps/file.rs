@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::definition::KEYS;
-use super::{AppDefinition, BadDefinition};
+use super::{AppDefinition, BadDefinition, Dependencies};
 use model::diagnostic::closest;
 
 /// What Marathon adds to the apps that it shows. With `version`, it would take a request for a return to that version.
@@ -21,53 +21,102 @@ const STATUS: [&str; 11] = [
     "versionInfo",
 ];
 
-/// The apps in a file, each with its whole id.
-///
-/// # Errors
-/// The mistakes of all its apps and groups.
-pub fn definitions(file: Value) -> Result<Vec<AppDefinition>, Vec<BadDefinition>> {
-    let mut found = Vec::new();
-    collect(file, "", false, &mut found);
-    let bad: Vec<BadDefinition> = found.iter().filter_map(|app| app.as_ref().err().cloned()).collect();
-    if bad.is_empty() { Ok(found.into_iter().flatten().collect()) } else { Err(bad) }
+/// The content of the operator's files.
+#[derive(Debug, Default)]
+pub struct Definitions {
+    /// The apps, each with its whole id.
+    pub apps: Vec<AppDefinition>,
+    /// The dependencies of the apps and of their groups.
+    pub dependencies: Dependencies,
+    /// A note for each key that Marathon ignores, such as a comment.
+    pub notes: Vec<String>,
 }
 
-type Found = Vec<Result<AppDefinition, BadDefinition>>;
+impl Definitions {
+    /// Adds the content of a file.
+    ///
+    /// # Errors
+    /// The mistakes of all its apps and groups.
+    pub fn add(&mut self, file: Value) -> Result<(), Vec<BadDefinition>> {
+        let mut bad = Vec::new();
+        self.collect(file, "", false, &mut bad);
+        if bad.is_empty() { Ok(()) } else { Err(bad) }
+    }
 
-/// Adds the apps in `value`. `is_group` is set for the entries of `groups`, which need neither apps nor groups of their own.
-fn collect(value: Value, parent: &str, is_group: bool, found: &mut Found) {
-    let mut fields = match value {
-        Value::Array(items) => {
-            return items.into_iter().for_each(|item| collect(item, parent, is_group, found));
+    /// Adds the apps in `value`. `is_group` is set for the entries of `groups`, which need neither apps nor groups of their own.
+    fn collect(&mut self, value: Value, parent: &str, is_group: bool, bad: &mut Vec<BadDefinition>) {
+        let mut fields = match value {
+            Value::Array(items) => {
+                return items.into_iter().for_each(|item| self.collect(item, parent, is_group, bad));
+            }
+            Value::Object(fields) => fields,
+            other => return bad.extend(AppDefinition::try_from(other).err()),
+        };
+        // The answer to `GET /v2/apps/ID`.
+        if let (1, Some(app)) = (fields.len(), fields.get_mut("app")) {
+            return self.collect(app.take(), parent, false, bad);
         }
-        Value::Object(fields) => fields,
-        other => return found.push(other.try_into()),
-    };
-    // The answer to `GET /v2/apps/ID`.
-    if let (1, Some(app)) = (fields.len(), fields.get_mut("app")) {
-        return collect(app.take(), parent, false, found);
-    }
-    fields.get_mut("id").into_iter().for_each(|id| put_below(id, parent));
-    // In a group they are relative to it (`toApp` in GroupUpdate.scala), and in a request for one app to that app.
-    let dependencies =
-        fields.get_mut("dependencies").and_then(Value::as_array_mut).filter(|_| !parent.is_empty());
-    dependencies
-        .into_iter()
-        .flatten()
-        .for_each(|id| put_below(id, &format!("/{}", parent.trim_matches('/'))));
-    fields.retain(|key, _| !STATUS.contains(&key.as_str()));
-    if is_group || fields.contains_key("apps") || fields.contains_key("groups") {
-        return group(fields, parent, found);
-    }
-    // Marathon shows both, and accepts only one, even if they are empty.
-    if let (Some(fetch @ Value::Array(_)), Some(uris)) = (fields.get("fetch"), fields.get("uris")) {
-        if is_empty(uris) || has_same_uris(&fields) {
-            fields.retain(|key, _| key != "uris");
-        } else if is_empty(fetch) {
-            fields.retain(|key, _| key != "fetch");
+        fields.get_mut("id").into_iter().for_each(|id| put_below(id, parent));
+        fields.retain(|key, _| !STATUS.contains(&key.as_str()));
+        if is_group || fields.contains_key("apps") || fields.contains_key("groups") {
+            self.group(fields, parent, bad);
+        } else {
+            bad.extend(self.app(fields, parent).err());
         }
     }
-    found.push(Value::Object(fields).try_into());
+
+    fn app(&mut self, mut fields: Map<String, Value>, parent: &str) -> Result<(), BadDefinition> {
+        // In a group they are relative to it (`toApp` in GroupUpdate.scala), and in a request for one app to that app.
+        if let Some(Value::Array(ids)) = fields.get_mut("dependencies").filter(|_| !parent.is_empty()) {
+            ids.iter_mut().for_each(|id| put_below(id, &format!("/{}", parent.trim_matches('/'))));
+        }
+        // Marathon shows both, and accepts only one, even if they are empty.
+        if let (Some(fetch @ Value::Array(_)), Some(uris)) = (fields.get("fetch"), fields.get("uris")) {
+            if is_empty(uris) || has_same_uris(&fields) {
+                fields.retain(|key, _| key != "uris");
+            } else if is_empty(fetch) {
+                fields.retain(|key, _| key != "fetch");
+            }
+        }
+        let dependencies = fields.get("dependencies").cloned().unwrap_or_default();
+        let app = AppDefinition::try_from(Value::Object(fields))?;
+        let id = app.id();
+        self.add_dependencies(&id, &dependencies);
+        self.notes.extend(app.ignored_keys().map(|key| ignored(key, &format!("the app {id}"))));
+        self.apps.push(app);
+        Ok(())
+    }
+
+    fn group(&mut self, fields: Map<String, Value>, parent: &str, bad: &mut Vec<BadDefinition>) {
+        let id = fields.get("id").and_then(Value::as_str).unwrap_or(parent).to_owned();
+        let name = format!("the group /{}", id.trim_matches('/'));
+        let mut wrong = Vec::new();
+        for (key, value) in fields {
+            match key.as_str() {
+                _ if value.is_null() => {}
+                "id" if value.is_string() => {}
+                "apps" | "groups" if value.is_array() => self.collect(value, &id, key == "groups", bad),
+                "dependencies" if is_list_of_texts(&value) => self.add_dependencies(&id, &value),
+                "pods" if is_empty(&value) => {}
+                _ if is_comment(&key) => self.notes.push(ignored(&key, &name)),
+                _ => wrong.push(format!(
+                    "  /{key}: a group has the text `id`, the lists `apps` and `groups`, and a list of ids in `dependencies`"
+                )),
+            }
+        }
+        if !wrong.is_empty() {
+            bad.push(BadDefinition { app: name, wrong });
+        }
+    }
+
+    fn add_dependencies(&mut self, id: &str, list: &Value) {
+        let needed = list.as_array().into_iter().flatten().filter_map(Value::as_str);
+        needed.for_each(|needed| self.dependencies.add(id, needed));
+    }
+}
+
+fn ignored(key: &str, owner: &str) -> String {
+    format!("Marathon ignores the key `{key}` of {owner}")
 }
 
 /// Puts the id of a group before a relative id.
@@ -79,30 +128,6 @@ fn put_below(id: &mut Value, parent: &str) {
     }
 }
 
-fn group(fields: Map<String, Value>, parent: &str, found: &mut Found) {
-    let id = fields.get("id").and_then(Value::as_str).unwrap_or(parent).to_owned();
-    let mut wrong = Vec::new();
-    for (key, value) in fields {
-        match key.as_str() {
-            _ if value.is_null() => {}
-            "id" if value.is_string() => {}
-            "apps" | "groups" if value.is_array() => collect(value, &id, key == "groups", found),
-            "apps" | "groups" | "dependencies" | "pods" if is_empty(&value) => {}
-            "dependencies" => wrong.push(
-                "  /dependencies: apps are launched in the order of the file; put those groups first, and remove this"
-                    .to_owned(),
-            ),
-            _ if is_comment(&key) => {}
-            _ => {
-                wrong.push(format!("  /{key}: a group has the text `id`, and the lists `apps` and `groups`"))
-            }
-        }
-    }
-    if !wrong.is_empty() {
-        found.push(Err(BadDefinition { app: format!("the group /{}", id.trim_matches('/')), wrong }));
-    }
-}
-
 /// Marathon ignores any other key of a group. One that looks like a key of a group or of an app was meant to have an effect.
 fn is_comment(key: &str) -> bool {
     closest(key, ["apps", "groups", "pods", "scaleBy"].into_iter().chain(KEYS.iter().copied())).is_none()
@@ -110,6 +135,10 @@ fn is_comment(key: &str) -> bool {
 
 fn is_empty(value: &Value) -> bool {
     value.is_null() || value.as_array().is_some_and(Vec::is_empty)
+}
+
+fn is_list_of_texts(value: &Value) -> bool {
+    value.as_array().is_some_and(|items| items.iter().all(Value::is_string))
 }
 
 fn has_same_uris(app: &Map<String, Value>) -> bool {

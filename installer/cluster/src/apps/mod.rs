@@ -8,6 +8,7 @@
 pub mod api;
 mod catalogue;
 mod definition;
+mod dependencies;
 mod file;
 mod probe;
 mod samples;
@@ -16,7 +17,8 @@ mod version;
 
 pub use catalogue::{Catalogue, Sample, UnknownSample};
 pub use definition::{AppDefinition, BadDefinition};
-pub use file::definitions;
+pub use dependencies::{Cycle, Dependencies};
+pub use file::Definitions;
 pub use probe::probe_command;
 pub use samples::{Rendered, Samples};
 pub(crate) use version::is_from;

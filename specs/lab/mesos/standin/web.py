@@ -68,13 +68,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
 
+    def answer(self, path, body):
+        return self.server.answer(self.command, path, body)
+
     def handle_one(self):
         path = urllib.parse.unquote(self.path.partition("?")[0])
         try:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
             if self.server.wanted not in (None, self.headers.get("Authorization")):
                 raise Answer(401)
-            answered = self.server.answer(self.command, path, body)
+            answered = self.answer(path, body)
         except Answer as other:
             answered = other
         status, value = (answered.status, answered.body) if isinstance(answered, Answer) else (200, answered)

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use camino::Utf8Path;
 use serde_json::Value;
 
+use super::deployment::Deployment;
 use super::marathon::{Marathon, MarathonError};
 use super::show::{self, Outcome};
 use super::{LaunchArgs, ListArgs, RemoveArgs, rendered, version_of_release};
@@ -14,22 +15,17 @@ use crate::commands::{Common, Exit, Failure, finish};
 use crate::line::{AppOutcome, Summary};
 use crate::report::show_summary_as;
 use cluster::apps::api::{AppState, Call};
-use cluster::apps::{AppDefinition, Catalogue, definitions};
+use cluster::apps::{AppDefinition, Catalogue, Definitions};
 use deploy::event::Totals;
 use model::Version;
-use model::diagnostic::{Mistakes, Source, with_causes};
-
-/// The pause on the host between two requests.
-const PAUSE: Duration = Duration::from_secs(2);
+use model::diagnostic::{Mistakes, Source};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Invalid definitions are refused before a host is contacted.
-    let own = args.file.iter().map(|file| read(file)).collect::<Result<Vec<_>, _>>()?.concat();
-    for app in &own {
-        for key in app.ignored_keys() {
-            crate::report::eprintln!("note: Marathon ignores the key `{key}` of the app {}", app.id());
-        }
-    }
+    let mut own = Definitions::default();
+    args.file.iter().try_for_each(|file| read(file, &mut own))?;
+    let Definitions { apps: own, dependencies, notes } = own;
+    notes.iter().for_each(|note| crate::report::eprintln!("note: {note}"));
     let catalogue = catalogue(common)?;
     with_marathon(common, &args.hosts, "apps launch", |prepared, marathon| {
         let mut apps = Vec::new();
@@ -50,14 +46,10 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
             let samples = rendered(&catalogue, &prepared.cluster, &args.samples, &version)?;
             apps.extend(samples.into_iter().flat_map(|sample| sample.apps));
         }
-        let mut launched: Vec<Outcome> = apps.iter().map(|app| put(marathon, app)).collect();
-        if !args.no_wait {
-            let until = Instant::now() + args.timeout;
-            for (app, outcome) in apps.iter().zip(&mut launched).filter(|(_, outcome)| outcome.ok) {
-                *outcome = wait(prepared, marathon, app, until);
-            }
-        }
-        Ok(launched)
+        let apps = dependencies.sorted(apps).map_err(Failure::usage)?;
+        let until = (!args.no_wait).then(|| Instant::now() + args.timeout);
+        let cancel = &prepared.interrupts.cancel;
+        Ok(Deployment { dependencies: &dependencies, force: args.force, until, cancel }.run(marathon, &apps))
     })
 }
 
@@ -85,7 +77,7 @@ pub(super) fn remove(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure
             let samples = rendered(&catalogue, &prepared.cluster, &names, &version)?;
             ids.extend(samples.iter().flat_map(|sample| &sample.apps).map(AppDefinition::id));
         }
-        Ok(ids.iter().map(|id| remove_one(marathon, id)).collect())
+        Ok(ids.iter().map(|id| remove_one(marathon, id, args.force)).collect())
     })
 }
 
@@ -141,76 +133,29 @@ fn running_version(
     }
 }
 
-/// Reads the operator's definitions from a JSON file, and reports all mistakes at once.
-fn read(file: &Utf8Path) -> Result<Vec<AppDefinition>, Failure> {
+/// Adds the operator's definitions in a JSON file, and reports all mistakes at once.
+fn read(file: &Utf8Path, definitions: &mut Definitions) -> Result<(), Failure> {
     let bytes = local::read_limited(file).map_err(Failure::usage)?;
     let text =
         Source::decode(file.as_str(), &bytes).map_err(|mistake| Failure::usage(Mistakes::from(mistake)))?;
     let json: Value = serde_json::from_str(text.text())
         .map_err(|error| Failure::usage(format!("{file} is not JSON: {error}\ncorrect that place")))?;
-    definitions(json).map_err(|bad| {
+    definitions.add(json).map_err(|bad| {
         Failure::usage(bad.iter().map(|bad| format!("{file}: {bad}")).collect::<Vec<_>>().join("\n"))
     })
 }
 
-fn put(marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Outcome {
-    match marathon.call(&Call::put(app), Duration::ZERO) {
-        Ok(_) => {
-            let name = marathon.name();
-            let text = format!("Marathon on {name} has accepted it");
-            Outcome { word: AppOutcome::Accepted, id: app.id(), state: None, text, ok: true }
-        }
-        Err(error) => bad(app.id(), &error),
-    }
-}
-
-fn bad(id: String, error: &MarathonError) -> Outcome {
-    Outcome { word: AppOutcome::Failed, id, state: None, text: with_causes(error), ok: false }
-}
-
-/// Waits until all tasks of an app are running.
-fn wait(
-    prepared: &Prepared,
-    marathon: &mut Marathon<'_, '_>,
-    app: &AppDefinition,
-    until: Instant,
-) -> Outcome {
-    let (mut pause, mut reminder) = (Duration::ZERO, deploy::host::Reminder::default());
-    loop {
-        let state = match marathon.call(&Call::app(&app.id()), pause) {
-            Ok(json) => AppState::read(&json["app"]),
-            Err(error) => return bad(app.id(), &error),
-        };
-        let outcome =
-            |word, ok, text: String| Outcome { word, id: app.id(), state: Some(state.clone()), text, ok };
-        if state.is_done() {
-            return outcome(AppOutcome::Running, true, state.sentence());
-        }
-        let interrupted = prepared.interrupts.cancel.is_cancelled();
-        if interrupted || Instant::now() >= until {
-            let why = if interrupted { "interrupted" } else { "the time limit was reached" };
-            let text =
-                format!("{why}: {}\nMarathon continues; `apps list` shows its progress", state.sentence());
-            return outcome(AppOutcome::Waiting, false, text);
-        }
-        if reminder.is_due() {
-            crate::report::eprintln!("waiting for {} ({})", app.id(), state.sentence());
-        }
-        pause = PAUSE;
-    }
-}
-
-fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str) -> Outcome {
-    match marathon.call(&Call::remove(id), Duration::ZERO) {
+fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str, force: bool) -> Outcome {
+    match marathon.call(&Call::remove(id).forced(force), Duration::ZERO) {
         Ok(_) => {
             let text = format!("Marathon on {} is stopping its tasks", marathon.name());
             Outcome { word: AppOutcome::Removed, id: id.to_owned(), state: None, text, ok: true }
         }
         Err(error) if error.is_unknown() => {
             let text = "Marathon has no such app\n`apps list` shows all apps".to_owned();
-            Outcome { word: AppOutcome::Failed, id: id.to_owned(), state: None, text, ok: false }
+            Outcome::failed(id.to_owned(), text)
         }
-        Err(error) => bad(id.to_owned(), &error),
+        Err(error) => Outcome::failed(id.to_owned(), error.with_remedy()),
     }
 }
 

@@ -1,5 +1,6 @@
 //! `apps`: renders, launches, lists and removes applications on Marathon.
 
+mod deployment;
 mod launch;
 pub(super) mod marathon;
 mod render;
@@ -75,6 +76,9 @@ struct LaunchArgs {
     /// A JSON file with your own definition, or a list of them; can be given several times.
     #[arg(long, value_name = "FILE")]
     file: Vec<Utf8PathBuf>,
+    /// Cancel unfinished deployments of these applications, such as one whose tasks cannot start.
+    #[arg(long)]
+    force: bool,
     /// Return without waiting for the tasks.
     #[arg(long)]
     no_wait: bool,
@@ -98,6 +102,9 @@ struct RemoveArgs {
     /// Samples, or ids of applications, which begin with `/`; at least one.
     #[arg(value_name = "APP")]
     apps: Vec<String>,
+    /// Cancel unfinished deployments of these applications, such as one whose tasks cannot start.
+    #[arg(long)]
+    force: bool,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {

@@ -22,6 +22,11 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
+    /// A failure, with its reason.
+    pub(super) fn failed(id: String, text: String) -> Self {
+        Self { word: AppOutcome::Failed, id, state: None, text, ok: false }
+    }
+
     /// The result as a line of `--json` and of journals.
     pub(super) fn line(&self) -> Answer<'_> {
         answer(&self.id, self.state.as_ref(), Some((self.word, &self.text, self.ok)))

@@ -32,4 +32,37 @@ pub(crate) fn what_marathon_has_a_default_for_is_accepted(lab: &Lab) {
     assert_eq!(shown["app"]["container"]["type"], "DOCKER");
     lab.apps("remove", &["/nulls", "/notes", "/inner", "/numbers", "/fetch", "/shop/web", "/shop/db"])
         .exit(0);
+    a_group_waits_for_those_that_it_depends_on(lab);
+}
+
+/// The database cannot start, which holds up its dependants and no others, and is then corrected.
+fn a_group_waits_for_those_that_it_depends_on(lab: &Lab) {
+    let file = lab.path("groups.json");
+    let app =
+        |id: &str, needs: &[&str]| json!({"id": id, "cmd": "true", "instances": 0, "dependencies": needs});
+    let launch = |instances: u32, options: &[&str]| {
+        let groups = json!([
+            {"id": "web", "dependencies": ["../db"], "apps": [app("front", &[])]},
+            // No agent has that many processors.
+            {"id": "db", "apps": [{"id": "main", "cmd": "true", "cpus": 999, "instances": instances}]},
+            {"id": "mail", "apps": [app("sender", &["queue"]), app("queue", &[])]},
+        ]);
+        fs_err::write(&file, json!({"id": "/store", "groups": groups}).to_string()).unwrap();
+        lab.apps("launch", &[&["--file", file.as_str()], options].concat())
+    };
+    let stuck = launch(1, &["--timeout", "10s"]).exit(1);
+    assert!(stuck.to_string().contains("not launched, because it depends on /store/db/main"), "{stuck}");
+    let known = lab.on("master-1", &ask_marathon("/v2/apps"));
+    assert!(known.contains("/store/mail/sender") && !known.contains("/store/web/front"), "{known}");
+
+    for locked in [launch(0, &[]).exit(1), lab.apps("remove", &["/store/db/main"]).exit(1)] {
+        assert!(locked.to_string().contains("cancel it by adding --force"), "{locked}");
+    }
+    launch(0, &["--force"]).exit(0);
+    launch(1, &["--no-wait"]).exit(0);
+    lab.apps(
+        "remove",
+        &["--force", "/store/web/front", "/store/db/main", "/store/mail/sender", "/store/mail/queue"],
+    )
+    .exit(0);
 }
