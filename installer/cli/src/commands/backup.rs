@@ -9,7 +9,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use super::change::Terminal;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
-use super::{Common, Exit, Failure, finish, lock_owner};
+use super::{Common, Exit, Failure, finish, load, lock_owner};
 use crate::line::Answer;
 use crate::report::{Paint as _, eprintln, json_line, println};
 use cluster::archive::{Archive, Writer};
@@ -27,6 +27,7 @@ pub struct Args {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
+    load::check_output(&args.hosts.inventory, "--out", Some(&args.out))?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     let writer = Writer::create(&args.out, jiff::Timestamp::now())?;
     let reporter = prepared.reporter(common, "backup")?;

@@ -9,7 +9,7 @@ use super::build_show::Shown;
 use super::interrupt::Interrupts;
 use super::selection::Selection;
 use super::source_args::SourceArgs;
-use super::{Common, Exit, Failure};
+use super::{Common, Exit, Failure, load};
 use crate::line::{self, LintTotals, PackageTotals};
 use crate::report::{Format, Paint as _, eprintln, json_line};
 use build::{self, Backend, BuildError, BuildEvent, Release, Request, Summary};
@@ -90,6 +90,9 @@ impl From<BackendArg> for Backend {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let started = Instant::now();
+    if let Some(inventory) = &args.inventory {
+        load::check_output(inventory, "--junit", args.junit.as_deref())?;
+    }
     let data = common.data()?;
     let mut sources = args.sources.options(common, &data)?;
     let selection = Selection::new(&data, args.inventory.as_deref(), args.release.as_deref(), &args.packages)

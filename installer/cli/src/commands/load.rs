@@ -64,6 +64,21 @@ pub(super) fn resolved(data: &Data, path: &Utf8Path) -> Result<(Inventory, Clust
     Ok((inventory, cluster))
 }
 
+/// Refuses an option whose output file would replace the inventory.
+pub(super) fn check_output(
+    inventory: &Utf8Path,
+    option: &str,
+    file: Option<&Utf8Path>,
+) -> Result<(), Failure> {
+    let real = |path: &Utf8Path| fs_err::canonicalize(path).ok();
+    if file.and_then(real).is_some_and(|file| Some(file) == real(inventory)) {
+        return Err(Failure::usage(format!(
+            "{option} would replace the inventory {inventory}\nname another file"
+        )));
+    }
+    Ok(())
+}
+
 fn home() -> Option<Utf8PathBuf> {
     std::env::var("HOME").ok().filter(|home| !home.is_empty()).map(Utf8PathBuf::from)
 }

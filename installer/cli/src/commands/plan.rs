@@ -9,7 +9,7 @@ use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
-use super::{Common, Exit, Failure, finish, saved_plan};
+use super::{Common, Exit, Failure, finish, load, saved_plan};
 use crate::report::{Format, print, show_plan};
 use deploy::run::Run;
 
@@ -32,6 +32,7 @@ pub struct Args {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
+    load::check_output(&args.hosts.inventory, "--out", args.out.as_deref())?;
     let mut prepared = Prepared::load(common, &args.hosts)?;
     let skip = args.checks.skipped(&prepared.cluster.roles)?;
     prepared.adopt |= skip.contains("ownership");

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
-use super::{Common, Exit, Failure, finish};
+use super::{Common, Exit, Failure, finish, load};
 use crate::line::Summary;
 use crate::report::{Format, count_checks, junit, print, show_checks, show_summary_as};
 use cluster::apps::tasks;
@@ -39,6 +39,7 @@ pub struct Args {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
+    load::check_output(&args.hosts.inventory, "--junit", args.junit.as_deref())?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     let reporter = prepared.reporter(common, "verify")?;
     // Locked, because two runs would remove each other's tasks, and a concurrent `apply` would look like a broken

@@ -103,6 +103,21 @@ fn shell(line: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+fn no_output_replaces_the_inventory() {
+    let folder = tempfile::tempdir().unwrap();
+    fs_err::write(folder.path().join("i.toml"), HEAD).unwrap();
+    for (command, option) in
+        [("policy", "--html"), ("plan", "--out"), ("backup", "--out"), ("verify", "--junit")]
+    {
+        // The limit selects no host, so none is contacted even if the refusal is missing.
+        let output = run(folder.path(), &[command, "i.toml", option, "./i.toml", "--limit", "none"]);
+        assert_eq!(output.status.code(), Some(2));
+        assert!(stderr(&output).contains(&format!("{option} would replace the inventory")), "{output:?}");
+        assert_eq!(fs_err::read_to_string(folder.path().join("i.toml")).unwrap(), HEAD);
+    }
+}
+
+#[test]
 fn output_that_cannot_be_written_is_no_panic() {
     for command in ["init", "schema", "completions bash", "validate none --json"] {
         let (status, said) = shell(&format!("\"$0\" {command} >/dev/full"));

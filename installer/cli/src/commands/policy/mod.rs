@@ -49,6 +49,7 @@ pub struct Args {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
+    load::check_output(&args.hosts.inventory, "--html", args.html.as_deref())?;
     let exit = if args.import { import::run(common, &args.hosts) } else { offline(common, args) }?;
     if common.json {
         json_line(&Summary::without_hosts("policy", begun));
