@@ -1,6 +1,5 @@
 //! `status`: shows the current state of every host's services.
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::host_args::HostArgs;
@@ -10,9 +9,8 @@ use crate::line::Summary;
 use crate::report::{
     Format, HostStatus, count_services, json_line, print, show_findings, show_services, show_summary_as,
 };
-use cluster::facts::{Facts, problems};
+use cluster::facts::problems;
 use cluster::finding::Finding;
-use cluster::plan::{HostPlan, take_unknown};
 use cluster::redact::Redactor;
 use cluster::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
@@ -98,7 +96,7 @@ fn last_lines(cluster: &Cluster, host: &mut HostRun<'_>, unit: &UnitName) -> Opt
     Some(telling_lines(if may_keep_crashing { until_last_failure(&journal) } else { &journal }))
 }
 
-/// The services of one host, and the number of changes that `apply` would make.
+/// The services of one host, and the number of its differences from the inventory.
 fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
     let facts = &host.connection.as_ref().map_err(|error| with_causes(error))?.facts;
     let services = problems(&host.desired().units, facts).into_iter().map(|(unit, problem)| {
@@ -114,24 +112,7 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
         }
     });
     let services = services.collect();
-    let drift = match host.drift() {
-        Some(Ok(plan)) => known_drift(host, plan.clone(), facts),
-        Some(Err(error)) => Err(with_causes(error)),
-        None => Err("it was not planned".to_owned()),
-    };
-    Ok(HostStatus { services, drift })
-}
-
-/// The number of changes in a plan, or what is unknown if there are none.
-///
-/// `apply` writes an unknown setting after it has started that setting's service on another host, but that is no drift of this one.
-fn known_drift(host: &HostRun<'_>, mut plan: HostPlan, facts: &Facts) -> Result<usize, String> {
-    let mut unknown = take_unknown(&mut plan, host.desired(), facts, &BTreeSet::new());
-    unknown.extend(host.unknown_drift());
-    match plan.changes() {
-        0 if !unknown.is_empty() => Err(unknown.join("; ")),
-        changes => Ok(changes),
-    }
+    Ok(HostStatus { services, drift: host.known_drift() })
 }
 
 /// The outcome for a host: changed if it differs from the inventory.

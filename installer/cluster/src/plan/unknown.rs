@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Action, HostPlan, Step};
-use crate::desired::{DesiredHost, ManagedUnit};
+use super::{Action, HostPlan, Set, Step};
+use crate::desired::{DesiredHost, ManagedUnit, Setting};
 use crate::facts::Facts;
 use model::RoleName;
 
@@ -20,32 +20,51 @@ impl Step {
             _ => None,
         }
     }
+
+    /// Whether its only reason is a failed read. A value that no run has confirmed is a reason of its own.
+    pub fn is_only_unread(&self, desired: &DesiredHost, facts: &Facts) -> bool {
+        let Some(receipt) = facts.receipt.as_ref().filter(|receipt| !receipt.unconfirmed) else {
+            return false;
+        };
+        match &self.action {
+            Action::Set(set) => setting(desired, set).is_some_and(|(_, it)| {
+                let was_applied = it.recurs || receipt.settings.get(&it.name) == Some(&it.wanted);
+                was_applied && facts.why_unread(&it.name).is_some()
+            }),
+            Action::SetPolicy(_) => facts.stored_policy().is_err(),
+            _ => false,
+        }
+    }
 }
 
 /// Removes the steps whose only reason is a failed read, and returns what is unknown.
 ///
-/// A setting is still written if no run has confirmed its value, or if its service may not be there yet: the run starts a unit on
-/// this host, or the unit relies on one of the roles that it is `starting` on any host.
+/// A setting is still written if its service may not be there yet: the run starts a unit on this host, or the unit relies on one of
+/// the roles that it is `starting` on any host.
 pub fn take_unknown(
     plan: &mut HostPlan,
     desired: &DesiredHost,
     facts: &Facts,
     starting: &BTreeSet<RoleName>,
 ) -> Vec<String> {
-    let receipt = facts.receipt.as_ref().filter(|receipt| !receipt.unconfirmed);
-    let Some(receipt) = receipt.filter(|_| plan.starts().next().is_none()) else { return Vec::new() };
-    let is_there = |unit: &&ManagedUnit| {
+    if plan.starts().next().is_some() {
+        return Vec::new();
+    }
+    let is_there = |unit: &ManagedUnit| {
         !unit.needs.iter().chain(unit.quorum.then_some(&unit.role)).any(|role| starting.contains(role))
     };
-    let settings = desired.units.iter().filter(is_there).flat_map(|unit| &unit.settings);
-    let applied = settings.filter(|it| it.recurs || receipt.settings.get(&it.name) == Some(&it.wanted));
-    let unread: Vec<_> = applied.map(|it| &it.name).filter(|name| facts.why_unread(name).is_some()).collect();
-    let is_unread = |step: &mut Step| match &step.action {
-        Action::Set(set) => unread.contains(&&set.setting),
-        Action::SetPolicy(_) => {
-            facts.stored_policy().is_err() && desired.units.iter().all(|unit| is_there(&unit))
-        }
-        _ => false,
+    let is_left_alone = |step: &mut Step| {
+        let has_its_service = match &step.action {
+            Action::Set(set) => setting(desired, set).is_some_and(|(unit, _)| is_there(unit)),
+            _ => desired.units.iter().all(is_there),
+        };
+        step.is_only_unread(desired, facts) && has_its_service
     };
-    plan.steps.extract_if(.., is_unread).filter_map(|step| step.unknown(facts)).collect()
+    plan.steps.extract_if(.., is_left_alone).filter_map(|step| step.unknown(facts)).collect()
+}
+
+/// The setting that a step writes, with its unit.
+fn setting<'a>(desired: &'a DesiredHost, set: &Set) -> Option<(&'a ManagedUnit, &'a Setting)> {
+    let mut all = desired.units.iter().flat_map(|unit| unit.settings.iter().map(move |it| (unit, it)));
+    all.find(|(_, it)| it.name == set.setting)
 }

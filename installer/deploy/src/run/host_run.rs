@@ -128,8 +128,25 @@ impl HostRun<'_> {
         Some(self.plan.as_ref()?.as_ref().map(|plan| self.deferred.as_ref().unwrap_or(plan)))
     }
 
+    /// The number of changes that the host is known to lack. `apply` may also write a setting that could not be read, after it has
+    /// started that setting's service, but that is no drift.
+    ///
+    /// # Errors
+    /// The host has no plan, or it lacks no known change while a setting is unknown.
+    pub fn known_drift(&self) -> Result<usize, String> {
+        let (Some(plan), Some(facts)) = (self.drift(), self.facts()) else {
+            return Err("it was not planned".to_owned());
+        };
+        let plan = plan.map_err(|error| with_causes(error))?;
+        let unread = plan.steps.iter().filter(|step| step.is_only_unread(self.desired(), facts));
+        let unread: Vec<String> = unread.filter_map(|step| step.unknown(facts)).collect();
+        let changes = plan.changes() - unread.len();
+        let unknown = [&*unread, &self.unknown].concat();
+        if changes == 0 && !unknown.is_empty() { Err(unknown.join("; ")) } else { Ok(changes) }
+    }
+
     /// Why the host may lack more than the steps of its plan.
-    pub fn unknown_drift(&self) -> Option<String> {
+    pub(super) fn unknown_drift(&self) -> Option<String> {
         (!self.unknown.is_empty()).then(|| self.unknown.join("; "))
     }
 

@@ -74,6 +74,8 @@ pub(crate) struct Done {
     pub(crate) reports: Vec<HostReport>,
     /// The started steps in order: `a: restart web.service`.
     pub(crate) begun: Vec<String>,
+    /// The results of checks.
+    pub(crate) findings: Vec<Finding>,
 }
 
 impl Done {
@@ -169,15 +171,19 @@ impl Bench {
         let mission = mission(&mut run);
         match run.complete(&mission, &Agreeing { interrupts: self.is_interrupted.then_some(&cancel) }) {
             Ok(()) => {
-                let begun = messages.try_iter().filter_map(|message| match message {
-                    Message::Event(event) => match *event {
-                        Event::StepStarted { host, step, .. } => Some(format!("{host}: {}", step.action)),
-                        _ => None,
-                    },
-                    _ => None,
-                });
+                let (mut begun, mut findings) = (Vec::new(), Vec::new());
+                for message in messages.try_iter() {
+                    let Message::Event(event) = message else { continue };
+                    match *event {
+                        Event::StepStarted { host, step, .. } => {
+                            begun.push(format!("{host}: {}", step.action))
+                        }
+                        Event::Check(finding) => findings.push(finding),
+                        _ => {}
+                    }
+                }
                 let plans = run.plans().into_iter().cloned().collect();
-                Ok(Done { plans, reports: run.reports(), begun: begun.collect() })
+                Ok(Done { plans, reports: run.reports(), begun, findings })
             }
             Err(Stopped::Refused(error)) => Err(error),
         }
@@ -217,6 +223,16 @@ impl Bench {
         run.prepare(mission, &Agreeing { interrupts: None })?;
         run.report_pending();
         Ok(run.reports())
+    }
+
+    /// The drift of each host, as `status` shows it.
+    pub(crate) fn drift(&self, desired: &[DesiredHost], packages: &Packages) -> Vec<Result<usize, String>> {
+        let cancel = Cancel::default();
+        let options = self.options(&self.hosts, "status", &cancel, Events::channel().0);
+        let desired: Vec<Arc<DesiredHost>> = desired.iter().cloned().map(Arc::new).collect();
+        let mut run = Run::gather(options, &desired).unwrap();
+        run.plan(&Converge { repository: Some(&packages.repository) });
+        run.on_all(|host| host.known_drift()).unwrap()
     }
 
     /// The failed checks of a verification.

@@ -1,0 +1,66 @@
+//! What a host has not answered is no drift, and no reason for a change.
+
+#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
+
+mod bench;
+
+use bench::{Bench, Done, Packages, three, unit};
+use deploy::event::Outcome;
+use deploy::mission::Converge;
+
+/// Installed hosts whose settings cannot be read.
+fn unreadable() -> (Bench, Packages) {
+    let (bench, packages) = Bench::settled();
+    bench.hosts.all().for_each(|mut host| (host.gathered, host.unreadable) = (1, 100));
+    (bench, packages)
+}
+
+#[test]
+fn an_unknown_setting_is_written_only_for_another_reason() {
+    let (bench, packages) = unreadable();
+    let planned = bench.plan(&three(&[]), &Converge { repository: Some(&packages.repository) }).unwrap();
+    let done = bench.apply(&three(&[]), &packages);
+    for report in [&planned[0], done.of("a")] {
+        assert_eq!((report.outcome, report.changes), (Outcome::Failed, 0));
+        assert!(
+            report.error.as_deref().unwrap().starts_with("the setting pool is unknown: its script"),
+            "{report:?}"
+        );
+    }
+    assert_eq!(done.begun, [""; 0]);
+
+    let is_written = |done: Done| done.begun.iter().any(|step| step.starts_with("a: set pool"));
+    // Its own service is stopped, or one that it needs on another host.
+    for (host, stopped) in [("a", 1), ("b", 0)] {
+        let (bench, packages) = unreadable();
+        bench.hosts.host(host).units.get_mut(&unit(stopped)).unwrap().active = "inactive".to_owned();
+        assert!(is_written(bench.apply(&three(&[]), &packages)), "{host}");
+    }
+    let mut changed = three(&[]);
+    changed[0].units[1].settings[0].wanted = "another pool".to_owned();
+    assert!(is_written(bench.apply(&changed, &packages)));
+}
+
+#[test]
+fn a_folder_whose_content_is_unknown_is_not_deleted() {
+    let (bench, _) = Bench::settled();
+    bench.hosts.host("a").receipt.as_mut().unwrap().data.clear();
+    bench.hosts.host("a").unanswered.insert("found_data".parse().unwrap());
+    let done = bench.reset(&three(&[]), true);
+    assert!(done.of("a").error.as_deref().unwrap().contains("no answer within 10 s"), "{done:?}");
+    assert_eq!(bench.hosts.host("a").done, [""; 0]);
+}
+
+#[test]
+fn an_unknown_setting_is_no_drift_even_if_apply_would_write_it() {
+    let drift = |(bench, packages): (Bench, Packages), stopped: &str, number| {
+        bench.hosts.host(stopped).units.get_mut(&unit(number)).unwrap().active = "inactive".to_owned();
+        bench.drift(&three(&[]), &packages).remove(0)
+    };
+    assert_eq!(drift(unreadable(), "a", 1), Ok(1), "only the start of the unit");
+    assert!(drift(unreadable(), "b", 0).unwrap_err().starts_with("the setting pool is unknown"));
+
+    let ((bench, packages), mut changed) = (unreadable(), three(&[]));
+    changed[0].units[1].settings[0].wanted = "another pool".to_owned();
+    assert_eq!(bench.drift(&changed, &packages)[0], Ok(1), "the value is new");
+}
