@@ -217,6 +217,21 @@ fn a_reset_with_data_leaves_what_was_there_before_the_tool_came() {
 }
 
 #[test]
+fn a_reset_with_data_keeps_a_folder_at_the_top_level_and_says_so() {
+    let (bench, mut desired) = (Bench::new(), three(&[]));
+    let data: HostPath = "/zookeeper/log".parse().unwrap();
+    desired[0].data = vec!["/zookeeper".parse().unwrap()];
+    bench.apply(&desired, &packages(&[(1, 0), (1, 0), (1, 0)]));
+    bench.hosts.host("a").files.insert(data.clone(), file("data"));
+    let said: Vec<String> = bench.reset(&desired, true).findings.into_iter().map(|it| it.seen).collect();
+    assert_eq!(
+        said,
+        ["data stays in /zookeeper: a folder at the top level may be shared with other software"]
+    );
+    assert!(bench.hosts.host("a").files.contains_key(&data));
+}
+
+#[test]
 fn a_reset_deletes_the_data_of_the_roles_that_a_host_has_had() {
     let (bench, mut desired) = (Bench::new(), three(&[]));
     let data: HostPath = "/var/lib/zookeeper/log".parse().unwrap();

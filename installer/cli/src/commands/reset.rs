@@ -25,7 +25,6 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     let how = Change { command: "reset", yes: args.yes, saved: None, skip: BTreeSet::new() };
     let cluster = &prepared.cluster;
-    let data =
-        cluster.hosts.iter().filter(|_| args.purge_data).flat_map(|host| cluster.purgeable_folders(host));
+    let data = cluster.hosts.iter().filter(|_| args.purge_data).flat_map(|host| cluster.data_folders(host));
     change(common, &prepared, &how, |_| Ok(Reset { purge: data.collect() }))
 }

@@ -111,10 +111,9 @@ fn a_former_master_without_roles_must_take_part_or_be_off() {
 }
 
 #[test]
-fn a_data_folder_at_the_top_level_is_set_aside_and_never_purged() {
+fn a_data_folder_at_the_top_level_is_set_aside() {
     let inventory = format!("vars.zookeeper_data_dir = '/zookeeper'\n{INVENTORY}");
     let cluster = common::resolve(&inventory, &Data::built_in()).0;
     let (master, role) = (cluster.host("new-1").unwrap(), cluster.roles.get("zookeeper").unwrap());
     assert_eq!(RoleData::new(&cluster, master, role).paths(), ["/zookeeper/version-2"]);
-    assert!(cluster.purgeable_folders(master).iter().all(|folder| folder.as_str() != "/zookeeper"));
 }

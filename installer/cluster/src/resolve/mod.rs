@@ -184,13 +184,6 @@ impl Cluster {
         folders.dedup();
         folders
     }
-
-    /// The data folders that `reset --purge-data` may delete. One at the top level, such as `/data`, is often shared with others.
-    pub fn purgeable_folders(&self, host: &ClusterHost) -> Vec<HostPath> {
-        let mut folders = self.data_folders(host);
-        folders.retain(|path| path.as_str().split('/').count() > 2);
-        folders
-    }
 }
 
 /// The variables in the inventory with their places.

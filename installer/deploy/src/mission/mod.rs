@@ -17,7 +17,7 @@ use cluster::plan::{self, HostPlan, PlanError};
 use cluster::receipt::{Origin, Receipt};
 use cluster::repository::{PackageSet, RepositoryError};
 use cluster::rollout::{self, Graph, PlannedHost};
-use model::{HostName, HostPath};
+use model::HostName;
 
 pub use converge::Converge;
 pub use reboot::Reboot;
@@ -89,8 +89,8 @@ pub trait Mission: Sync {
         None
     }
 
-    /// The data folders of a host that the operator asked to delete, and that stay.
-    fn kept_data(&self, _desired: &DesiredHost, _facts: &Facts) -> Vec<HostPath> {
+    /// Says which data folders of a host stay although the operator asked to delete them, and why.
+    fn kept_data(&self, _desired: &DesiredHost, _facts: &Facts) -> Vec<String> {
         Vec::new()
     }
 

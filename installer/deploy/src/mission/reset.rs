@@ -10,6 +10,7 @@ use cluster::plan::{self, HostPlan, PlanError};
 use cluster::receipt::Receipt;
 use cluster::repository::{PackageSet, RepositoryError};
 use cluster::rollout::{self, Graph, PlannedHost};
+use model::diagnostic::commas;
 use model::{HostName, HostPath};
 
 use super::{Mission, Target};
@@ -17,20 +18,21 @@ use super::{Mission, Target};
 /// Removes everything named in the receipts of earlier runs.
 #[derive(Debug, Clone, Default)]
 pub struct Reset {
-    /// The data folders to delete as well, on the hosts whose services use them or have used them.
+    /// The data folders to delete as well, on the hosts whose services use them or have used them. Those at the top level stay.
     pub purge: BTreeSet<HostPath>,
 }
 
 impl Reset {
-    /// The folders to delete on a host. Only the receipt knows those of roles that the host has lost.
-    fn data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
+    /// The folders to delete on a host, and those that stay because they are at the top level: `/data` is often shared with others.
+    /// Only the receipt knows those of roles that the host has lost.
+    fn data(&self, desired: &DesiredHost, facts: &Facts) -> (Vec<HostPath>, Vec<HostPath>) {
         let was_used =
             |folder| facts.receipt.as_ref().is_some_and(|receipt| receipt.data.contains_key(folder));
         self.purge
             .iter()
             .filter(|folder| desired.data.contains(folder) || was_used(*folder))
             .cloned()
-            .collect()
+            .partition(|folder| folder.relative().components().count() > 1)
     }
 }
 
@@ -40,11 +42,20 @@ impl Mission for Reset {
     }
 
     fn plan(&self, target: &Target, facts: &Facts) -> Result<HostPlan, PlanError> {
-        Ok(plan::reset(&target.desired, facts, &self.data(&target.desired, facts)))
+        Ok(plan::reset(&target.desired, facts, &self.data(&target.desired, facts).0))
     }
 
-    fn kept_data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
-        plan::found_data(facts, &self.data(desired, facts)).into_iter().cloned().collect()
+    fn kept_data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<String> {
+        let (data, top_level) = self.data(desired, facts);
+        let kept = [
+            (
+                commas(plan::found_data(facts, &data)),
+                "it was there before the tool noted the folder as its own",
+            ),
+            (commas(top_level), "a folder at the top level may be shared with other software"),
+        ];
+        let kept = kept.into_iter().filter(|(folders, _)| !folders.is_empty());
+        kept.map(|(folders, why)| format!("data stays in {folders}: {why}")).collect()
     }
 
     fn ends_tasks(&self) -> bool {

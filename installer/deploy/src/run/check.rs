@@ -13,7 +13,6 @@ use cluster::facts::{FactsQuery, NewPackage, Question, problems};
 use cluster::finding::{Finding, Level};
 use cluster::plan::{HostPlan, PlanError};
 use cluster::repository::{PackageSet, VerifiedPackages};
-use model::diagnostic::commas;
 
 /// The hosts that are asked about their surroundings, which takes another round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,10 +122,8 @@ impl Run<'_> {
     fn report_kept_data(&mut self, mission: &dyn Mission, operator: &impl Operator) {
         let remedy = "If it is this cluster's, delete it on the host after the run.";
         self.warn(operator, "kept-data", remedy, |host| {
-            let kept = commas(mission.kept_data(host.desired(), host.facts()?));
-            let seen =
-                format!("data stays in {kept}: it was there before the tool noted the folder as its own");
-            (!kept.is_empty()).then_some(seen)
+            let kept = mission.kept_data(host.desired(), host.facts()?);
+            (!kept.is_empty()).then(|| kept.join("; "))
         });
     }
 
