@@ -44,6 +44,7 @@ pub(crate) fn restore_all_masters(lab: &mut Lab) {
 
     let refused = lab.run("restore", &[file.as_str(), "--yes", "--limit", "@master"]).exit(4);
     refused.assert_check("restore", "agent-1", &["--powered-off agent-1"]);
+    plan_without_an_agent_that_is_off(lab, file.as_str());
     interrupt_a_restore(lab, file.as_str());
     lab.run("restore", &[file.as_str(), "--yes"]).exit(0);
 
@@ -74,6 +75,16 @@ pub(super) fn restore_on_another_master(lab: &mut Lab) {
     }
     lab.await_tasks(tasks);
     new_tasks_get_addresses_of_their_own(lab);
+}
+
+/// An agent that does not answer holds up a restore, unless the operator says that it is switched off.
+fn plan_without_an_agent_that_is_off(lab: &mut Lab, file: &str) {
+    let (mut hosts, address) = (lab.inventory["hosts"].as_array().unwrap().clone(), lab.address(150));
+    hosts.push(toml::toml! { name = "off" address = address roles = ["agent"] }.into());
+    lab.set_hosts(hosts);
+    lab.run("restore", &[file, "--dry-run"]).exit(4).assert_check("restore", "off", &["--powered-off off"]);
+    lab.run("restore", &[file, "--dry-run", "--powered-off", "off"]).exit(0);
+    lab.remove_hosts(&["off"]);
 }
 
 /// Kills the tool when the services are stopped, and some data is in place.

@@ -84,11 +84,13 @@ add_size() {
     kibibytes=$((kibibytes + $(du -skc -- "${@:3}" 2>/dev/null | tail -n 1 | cut -f 1)))
 }
 
+free_kibibytes() { df -Pk -- "$1" | awk 'END { print $4 }'; }
+
 # The copy and its archive must not fill a disk that the running service may share.
 require_room() {
     local kibibytes=0 free
     in_each_folder add_size
-    free=$(df -Pk -- "$work" | awk 'END { print $4 }')
+    free=$(free_kibibytes "$work")
     [ "$free" -gt $((2 * kibibytes)) ] ||
         fail "${work%/*} has $((free / 1024)) MiB free, and a copy of the data with its archive needs up to $((kibibytes / 512)) MiB"
 }
@@ -126,9 +128,17 @@ move_entries() {
     [ $# -le 2 ] || { (umask 077 && mkdir -p -- "$aside$2") && mv -- "${@:3}" "$aside$2"; }
 }
 
+# Within one file system, a move needs no room.
+add_size_if_elsewhere() { [ "$(stat -c %d .)" = "$device" ] || add_size "$@"; }
+
 # set_aside FOLDER: moves the data to its own path below FOLDER.
 set_aside() {
-    local aside=$1
+    local aside=$1 place=$1 kibibytes=0 device free
+    until [ -d "$place/" ]; do place=${place%/*}; done
+    device=$(stat -c %d -- "$place/") free=$(free_kibibytes "$place/")
+    in_each_folder add_size_if_elsewhere
+    [ "$free" -ge "$kibibytes" ] ||
+        fail "$place has $((free / 1024)) MiB free, and the data to be kept there has $((kibibytes / 1024)) MiB: make room, and run \`restore\` again"
     in_each_folder move_entries
 }
 
