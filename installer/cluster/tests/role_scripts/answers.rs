@@ -261,6 +261,33 @@ fn a_member_that_does_not_list_the_others_is_unknown() {
 }
 
 #[test]
+fn filters_that_cannot_be_listed_are_not_taken_for_open() {
+    let ask = |legacy: &str, other: &str| {
+        let services = Services::new(Form::Recorded, Vec::new());
+        services.place.program("iptables-legacy-save", legacy);
+        ["iptables-save", "nft"].iter().for_each(|name| services.place.program(name, other));
+        let mut facts = services.gather(&[&script("calico-node/forwarding", "POOL=192.168.0.0/16")]);
+        facts.values.remove("q0").ok_or_else(|| facts.failed_facts.remove("q0").unwrap())
+    };
+    let (fails, drops) =
+        ("echo 'Permission denied' >&2; exit 1", r"printf '*filter\n:FORWARD DROP\nCOMMIT\n'");
+    let without_nftables = "echo 'Failed to initialize nft: Protocol not supported' >&2; exit 1";
+    assert_eq!(ask("exit 127", "true").unwrap(), "open");
+    assert_eq!(ask("true", without_nftables).unwrap(), "open");
+    assert_eq!(ask("true", fails).unwrap_err(), "its script ends with status 1");
+    assert_eq!(ask(fails, drops).unwrap(), "the policy DROP of the chain FORWARD of iptables");
+
+    let native = r##"case $0 in
+        */nft) [ "$2" = table ] || printf 'table ip filter {\n type filter hook forward priority 0; policy drop;\n' ;;
+        *) echo "# Table \`filter' is incompatible, use 'nft' tool." ;;
+        esac"##;
+    assert_eq!(
+        ask("true", native).unwrap(),
+        "the policy drop for forwarding in the table ip filter of nftables"
+    );
+}
+
+#[test]
 fn a_body_that_stalls_is_no_answer() {
     let (services, stalling) =
         (Services::new(Form::Recorded, Vec::new()), TcpListener::bind("127.0.0.1:0").unwrap());
