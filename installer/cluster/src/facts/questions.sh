@@ -123,7 +123,6 @@ ask_short() {
     set +f
     unset IFS
     asking_process=$BASHPID
-    # bash 4.2 runs no trap for EXIT in a process substitution, so the trap only covers `set -e` in later ones.
     # shellcheck disable=SC2317 # scripts call it
     exit() {
         set -- "${1-$?}"
@@ -131,6 +130,8 @@ ask_short() {
         builtin exit "$1"
     }
     trap exit EXIT
+    # bash 4.2 does not run that trap in a process substitution, so `set -e` needs another one.
+    case $BASH_VERSION in 4.[23].*) set -E && trap 'case $- in *e*) exit ;; esac' ERR ;; esac
     # For a connection, the handler would run only when the attempt has ended.
     if [ "$1" = connect ]; then trap - TERM EXIT; else trap 'exit 143' TERM; fi
     ask "$1" "${@:4}"

@@ -33,6 +33,14 @@ locked() (
     [ -z "$other" ] || [ -n "$allowed" ] || echo "$1-$3 contradicts the version lock $other"
 )
 
+# downgrades PACKAGE…: prints the files among them that are older than the installed package, each after a blank. It is a function
+# because bash 4.2 cannot parse this loop within `$(…)`.
+downgrades() {
+    for file; do
+        case $file in ./*) rpm -U --test --nodeps --nodigest --nosignature "$file" 2>&1 | grep -q 'is newer than' && printf ' %s' "$file" ;; esac
+    done
+}
+
 # would_install PACKAGES BYTES: asks rpm and the package manager to install packages, which both refuse to do in
 # the end, and prints what they say. PACKAGES is `NAME:LENGTH,…`. BYTES, in base64, has the headers of the packages one
 # after another; a package of the host's own repositories has the length `-`. Headers are sufficient: rpm finds files of
@@ -54,9 +62,7 @@ would_install() {
     case $packages in
     *:[0-9]*) rpm -U --test --nodeps --nodigest --nosignature --oldpackage --replacepkgs -- *.rpm 2>&1 ;;
     esac
-    older=$([ "${manager##*/}" != yum ] || for file; do
-        case $file in ./*) rpm -U --test --nodeps --nodigest --nosignature "$file" 2>&1 | grep -q 'is newer than' && printf ' %s' "$file" ;; esac
-    done)
+    older=$([ "${manager##*/}" != yum ] || downgrades "$@")
     # As in packages.sh: only its shell lets yum upgrade and downgrade at once.
     if [ -z "$older" ]; then
         set -- install "$@"

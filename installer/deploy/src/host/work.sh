@@ -37,8 +37,10 @@ exec 3<&-
 signs=$!
 wait "$worker"
 status=$?
-kill "$signs" 2>/dev/null
+# bash 4 reports the end of a killed job on its standard error, where that would be taken for the command's message.
+exec 4>&2 2>/dev/null
+kill "$signs"
 # The files are deleted only after their contents were delivered.
-{ [ ! -s "$work.out" ] || tail -c 65536 -- "$work.out"; } && { [ ! -s "$work.err" ] || tail -c 65536 -- "$work.err" >&2; } &&
-    rm -f -- "$work.what" "$work.out" "$work.err" "$work.status"
+{ [ ! -s "$work.out" ] || tail -c 65536 -- "$work.out"; } && { [ ! -s "$work.err" ] || tail -c 65536 -- "$work.err" >&4; } &&
+    rm -f -- "$work.what" "$work.out" "$work.err" "$work.status" 2>&4
 exit "$status"
