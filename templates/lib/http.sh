@@ -6,7 +6,8 @@
 # are in no argument list.
 http_ask() {
     local from line status='' tls_options place=${1#*://} timeout=${HTTP_TIMEOUT:-5}
-    local authority=${place%%/*} path=/${place#*/}
+    # In a UTF-8 locale, the `read` of bash 4.4 stops at the first character that is not ASCII.
+    local authority=${place%%/*} path=/${place#*/} LC_ALL=C
     http_status='' http_body=''
     exec {from}< <(
         exec 2>/dev/null
@@ -26,7 +27,8 @@ http_ask() {
     done
     if [ -n "$http_status" ]; then
         IFS= read -r -u "$from" -t "$timeout" -N 1000000000 http_body || [ $? -le 128 ] || { http_status='' http_body='' && kill $!; }
-        http_body=${http_body%$'\n'}
+        # Removing a pattern that does not match would take several seconds for 100 kB in bash 4.
+        [[ ${http_body: -1} != $'\n' ]] || http_body=${http_body:0:-1}
     fi
     exec {from}<&-
     [ -n "$http_status" ]

@@ -3,7 +3,11 @@
 # $1: the role's private working folder, $2: a function below, $3: its argument, $4: the role's `entries` with a `/` between them,
 # the rest: for each data folder its name in the backup and its path.
 work=$1 operation=$2 argument=$3
-IFS=/ read -r -a named <<<"$4"
+# Not with `<<<`, which bash 4 skips if /tmp is full: no names would mean all entries.
+set -f
+# shellcheck disable=SC2206 # it is split at the slashes
+IFS=/ && named=($4) && unset IFS
+set +f
 shift 4
 folders=("$@")
 set -o pipefail
