@@ -60,9 +60,10 @@ impl Call {
         Self::get(&format!("/v2/apps{id}"))
     }
 
-    /// Creates or updates an app.
-    pub fn put(app: &AppDefinition) -> Self {
-        Self { method: "PUT", path: format!("/v2/apps{}", app.id()), body: app.to_line() }
+    /// Creates or updates an app; with `force`, even during a deployment.
+    pub fn put(app: &AppDefinition, force: bool) -> Self {
+        let query = if force { "?force=true" } else { "" };
+        Self { method: "PUT", path: format!("/v2/apps{}{query}", app.id()), body: app.to_line() }
     }
 
     /// Changes the number of an app's tasks; with `force`, even during a deployment.
@@ -74,7 +75,7 @@ impl Call {
         }
     }
 
-    /// Removes an app with its tasks.
+    /// Removes an app with its tasks, even during a deployment: here `force` is Marathon's default.
     pub fn remove(id: &str) -> Self {
         Self { method: "DELETE", path: format!("/v2/apps{id}"), body: String::new() }
     }
@@ -92,15 +93,6 @@ impl Call {
     /// Removes a group with all its apps, even during a deployment.
     pub fn remove_group(id: &str) -> Self {
         Self { method: "DELETE", path: format!("/v2/groups{id}?force=true"), body: String::new() }
-    }
-
-    /// With `force`, a change of an app cancels the deployments that are in its way.
-    #[must_use]
-    pub fn forced(mut self, force: bool) -> Self {
-        if force {
-            self.path.push_str("?force=true");
-        }
-        self
     }
 
     fn get(path: &str) -> Self {

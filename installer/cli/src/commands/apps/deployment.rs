@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::marathon::Marathon;
+use super::marathon::{Marathon, MarathonError};
 use super::show::Outcome;
 use crate::line::AppOutcome;
 use crate::report::eprintln;
@@ -78,12 +78,16 @@ impl Deployment<'_> {
         if self.cancel.is_cancelled() {
             return Some(Outcome::failed(app.id(), "interrupted before it was launched".to_owned()));
         }
-        Some(match marathon.call(&Call::put(app).forced(self.force), Duration::ZERO) {
+        Some(match marathon.call(&Call::put(app, self.force), Duration::ZERO) {
             Ok(_) => {
                 let text = format!("Marathon on {} has accepted it", marathon.name());
                 Outcome { word: AppOutcome::Accepted, id: app.id(), state: None, text, ok: true }
             }
-            Err(error) => Outcome::failed(app.id(), error.with_remedy()),
+            Err(MarathonError::Api(error)) if error.is_locked() => {
+                let remedy = "wait until the app's deployment has ended, or cancel it by adding --force";
+                Outcome::failed(app.id(), format!("{error}\n{remedy}"))
+            }
+            Err(error) => Outcome::failed(app.id(), with_causes(&error)),
         })
     }
 

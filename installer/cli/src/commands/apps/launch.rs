@@ -18,7 +18,7 @@ use cluster::apps::api::{AppState, Call};
 use cluster::apps::{AppDefinition, Catalogue, Definitions};
 use deploy::event::Totals;
 use model::Version;
-use model::diagnostic::{Mistakes, Source};
+use model::diagnostic::{Mistakes, Source, with_causes};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Invalid definitions are refused before a host is contacted.
@@ -77,7 +77,7 @@ pub(super) fn remove(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure
             let samples = rendered(&catalogue, &prepared.cluster, &names, &version)?;
             ids.extend(samples.iter().flat_map(|sample| &sample.apps).map(AppDefinition::id));
         }
-        Ok(ids.iter().map(|id| remove_one(marathon, id, args.force)).collect())
+        Ok(ids.iter().map(|id| remove_one(marathon, id)).collect())
     })
 }
 
@@ -145,8 +145,8 @@ fn read(file: &Utf8Path, definitions: &mut Definitions) -> Result<(), Failure> {
     })
 }
 
-fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str, force: bool) -> Outcome {
-    match marathon.call(&Call::remove(id).forced(force), Duration::ZERO) {
+fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str) -> Outcome {
+    match marathon.call(&Call::remove(id), Duration::ZERO) {
         Ok(_) => {
             let text = format!("Marathon on {} is stopping its tasks", marathon.name());
             Outcome { word: AppOutcome::Removed, id: id.to_owned(), state: None, text, ok: true }
@@ -155,7 +155,7 @@ fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str, force: bool) -> Outcome
             let text = "Marathon has no such app\n`apps list` shows all apps".to_owned();
             Outcome::failed(id.to_owned(), text)
         }
-        Err(error) => Outcome::failed(id.to_owned(), error.with_remedy()),
+        Err(error) => Outcome::failed(id.to_owned(), with_causes(&error)),
     }
 }
 

@@ -36,16 +36,6 @@ impl MarathonError {
     pub(in crate::commands) fn is_unknown(&self) -> bool {
         matches!(self, Self::Api(error) if error.is_unknown())
     }
-
-    /// The message for a command that has the option `--force`.
-    pub(super) fn with_remedy(&self) -> String {
-        match self {
-            Self::Api(error) if error.is_locked() => {
-                format!("{error}\nwait until the app's deployment has ended, or cancel it by adding --force")
-            }
-            _ => with_causes(self),
-        }
-    }
 }
 
 impl<'f, 'h> Marathon<'f, 'h> {

@@ -102,9 +102,6 @@ struct RemoveArgs {
     /// Samples, or ids of applications, which begin with `/`; at least one.
     #[arg(value_name = "APP")]
     apps: Vec<String>,
-    /// Cancel unfinished deployments of these applications, such as one whose tasks cannot start.
-    #[arg(long)]
-    force: bool,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {

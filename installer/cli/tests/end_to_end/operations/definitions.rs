@@ -55,14 +55,11 @@ fn a_group_waits_for_those_that_it_depends_on(lab: &Lab) {
     let known = lab.on("master-1", &ask_marathon("/v2/apps"));
     assert!(known.contains("/store/mail/sender") && !known.contains("/store/web/front"), "{known}");
 
-    for locked in [launch(0, &[]).exit(1), lab.apps("remove", &["/store/db/main"]).exit(1)] {
-        assert!(locked.to_string().contains("cancel it by adding --force"), "{locked}");
-    }
+    let locked = launch(0, &[]).exit(1);
+    assert!(locked.to_string().contains("cancel it by adding --force"), "{locked}");
     launch(0, &["--force"]).exit(0);
+    // A removal needs no force.
     launch(1, &["--no-wait"]).exit(0);
-    lab.apps(
-        "remove",
-        &["--force", "/store/web/front", "/store/db/main", "/store/mail/sender", "/store/mail/queue"],
-    )
-    .exit(0);
+    lab.apps("remove", &["/store/web/front", "/store/db/main", "/store/mail/sender", "/store/mail/queue"])
+        .exit(0);
 }
