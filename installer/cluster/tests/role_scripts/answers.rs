@@ -277,14 +277,16 @@ fn filters_that_cannot_be_listed_are_not_taken_for_open() {
     assert_eq!(ask("true", fails).unwrap_err(), "its script ends with status 1");
     assert_eq!(ask(fails, drops).unwrap(), "the policy DROP of the chain FORWARD of iptables");
 
-    let native = r##"case $0 in
-        */nft) [ "$2" = table ] || printf 'table ip filter {\n type filter hook forward priority 0; policy drop;\n' ;;
-        *) echo "# Table \`filter' is incompatible, use 'nft' tool." ;;
-        esac"##;
-    assert_eq!(
-        ask("true", native).unwrap(),
-        "the policy drop for forwarding in the table ip filter of nftables"
-    );
+    for remark in ["is incompatible", "contains incompatible base-chains"] {
+        let written_with_nft = format!(
+            r##"case $0 in
+            */nft) [ "$2" = table ] || printf 'table ip filter {{\n type filter hook forward priority 0; policy drop;\n' ;;
+            *) echo "# Table \`filter' {remark}, use 'nft' tool." ;;
+            esac"##
+        );
+        let said = ask("true", &written_with_nft).unwrap();
+        assert_eq!(said, "the policy drop for forwarding in the table ip filter of nftables");
+    }
 }
 
 #[test]
