@@ -54,11 +54,13 @@ pub(crate) fn crash_docker(lab: &mut Lab) {
     let agent = agent_with_fixed_address(lab);
     let crash = "containers=$(docker inspect -f '{{.State.Pid}}' $(docker ps -q))
         kill -9 $(systemctl show --value -p MainPID docker) $containers";
+    // An earlier start of the driver may have released the same address.
+    let cursor = lab.on(agent, "journalctl -q -n 1 -o export | sed -n 's/^__CURSOR=//p'");
+    let released = format!("journalctl --after-cursor='{cursor}' | grep 'released 192.168.255.254'");
     replacing_tasks(lab, || {
         lab.on(agent, crash);
-        let released = "journalctl -b -u calico-libnetwork | grep 'released 192.168.255.254'";
         eventually("the driver's start to release the address", LIMIT * 2, || {
-            let (status, said) = lab.try_on(agent, released);
+            let (status, said) = lab.try_on(agent, &released);
             so(status == 0, said)
         });
     });
