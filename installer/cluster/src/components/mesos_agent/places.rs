@@ -11,7 +11,7 @@ pub(super) fn obstacle(app: &Value, ended: impl Fn(&Value) -> bool, agents: &[Va
     let (here, elsewhere): (Vec<&Value>, Vec<&Value>) =
         items(&app["tasks"]).iter().partition(|task| ended(task));
     let id = app["id"].as_str()?;
-    if items(&app["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object()) {
+    if has_volume(app) {
         return Some(format!("{id} has a persistent volume on it"));
     }
     let instances = usize::try_from(app["instances"].as_u64()?).ok()?;
@@ -56,6 +56,11 @@ pub(super) fn obstacle(app: &Value, ended: impl Fn(&Value) -> bool, agents: &[Va
     let each = format!("{} CPUs, {} MiB{rules}", app["cpus"], app["mem"]);
     (placed < needed)
         .then(|| format!("other agents can take {placed} of its {needed} tasks of {id} ({each})"))
+}
+
+/// Whether the tasks of `app` keep data in a persistent volume of their agent.
+pub(super) fn has_volume(app: &Value) -> bool {
+    items(&app["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object())
 }
 
 fn items(list: &Value) -> &[Value] {

@@ -67,6 +67,7 @@ impl Vacate {
         let mut split_before = BTreeSet::new();
         loop {
             let survey = self.survey_patiently(on)?;
+            survey.keeps_volumes()?;
             let waited = on.elapsed().saturating_sub(begun);
             let needing = |need| survey.needing(need, waited < SETTLES.min(within));
             if let Some(why) = needing(Need::Place).keys().find_map(|id| survey.pinned.get(*id)) {
@@ -222,6 +223,19 @@ impl Vacate {
 }
 
 impl Survey {
+    /// Marathon forgets a task that is lost with its agent, and destroys the task's volume when the agent returns.
+    fn keeps_volumes(&self) -> Result<(), Stop> {
+        let with_volume = self.load.apps.iter().filter(|(_, app)| places::has_volume(app));
+        let ids: Vec<&String> = with_volume.map(|(id, _)| id).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        Err(because(
+            &format!("the reboot would destroy the persistent volumes of {} on this agent", few(ids)),
+            "Scale these applications to 0 instances, run again, and scale them up afterwards.",
+        ))
+    }
+
     fn needing(&self, need: Need, is_early: bool) -> Apps<'_> {
         let all = self.load.apps.iter().map(|(id, app)| (id.as_str(), Spread::of(app, &self.load.tasks)));
         all.filter(|(id, spread)| spread.need(self.pinned.contains_key(*id), is_early) == need).collect()
@@ -287,6 +301,18 @@ mod tests {
         fn elapsed(&self) -> Duration {
             Duration::ZERO
         }
+    }
+
+    #[test]
+    fn an_agent_with_a_persistent_volume_does_not_leave() {
+        let survey = |app: Value| {
+            let apps = [("/store".to_owned(), app)].into();
+            let load = Load { tasks: BTreeSet::new(), usage: Usage::default(), apps };
+            Survey { load, pinned: BTreeMap::new() }.keeps_volumes()
+        };
+        let refused = survey(json!({"container": {"volumes": [{"persistent": {"size": 10}}]}}));
+        assert!(matches!(refused, Err(Stop::Because(why)) if why.contains("volumes of /store")));
+        assert_eq!(survey(json!({"container": {"volumes": [{"hostPath": "/srv"}]}})), Ok(()));
     }
 
     #[test]
