@@ -9,18 +9,18 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use camino::Utf8Path;
-use cluster::checks::{self, Input, Subject};
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::facts::{self, Facts, FactsQuery, Nonce};
-use cluster::finding::Level;
-use cluster::inventory::{self, Parsed};
-use cluster::memory::MemoryHost;
-use cluster::plan;
-use cluster::render::{self, Templates};
-use cluster::resolve::Cluster;
-use cluster::roles::Catalogue;
+use config::desired::DesiredHost;
+use config::inventory::{self, Parsed};
+use config::render::{self, Templates};
+use config::resolve::Cluster;
+use config::roles::Catalogue;
+use data::Data;
+use facts::finding::Level;
+use facts::{Facts, FactsQuery, Nonce};
 use model::diagnostic::Mistakes;
+use planner::checks::{self, Input, Subject};
+use planner::memory::MemoryHost;
+use planner::plan;
 
 /// The allocator of the tool.
 #[global_allocator]
@@ -71,7 +71,7 @@ fn stages(inventory: &Utf8Path) -> Result<(), Failure> {
     };
     let (cluster, hosts) = load(inventory)?;
     stage("render")?;
-    let facts = |(desired, place): (&DesiredHost, &cluster::resolve::ClusterHost)| {
+    let facts = |(desired, place): (&DesiredHost, &config::resolve::ClusterHost)| {
         let query = FactsQuery::about(desired);
         let (host, nonce) = (MemoryHost::settled(desired, &cluster.name, place.address), Nonce::new(0));
         facts::parse(&query, &nonce, &host.answer(&query, &nonce, 0))

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 use super::BuildError;
-use cluster::data::{Data, DataError};
+use data::{Data, DataError};
 use model::diagnostic::Document;
 
 /// Reads `specs/<folder>/<name>.toml`, which defines a `kind`.

@@ -119,7 +119,7 @@ impl<'a> Patch<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster::data::Data;
+    use data::Data;
 
     fn hints(log: &str) -> String {
         diagnose(log, &Distro::load(&Data::built_in(), "debian12").unwrap()).join("\n")

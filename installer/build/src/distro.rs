@@ -7,10 +7,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{BuildError, definition};
-use cluster::data::Data;
-use cluster::repository::HostMatch;
+use data::Data;
 use model::diagnostic::{Mistake, suggestion};
 use model::{OsRelease, PackageName, Version};
+use repository::HostMatch;
 
 /// The build requirement for systemd's rpm macros. Profiles that have it get scriptlets made of these macros.
 pub(super) const SYSTEMD_MACROS: &str = "systemd-macros";

@@ -3,7 +3,7 @@
 use camino::Utf8PathBuf;
 
 use crate::sources::SourceError;
-use cluster::data::DataError;
+use data::DataError;
 use local::IoError;
 use local::program::ProgramError;
 use model::PackageName;

@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::explain::Difference;
 use super::watch::Progress;
-use cluster::repository::Lint;
 use model::{Nevra, PackageName};
+use repository::Lint;
 
 /// An event of a build; with `--json` each is a line.
 #[derive(Debug, Clone, Serialize, schemars::JsonSchema)]

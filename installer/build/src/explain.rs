@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::job::ENVIRONMENT;
 use super::key::in_present_terms;
-use cluster::repository::PackageBuild;
+use repository::PackageBuild;
 
 /// An input that differs between two builds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, schemars::JsonSchema)]

@@ -4,9 +4,9 @@ use camino::{Utf8Path, Utf8PathBuf};
 
 use super::BuildError;
 use super::requires::requires;
-use cluster::repository::{BuiltPackage, SourceRpm};
 use local::program::{self, ProgramError};
 use model::{Digest, Nevra};
+use repository::{BuiltPackage, SourceRpm};
 
 const DOING: &str = "reading the headers of the built RPMs";
 

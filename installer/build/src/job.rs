@@ -10,8 +10,8 @@ use super::release::{Recipe, Release};
 use super::spec::{self, RenderedSpec};
 use super::{BuildError, Request};
 use crate::sources::SourceFile;
-use cluster::repository::{PackageBuild, SourceRecord};
 use model::{Digest, PackageName};
+use repository::{PackageBuild, SourceRecord};
 
 /// The name of the input for all installed packages; see [`Job::environment`].
 pub(super) const ENVIRONMENT: &str = "environment";

@@ -45,7 +45,7 @@ fn replaced(inputs: &Inputs, from: (&str, &str), to: (&str, &str)) -> Inputs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster::data::Data;
+    use data::Data;
 
     /// Whoever changes this snapshot must decide whether packages change, and if so raise the number.
     #[test]
@@ -60,8 +60,7 @@ mod tests {
     #[test]
     fn the_keys_that_0_2_0_stored_are_found_while_the_procedure_is_the_same() {
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../cli/tests/stored/0.2.0/build.json");
-        let stored: cluster::repository::Manifest =
-            serde_json::from_slice(&fs_err::read(file).unwrap()).unwrap();
+        let stored: repository::Manifest = serde_json::from_slice(&fs_err::read(file).unwrap()).unwrap();
         let (package, build) = stored.builds.get_key_value("net-modules").unwrap();
         let mut inputs = in_present_terms(&build.inputs);
         assert!(!inputs.contains_key("tool"));

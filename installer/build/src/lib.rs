@@ -1,3 +1,5 @@
+//! How do sources become RPMs and a repository?
+//!
 //! Builds RPM packages from specs and sources, and publishes them as a repository.
 //!
 //! ```text
@@ -48,7 +50,7 @@ mod versions;
 mod watch;
 
 pub use backend::Backend;
-pub use cluster::compatibility::Compatibility;
+pub use data::compatibility::Compatibility;
 pub use distro::{BuildRequire, Container, Distro, HostVersions, PackageManager, Requires};
 pub use error::{BuildError, FailedPackage};
 pub use event::{BuildEvent, Reason, Summary};
@@ -63,11 +65,11 @@ use std::sync::atomic::AtomicBool;
 
 use camino::Utf8Path;
 
-use cluster::data::Data;
-use cluster::repository::PackageSet;
+use data::Data;
 use job::BuildHost;
 use model::{Digest, PackageName};
 use publish::OutputFolder;
+use repository::PackageSet;
 use run::{Run, RunContext};
 use sign::Signer;
 use supply::Supply;

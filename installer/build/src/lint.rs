@@ -3,9 +3,9 @@
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::BuildError;
-use cluster::data::Data;
-use cluster::repository::Lint;
+use data::Data;
 use local::program;
+use repository::Lint;
 
 /// The configuration with the disabled checks and their reasons; people can use it with rpmlint as well.
 const CONFIG: &str = "specs/rpmlint.toml";

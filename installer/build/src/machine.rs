@@ -7,9 +7,9 @@ use camino::Utf8Path;
 use super::backend::{Backend, container_of, mock_config};
 use super::sign::Signer;
 use super::{BuildError, Distro, Release, Request, os_release, publish, sources, space, tools};
-use cluster::repository::PackageSet;
 use local::program;
 use model::PackageName;
+use repository::PackageSet;
 
 /// The architecture of the programs and images that the releases download.
 const ARCHITECTURE: &str = "x86_64";

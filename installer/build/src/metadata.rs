@@ -19,9 +19,9 @@ use serde_json::Value;
 
 use super::sign::{PUBLIC_KEY, Signer};
 use super::{BuildError, provenance, sbom};
-use cluster::repository::Manifest;
 use local::program;
 use model::Digest;
+use repository::Manifest;
 
 /// The folder of source RPMs, a repository of its own.
 pub(super) const SOURCES: &str = "SRPMS";

@@ -58,7 +58,7 @@ fn lacked(requirements: &str, distro: &Distro) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster::data::Data;
+    use data::Data;
 
     #[test]
     fn a_program_starts_with_a_later_glibc_and_the_same_libssl() {

@@ -11,7 +11,7 @@
 
 use super::{BuildError, Recipe};
 use crate::sources::Source;
-use cluster::data::Data;
+use data::Data;
 use model::{PackageName, Version};
 
 /// A patch for a version of a package.

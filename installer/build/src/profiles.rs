@@ -8,7 +8,7 @@ use similar::TextDiff;
 use super::backend::{Backend, place_macros};
 use super::rpmbuild::macros;
 use super::{Distro, Release, RenderedSpec, render, tools};
-use cluster::data::Data;
+use data::Data;
 use local::program;
 use model::PackageName;
 

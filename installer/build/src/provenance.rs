@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use cluster::repository::{Manifest, PackageBuild};
 use model::PackageName;
+use repository::{Manifest, PackageBuild};
 
 /// The statement about the RPMs of one package.
 pub(super) fn statement(manifest: &Manifest, package: &PackageName, build: &PackageBuild) -> Value {

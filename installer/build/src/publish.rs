@@ -17,8 +17,8 @@ use super::finished_build::{FinishedBuild, remove};
 use super::metadata::{SOURCES, SUMS};
 use super::sign::Signer;
 use super::{BuildError, header, metadata};
-use cluster::repository::{Manifest, PackageBuild, PackageSet};
 use model::{Digest, PackageName};
+use repository::{Manifest, PackageBuild, PackageSet};
 
 /// A package to be published.
 pub(super) struct Staged {
@@ -57,9 +57,7 @@ impl OutputFolder {
             _lock: lock,
         };
         // A build replaces a set that it cannot read, as a damaged one.
-        if let Err(cluster::repository::RepositoryError::Later { file, later }) =
-            PackageSet::open(&place.folder)
-        {
+        if let Err(repository::RepositoryError::Later { file, later }) = PackageSet::open(&place.folder) {
             return Err(BuildError::File { file: file.into(), problem: format!("it {later}") });
         }
         fs::create_dir_all(&place.logs).map_err(io)?;

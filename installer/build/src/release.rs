@@ -7,8 +7,8 @@ use serde::Deserialize;
 
 use super::{BuildError, Distro, definition};
 use crate::sources::{Source, is_file_name};
-use cluster::compatibility::{self, Compatibility};
-use cluster::data::Data;
+use data::Data;
+use data::compatibility::{self, Compatibility};
 use model::PackageName;
 use model::diagnostic::{Document, Mistake, Mistakes, list, suggestion};
 

@@ -19,9 +19,9 @@ use super::sign::Signer;
 use super::{
     BuildError, BuildEvent, Reason, Request, Summary, finished_build, header, lint, schedule, space, tools,
 };
-use cluster::repository::{Manifest, PackageSet};
 use model::diagnostic::with_causes;
 use model::{Nevra, PackageName};
+use repository::{Manifest, PackageSet};
 
 /// The parameters of a run.
 pub(super) struct RunContext<'a> {

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use cluster::repository::{Manifest, PackageBuild};
 use model::PackageName;
+use repository::{Manifest, PackageBuild};
 
 /// The SPDX document of one package: its RPMs, its sources and the packages of the build environment.
 pub(super) fn document(manifest: &Manifest, package: &PackageName, build: &PackageBuild) -> Value {

@@ -8,8 +8,8 @@ use serde::Serialize;
 use super::distro::{Compiler, Distro, Requires, SYSTEMD_MACROS};
 use super::release::Release;
 use super::{BuildError, patch};
-use cluster::data::{Data, DataError};
-use cluster::template::{Shape, Template};
+use data::template::{Shape, Template};
+use data::{Data, DataError};
 use model::PackageName;
 use model::diagnostic::Source;
 

@@ -11,9 +11,9 @@ use super::publish::OutputFolder;
 use super::release::Release;
 use super::sign::Signer;
 use super::{BuildError, BuildEvent, Request, job, tools};
-use cluster::repository::PackageSet;
 use local::program;
 use model::PackageName;
+use repository::PackageSet;
 
 /// The chosen back end, with the installed packages of the build environment if they are known in advance.
 ///

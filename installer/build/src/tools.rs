@@ -9,7 +9,7 @@ use super::backend::{Backend, Ccache, Engine};
 use super::distro::SYSTEMD_MACROS;
 use super::distro::{BuildRequire, Distro};
 use super::release::Recipe;
-use cluster::data::Data;
+use data::Data;
 
 /// The build requirements of every build on this machine, by the names in the profile.
 const ALWAYS: [&str; 5] = ["rpmbuild", "createrepo_c", "tar", "rpm2cpio", "cpio"];
@@ -165,7 +165,7 @@ fn is_there(require: &BuildRequire) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster::data::Data;
+    use data::Data;
 
     #[test]
     fn all_that_is_missing_is_named_at_once() {

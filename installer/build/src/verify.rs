@@ -6,8 +6,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 
 use super::explain::differences;
 use super::{BuildError, BuildEvent, Release, Request, Summary, build};
-use cluster::repository::{PackageBuild, PackageSet};
 use local::program;
+use repository::{PackageBuild, PackageSet};
 
 /// Builds everything in the repository `folder` again, in a temporary folder, and compares the RPMs. Signatures are
 /// ignored.

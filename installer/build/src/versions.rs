@@ -6,7 +6,7 @@ use camino::Utf8Path;
 
 use super::{BuildError, Release};
 use crate::sources::{Options, Source, is_pinned};
-use cluster::repository::PackageSet;
+use repository::PackageSet;
 
 impl Release {
     /// Takes the former version of each package for which the operator's options, lock or output folder `out` ask.

@@ -8,12 +8,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
-use cluster::apps::AppDefinition;
-use cluster::apps::api::Task;
-use cluster::archive::Manifest;
-use cluster::policy::{Reach, Reason, Verdict};
 use deploy::event::{Outcome, Totals};
 use deploy::mission::EarlierRun;
+use planner::archive::Manifest;
+use policy::{Reach, Reason, Verdict};
+use services::apps::AppDefinition;
+use services::apps::api::Task;
 
 /// A line of `--json`.
 #[derive(Serialize, JsonSchema)]

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
 
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 #[path = "common/eventually.rs"]
 mod eventually;
@@ -11,11 +11,11 @@ use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
 use std::process::{Child, Command, Output};
 
-use cluster::apps::{AppDefinition, BadDefinition, Catalogue, Definitions, Samples, probe_command};
-use cluster::data::Data;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
+use data::Data;
 use eventually::{LIMIT, eventually};
 use serde_json::json;
+use services::apps::{AppDefinition, BadDefinition, Catalogue, Definitions, Samples, probe_command};
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
 

@@ -9,7 +9,7 @@
 
 use calico_mesos_install::commands::Cli;
 use clap::Parser as _;
-use cluster::data::Data;
+use data::Data;
 use serde_yaml_ng::Value;
 
 fn read(name: &str) -> Value {

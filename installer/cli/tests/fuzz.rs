@@ -8,7 +8,7 @@
     reason = "a test stops at the first surprise"
 )]
 
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 #[path = "common/fuzz.rs"]
 mod fuzz;
@@ -19,21 +19,21 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use calico_mesos_install::journal::{Run, page};
 use calico_mesos_install::report::{screen, show_findings, show_plan};
-use cluster::apps::api::{AppState, Call, Info};
-use cluster::checks::{self, Input, Subject};
-use cluster::data::Data;
-use cluster::facts::{self, Answer, Facts, FactsQuery, Nonce, Question, problems};
-use cluster::history::StoredRecord;
-use cluster::inventory::{Parsed, PathBase};
-use cluster::plan;
-use cluster::receipt::Receipt;
-use cluster::repository::Manifest;
-use cluster::resolve::Resolved;
-use cluster::roles::Catalogue;
-use cluster::verify::{self, Asked, Proof};
+use config::inventory::{Parsed, PathBase};
+use config::receipt::Receipt;
+use config::resolve::Resolved;
+use config::roles::Catalogue;
+use data::Data;
 use deploy::mission::{Rollback, earlier_runs};
+use facts::history::StoredRecord;
+use facts::{Answer, Facts, FactsQuery, Nonce, Question, problems};
 use model::HostName;
 use model::diagnostic::Source;
+use planner::checks::{self, Input, Subject};
+use planner::plan;
+use repository::Manifest;
+use services::apps::api::{AppState, Call, Info};
+use services::verify::{self, Asked, Proof};
 
 const INVENTORY: &str = r#"
 [cluster]
@@ -115,7 +115,7 @@ fn logs_of_hosts() {
     let places = vec!["/var/log".parse().unwrap()];
     let query =
         facts::LogsQuery::new(&desired[0], &Facts::default(), places, std::time::Duration::ZERO, 1000);
-    let (nonce, redactor) = (Nonce::new(1), cluster::redact::Redactor::new(&cluster));
+    let (nonce, redactor) = (Nonce::new(1), facts::redact::Redactor::new(&cluster));
     let example = format!(
         "begin\t{nonce}\njournal\tkernel\t2\t=YQo=\nfile\t/var/log/a\t99\tpassword=x\nmissing\tb\nend\t{nonce}\t1\n"
     );
@@ -128,9 +128,9 @@ fn logs_of_hosts() {
 }
 
 fn conclude(
-    cluster: &cluster::resolve::Cluster,
-    desired: &cluster::desired::DesiredHost,
-    set: &cluster::repository::PackageSet,
+    cluster: &config::resolve::Cluster,
+    desired: &config::desired::DesiredHost,
+    set: &repository::PackageSet,
     facts: &Facts,
 ) {
     let plan = plan::plan(desired, facts, Some(set));
@@ -299,7 +299,7 @@ fn manifests() {
 
 #[test]
 fn no_backup_makes_its_reader_panic() {
-    use cluster::archive::{Archive, Manifest, Writer};
+    use planner::archive::{Archive, Manifest, Writer};
     let folder = tempfile::tempdir().unwrap();
     let file = camino::Utf8Path::from_path(folder.path()).unwrap().join("backup");
     let stored = Archive::open("tests/stored/backups/format-1.backup".into()).unwrap().manifest;

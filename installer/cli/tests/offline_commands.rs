@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
 
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 #[path = "offline_commands/files.rs"]
 mod files;
@@ -12,7 +12,7 @@ mod registries;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use cluster::data::Data;
+use data::Data;
 
 fn run(folder: &Path, arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"))
@@ -85,7 +85,7 @@ fn init_gives_hosts_the_roles_that_ask_for_them() {
 #[test]
 fn every_command_knows_a_new_component() {
     let folder = tempfile::tempdir().unwrap();
-    let component = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster/tests/component");
+    let component = concat!(env!("CARGO_MANIFEST_DIR"), "/../config/tests/component");
     let succeed = |arguments: &[&str]| {
         let output = run(folder.path(), &[&["--data", component][..], arguments].concat());
         assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}", stderr(&output));

@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 
 use std::path::Path;
@@ -11,11 +11,11 @@ use std::process::Command;
 use std::time::Duration;
 
 use calico_mesos_install::journal::{Run, page};
-use cluster::data::Data;
-use cluster::facts::Facts;
-use cluster::plan::{HostPlan, plan};
+use data::Data;
 use deploy::event::{Event, HostReport, Outcome, Phase, RunBegun, RunHost};
+use facts::Facts;
 use jiff::Timestamp;
+use planner::plan::{HostPlan, plan};
 use serde_json::{Value as Json, json};
 
 const INVENTORY: &str = r#"

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 #[path = "verification/ending.rs"]
 mod ending;
@@ -11,15 +11,15 @@ mod tasks;
 
 use std::collections::BTreeMap;
 
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::facts::{Answer, InstalledPackage, Question};
-use cluster::finding::{Finding, Level};
-use cluster::render::{self, Templates};
-use cluster::resolve::Cluster;
-use cluster::verify::{Asked, Proof, all, checks, questions, settling};
+use config::desired::DesiredHost;
+use config::render::{self, Templates};
+use config::resolve::Cluster;
+use data::Data;
+use facts::finding::{Finding, Level};
+use facts::{Answer, InstalledPackage, Question};
 use model::PackageName;
 use serde_json::{Value, json};
+use services::verify::{Asked, Proof, all, checks, questions, settling};
 
 const MASTERS: &str = r#"
     cluster = { name = "t", release = "lab", containerizers = ["mesos"] }

@@ -16,10 +16,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::policy::DesiredPolicy;
 use model::{
-    Digest, FactName, HostName, HostPath, KeyFingerprint, Mode, PackageName, RoleName, SettingName, UnitName,
+    Digest, FactName, HostName, HostPath, Mode, PackageKey, PackageName, RoleName, SettingName, UnitName,
 };
+use policy::DesiredPolicy;
 
 /// The desired state of one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,19 +65,6 @@ pub struct DesiredHost {
     pub data: Vec<HostPath>,
 }
 
-/// A public key for the signatures of packages.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PackageKey {
-    /// The fingerprint of the primary key.
-    pub fingerprint: KeyFingerprint,
-    /// The owner according to the key.
-    pub owner: String,
-    /// The content of its file.
-    pub text: Arc<str>,
-    /// What the keys in its file demand of rpm. It is checked before they are imported, so records leave it out.
-    pub kind: model::KeyKind,
-}
-
 /// A folder in which a program reads every file as an option.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FlagFolder {
@@ -91,7 +78,7 @@ pub struct FlagFolder {
 
 impl FlagFolder {
     /// Whether the file is directly in it.
-    pub(crate) fn contains(&self, file: &str) -> bool {
+    pub fn contains(&self, file: &str) -> bool {
         file.rsplit_once('/').is_some_and(|(folder, _)| folder == self.path.as_str())
     }
 }
@@ -280,7 +267,7 @@ pub struct ManagedUnit {
     pub image: Option<UnitImage>,
 }
 
-/// How the members of an ensemble know each other. It determines how they change, see [`crate::ensemble`].
+/// How the members of an ensemble know each other. It determines how they change, see [`planner::ensemble`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Protocol {
     /// The service stores one list, as etcd does.
@@ -297,7 +284,7 @@ pub enum Protocol {
 
 impl Protocol {
     /// Whether a member must be stopped before the others forget it.
-    pub(crate) fn leaves_stopped(self) -> bool {
+    pub fn leaves_stopped(self) -> bool {
         matches!(self, Self::OwnLists | Self::FixedQuorum { leaves_stopped: true })
     }
 }

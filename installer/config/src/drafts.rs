@@ -19,7 +19,7 @@ pub struct Drafts {
     /// The files in the order of writing, in groups with the file that locks them.
     pub(crate) files: Vec<(Utf8PathBuf, Vec<Draft>)>,
     /// The files that are begun from nothing, as for a new cluster.
-    pub(crate) begun: Vec<Utf8PathBuf>,
+    pub begun: Vec<Utf8PathBuf>,
     /// The generated secrets and authorities, as lines of the plan.
     pub lines: Vec<String>,
 }

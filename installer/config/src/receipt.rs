@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::desired::SystemSetting;
-use crate::policy::Applied;
 use model::{
     Digest, Format, HostName, HostPath, KeyFingerprint, LaterFormat, Nevra, PackageName, RoleName, RunName,
     SettingName, UnitName, Version,
 };
+use policy::Applied;
 
 /// The format of receipts. Format 1 has no `origin`; its first ones have no `data`, which `Facts::derive_data` adds.
 const FORMAT: Format = Format(2);
@@ -35,12 +35,12 @@ impl Origin {
     }
 
     /// The origin of files that have none: all releases that wrote them have the same version.
-    pub(crate) fn unrecorded() -> Self {
+    pub fn unrecorded() -> Self {
         Self { version: "0.1.0".to_owned(), inputs: None }
     }
 
     /// Whether the version is one, and can be shown.
-    pub(crate) fn is_regular(&self) -> bool {
+    pub fn is_regular(&self) -> bool {
         self.version.len() <= 40 && self.version.parse::<Version>().is_ok()
     }
 }
@@ -211,15 +211,16 @@ impl Receipt {
 }
 
 /// The most entries of a list. A host with every role has fifty files.
-pub(crate) const MOST: usize = 2000;
+pub const MOST: usize = 2000;
 
 /// The most settings of the operating system. Each is compared with all ports of the firewall.
-pub(crate) const MOST_SETTINGS: usize = 500;
+pub const MOST_SETTINGS: usize = 500;
 
 /// The most units of a host. Each can become a step that takes its time.
-pub(crate) const MOST_UNITS: usize = 100;
+pub const MOST_UNITS: usize = 100;
 
-pub(crate) fn is_unique<T: Ord>(list: &[T]) -> bool {
+/// Whether no entry occurs twice.
+pub fn is_unique<T: Ord>(list: &[T]) -> bool {
     list.iter().collect::<BTreeSet<_>>().len() == list.len()
 }
 

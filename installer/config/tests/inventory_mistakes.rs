@@ -5,7 +5,7 @@
 
 mod common;
 
-use cluster::data::Data;
+use data::Data;
 
 const HEAD: &str = r#"[cluster]
 name = "demo"

@@ -7,10 +7,10 @@ mod common;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use cluster::data::Data;
-use cluster::desired::{DesiredHost, Probe, SystemSetting};
-use cluster::render::{self, Templates};
-use cluster::resolve::{Certificate, Cluster, Credentials};
+use config::desired::{DesiredHost, Probe, SystemSetting};
+use config::render::{self, Templates};
+use config::resolve::{Certificate, Cluster, Credentials};
+use data::Data;
 use model::HostPath;
 use proptest::prelude::*;
 use similar::TextDiff;

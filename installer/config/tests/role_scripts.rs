@@ -24,11 +24,11 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::facts::FactsQuery;
-use cluster::render::{self, Templates};
-use cluster::resolve::{Cluster, ListedMember};
+use config::desired::DesiredHost;
+use config::render::{self, Templates};
+use config::resolve::{Cluster, ListedMember};
+use data::Data;
+use facts::FactsQuery;
 
 const INVENTORY: &str = r#"
 [cluster]

@@ -9,15 +9,16 @@ mod role_files;
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use cluster::data::Data;
-use cluster::facts::{self, Answer, Facts, FactsQuery, InstalledPackage, Nonce, Question};
-use cluster::finding::Level;
-use cluster::plan::plan;
-use cluster::render::Templates;
-use cluster::roles::Catalogue;
-use cluster::schema;
-use cluster::{checks, verify};
+use config::render::Templates;
+use config::roles::Catalogue;
+use config::schema;
+use data::Data;
+use facts::finding::Level;
+use facts::{Answer, Facts, FactsQuery, InstalledPackage, Nonce, Question};
 use model::Nevra;
+use planner::checks;
+use planner::plan::plan;
+use services::verify;
 
 const INVENTORY: &str = r#"
 [cluster]

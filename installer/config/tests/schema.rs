@@ -4,9 +4,9 @@
 
 use std::path::Path;
 
-use cluster::data::Data;
-use cluster::roles::Catalogue;
-use cluster::schema;
+use config::roles::Catalogue;
+use config::schema;
+use data::Data;
 use serde_json::Value as Json;
 
 fn inventory() -> Json {

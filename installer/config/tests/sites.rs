@@ -10,11 +10,11 @@ mod releases;
 
 use std::collections::BTreeMap;
 
-use cluster::data::Data;
-use cluster::facts::{Answer, Question};
-use cluster::inventory::{JumpHost, Selector};
-use cluster::resolve::{Cluster, ClusterHost};
-use cluster::verify;
+use config::inventory::{JumpHost, Selector};
+use config::resolve::{Cluster, ClusterHost};
+use data::Data;
+use facts::{Answer, Question};
+use services::verify;
 
 fn cluster(text: &str) -> Cluster {
     let (cluster, mistakes) = common::resolve(text, &Data::built_in());

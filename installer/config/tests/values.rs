@@ -15,10 +15,10 @@ mod common;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::inventory::Offer;
-use cluster::roles::{Catalogue, VarKind, Variable};
+use config::desired::DesiredHost;
+use config::inventory::Offer;
+use config::roles::{Catalogue, VarKind, Variable};
+use data::Data;
 use model::diagnostic::{Kind, Source, Value};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;

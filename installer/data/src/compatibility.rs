@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::data::Data;
+use crate::Data;
 use model::PackageName;
 use model::diagnostic::{Document, Mistake, Mistakes};
 

@@ -1,8 +1,12 @@
-//! The data files in `roles/`, `templates/` and `specs/`: embedded in the program, or loaded from folders.
+//! Which roles, templates and releases exist?
 //!
-//! This module does not interpret their content.
+//! [`Data`] holds the files of `roles/`, `templates/` and `specs/`, embedded in the program or loaded from folders. [`release`] and
+//! [`compatibility`] read the versions of packages, and [`template`] is the language of templates and specs.
 
+pub mod compatibility;
 mod copies;
+pub mod release;
+pub mod template;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

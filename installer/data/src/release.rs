@@ -6,7 +6,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::data::Data;
+use crate::Data;
 use model::diagnostic::{Mistake, Source};
 use model::{PackageName, Version};
 
@@ -25,13 +25,14 @@ pub struct Package {
 
 /// The release files, and the packages that a release can have.
 #[derive(Debug, Clone)]
-pub(crate) struct Releases {
+pub struct Releases {
     files: BTreeMap<String, Source>,
     specs: BTreeSet<String>,
 }
 
 impl Releases {
-    pub(crate) fn new(data: &Data) -> Self {
+    /// Collects the release files and the names of the specs.
+    pub fn new(data: &Data) -> Self {
         let file =
             |name: &str| Some((name.to_owned(), data.text(format!("specs/releases/{name}.toml")).ok()?));
         Self {
@@ -41,7 +42,7 @@ impl Releases {
     }
 
     /// The packages of a release; none if there is no such release.
-    pub(crate) fn packages(&self, release: &str) -> Result<Packages, Mistake> {
+    pub fn packages(&self, release: &str) -> Result<Packages, Mistake> {
         #[derive(Deserialize)]
         struct File {
             #[serde(default)]
@@ -56,7 +57,7 @@ impl Releases {
     }
 
     /// Whether a release has the package only if it names it. Others can be subpackages of any spec.
-    pub(crate) fn has_spec(&self, package: &PackageName) -> bool {
+    pub fn has_spec(&self, package: &PackageName) -> bool {
         self.specs.contains(package.as_str())
     }
 }

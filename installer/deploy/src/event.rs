@@ -8,9 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use cluster::finding::Finding;
-use cluster::plan::{HostPlan, Step};
+use facts::finding::Finding;
 use model::{Format, HostName, RoleName, UnitName};
+use planner::plan::{HostPlan, Step};
 
 /// The sending half of the event channel; every worker has one.
 #[derive(Debug, Clone)]

@@ -1,3 +1,5 @@
+//! How are the plans carried out on the hosts?
+//!
 //! The engine: a run over the hosts of a cluster.
 //!
 //! A [`run::Run`] connects to hosts, gathers facts, plans, checks, asks the operator, executes the plans and confirms

@@ -9,7 +9,7 @@
 
 #[path = "checks/certificates.rs"]
 mod certificates;
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 #[path = "checks/ensembles.rs"]
 mod ensembles;
@@ -28,26 +28,26 @@ mod transaction;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cluster::checks::{self, Input, Subject, Surroundings};
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::ensemble::Round;
-use cluster::facts::{
+use config::desired::DesiredHost;
+use config::inventory::{Parsed, PathBase};
+use config::receipt::Receipt;
+use config::render::{self, Templates};
+use config::resolve::Cluster;
+use config::tls;
+use data::Data;
+use deploy::host::memory::MemoryHost;
+use facts::finding::Level;
+use facts::{
     Answer, Facts, FactsQuery, FileFacts, InstalledPackage, Listener, ModuleState, Network, Process,
     Question, UnitFacts,
 };
-use cluster::finding::Level;
-use cluster::inventory::{Parsed, PathBase};
-use cluster::plan::{self, HostPlan, PlanError};
-use cluster::receipt::Receipt;
-use cluster::render::{self, Templates};
-use cluster::repository::PackageSet;
-use cluster::resolve::Cluster;
-use cluster::tls;
-use deploy::host::memory::MemoryHost;
 use jiff::SignedDuration;
 use model::Digest;
 use model::diagnostic::Source;
+use planner::checks::{self, Input, Subject, Surroundings};
+use planner::ensemble::Round;
+use planner::plan::{self, HostPlan, PlanError};
+use repository::PackageSet;
 use serde_json::json;
 
 const INVENTORY: &str = r#"
@@ -104,7 +104,7 @@ impl Bench {
             facts.machine_id = format!("{number:032}");
             facts.offset = Some(SignedDuration::ZERO);
             // No service is running yet, so none answers.
-            facts.answers.iter_mut().for_each(|answer| *answer = cluster::facts::Answer::Nothing);
+            facts.answers.iter_mut().for_each(|answer| *answer = facts::Answer::Nothing);
             (desired.host.to_string(), facts)
         });
         let facts = facts.collect();
@@ -125,7 +125,7 @@ impl Bench {
     /// The next round of a change of members.
     fn round(&self) -> Round {
         let facts = self.cluster.hosts.iter().map(|host| (&host.name, &self.facts[host.name.as_str()]));
-        cluster::ensemble::decide(&self.cluster, &facts.collect())
+        planner::ensemble::decide(&self.cluster, &facts.collect())
     }
 
     fn plans(&self) -> Vec<Result<HostPlan, PlanError>> {
@@ -300,7 +300,7 @@ fn different_images_under_one_name_are_told() {
 fn the_table_is_fit_for_a_page() {
     let mut names = BTreeSet::new();
     for check in checks::all(&Bench::new().cluster.roles) {
-        let cluster::checks::Check { name, about, looks_at, why, remedy, .. } = check;
+        let planner::checks::Check { name, about, looks_at, why, remedy, .. } = check;
         assert!(name.chars().all(|c| c.is_ascii_lowercase() || c == '-'), "{name}");
         assert!([&about, &looks_at, &why, &remedy].iter().all(|text| !text.is_empty()), "{name}");
         assert!(!about.ends_with('.') && !why.ends_with('.'), "{name}");
@@ -444,7 +444,7 @@ fn hosts_that_cannot_be_planned_are_told_apart() {
     bench.facts("a2").files.insert("/etc/mesos/zk".parse().unwrap(), folder);
     insta::assert_snapshot!(bench.findings());
     let mut bench = Bench::new();
-    bench.facts("a1").receipt = Some(cluster::receipt::Receipt::new("other", "a1".parse().unwrap()));
+    bench.facts("a1").receipt = Some(config::receipt::Receipt::new("other", "a1".parse().unwrap()));
     insta::assert_snapshot!(bench.findings());
 }
 

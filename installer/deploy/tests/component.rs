@@ -8,11 +8,11 @@ mod bench;
 
 use bench::{Bench, common};
 use camino::Utf8Path;
-use cluster::data::Data;
-use cluster::finding::Finding;
-use cluster::verify::{self, Asked, Proof};
+use data::Data;
 use deploy::mission::Converge;
 use deploy::run::RunError;
+use facts::finding::Finding;
+use services::verify::{self, Asked, Proof};
 
 const INVENTORY: &str = r#"
 [cluster]
@@ -50,7 +50,7 @@ fn leaders(bench: &Bench, data: &Data, roles: [&str; 3]) -> Vec<Finding> {
 
 #[test]
 fn a_component_is_planned_checked_installed_and_verified_from_its_role_file() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster/tests/component");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../config/tests/component");
     let data = Data::load(Some(Utf8Path::new(folder))).unwrap();
     let desired = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let bench = Bench::of(INVENTORY, &data);

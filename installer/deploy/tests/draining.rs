@@ -7,8 +7,8 @@ mod bench;
 use std::collections::BTreeMap;
 
 use bench::{Bench, all, packages, path, unit};
-use cluster::desired::{DesiredHost, FactKind, HostFact, Rolling, Tasks};
-use cluster::inventory::Drain;
+use config::desired::{DesiredHost, FactKind, HostFact, Rolling, Tasks};
+use config::inventory::Drain;
 use deploy::event::Outcome;
 use proptest::prelude::*;
 

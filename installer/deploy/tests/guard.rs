@@ -5,10 +5,10 @@
 mod bench;
 
 use bench::{Bench, three, unit};
-use cluster::desired::DesiredHost;
-use cluster::plan::{Action, Kept};
+use config::desired::DesiredHost;
 use deploy::event::Outcome;
 use model::HostPath;
+use planner::plan::{Action, Kept};
 
 /// All hosts with this configuration of sshd.
 fn sshd(content: &str) -> Vec<DesiredHost> {

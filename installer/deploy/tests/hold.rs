@@ -7,10 +7,10 @@ mod bench;
 use std::process::Command;
 
 use bench::{Bench, three};
-use cluster::shell::HOLD;
+use config::shell::HOLD;
 
-const ON_DISK: &str = include_str!("../../cluster/src/plan/actions/on_disk.sh");
-const SET: &str = include_str!("../../cluster/src/plan/actions/hold.sh");
+const ON_DISK: &str = include_str!("../../planner/src/plan/actions/on_disk.sh");
+const SET: &str = include_str!("../../planner/src/plan/actions/hold.sh");
 
 #[test]
 fn the_hold_joins_the_sites_own_list_and_leaves_no_trace() {

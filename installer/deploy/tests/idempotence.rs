@@ -8,16 +8,16 @@ mod bench;
 use std::collections::BTreeMap;
 
 use bench::{Bench, PACKAGES, all, file, packages, path, three, unit};
-use cluster::facts::FactsQuery;
-use cluster::history::Units;
-use cluster::inventory::Rollout;
-use cluster::plan::{HostPlan, drift, plan};
-use cluster::receipt::Receipt;
-use cluster::rollout::{Graph, Node, PlannedHost, graph};
+use config::inventory::Rollout;
+use config::receipt::Receipt;
 use deploy::event::{HostReport, Outcome};
 use deploy::host::memory::{Machine, MemoryHost};
 use deploy::run::RunError;
+use facts::FactsQuery;
+use facts::history::Units;
 use model::HostPath;
+use planner::plan::{HostPlan, drift, plan};
+use planner::rollout::{Graph, Node, PlannedHost, graph};
 use proptest::prelude::*;
 
 /// Events that may happen to a host between two runs.
@@ -198,7 +198,7 @@ fn a_changed_identity_removes_the_state_that_records_it() {
 }
 
 /// The plans of all hosts with their order.
-fn planned(bench: &Bench, desired: &[cluster::desired::DesiredHost]) -> (Vec<HostPlan>, Graph) {
+fn planned(bench: &Bench, desired: &[config::desired::DesiredHost]) -> (Vec<HostPlan>, Graph) {
     let packages = packages(&[(1, 0), (1, 0), (1, 0)]);
     let set = &packages.repository.sets()[0];
     let plan = |(host, desired): (std::sync::MutexGuard<'_, Machine>, _)| {

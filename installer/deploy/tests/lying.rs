@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bench::{Bench, Done, Packages, packages, three};
-use cluster::desired::DesiredHost;
-use cluster::facts::{FactsQuery, problems};
-use cluster::receipt::Receipt;
+use config::desired::DesiredHost;
+use config::receipt::Receipt;
 use deploy::event::Outcome;
 use deploy::host::memory::MemoryHosts;
 use deploy::host::{Cancel, Connect, Host, HostError, RemoteHost};
 use deploy::mission::{Converge, Reset, Rollback, earlier_runs};
 use deploy::run::{Ask, Run, RunError};
+use facts::{FactsQuery, problems};
 use jiff::Timestamp;
 use model::HostName;
 use transport::{Command, Held, Output, Session, TransportError, Upload};
@@ -253,7 +253,7 @@ fn work(bench: &Bench, connect: &Among<'_>, set: &Packages, work: Work) -> Resul
 }
 
 /// The actions on the honest hosts, and their states afterwards.
-fn others(bench: &Bench) -> Vec<(Vec<String>, cluster::memory::MemoryHost)> {
+fn others(bench: &Bench) -> Vec<(Vec<String>, planner::memory::MemoryHost)> {
     let of = |name| {
         let machine = bench.hosts.host(name);
         (machine.done.clone(), machine.host.clone())

@@ -6,11 +6,11 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use cluster::shell::with_functions;
+use config::shell::with_functions;
 use model::Digest;
 
 const SCRIPT: &str = concat!(
-    include_str!("../../cluster/src/shell/hold.sh"),
+    include_str!("../../config/src/shell/hold.sh"),
     include_str!("../src/host/arrived.sh"),
     include_str!("../src/host/fetch.sh")
 );

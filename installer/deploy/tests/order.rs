@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bench::{Bench, Done, PACKAGES, Packages, desired, three, unit};
-use cluster::desired::{DesiredHost, FirstStart, ManagedUnit, Mirrors, Protocol, Setting};
-use cluster::facts::{Answer, Facts, Listener, Process, UnitFacts, problems};
-use cluster::memory::UPTIME;
+use config::desired::{DesiredHost, FirstStart, ManagedUnit, Mirrors, Protocol, Setting};
 use deploy::event::Outcome;
 use deploy::host::{Cancel, Connect as _, HostError, await_healthy};
 use deploy::mission::Converge;
 use deploy::run::RunError;
+use facts::{Answer, Facts, Listener, Process, UnitFacts, problems};
+use planner::memory::UPTIME;
 
 /// The hosts on which a unit is restarted, in order.
 fn restarted(begun: &[String], unit: &str) -> Vec<(usize, String)> {
@@ -263,7 +263,7 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
 fn an_unreadable_setting_that_an_agent_stores_is_set_after_its_restart() {
     let (bench, packages) = Bench::settled();
     let mut desired = three(&[(0, 7), (1, 7)]);
-    desired.iter_mut().for_each(|host| host.units[1].rolling = cluster::desired::Rolling::AgentsAtOnce);
+    desired.iter_mut().for_each(|host| host.units[1].rolling = config::desired::Rolling::AgentsAtOnce);
     let (name, wanted) = ("leaks".parse().unwrap(), "none".to_owned());
     let (read, write) = ("".into(), "".into());
     desired[0].units[1].settings =
@@ -320,11 +320,11 @@ fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
         let (name, wanted) = ("leaks".parse().unwrap(), "none".to_owned());
         let (read, write) = ("".into(), "".into());
         let setting = Setting { name, wanted, read, write, stored_by_unit: true, recurs };
-        let mut facts = cluster::facts::Facts::of_bare_host();
-        let undone = cluster::facts::SettingFacts::Value("10.0.0.7".to_owned());
+        let mut facts = facts::Facts::of_bare_host();
+        let undone = facts::SettingFacts::Value("10.0.0.7".to_owned());
         facts.settings.insert(setting.name.clone(), undone.clone());
         desired.units[0].settings = vec![setting];
-        let confirmed = cluster::plan::after_execution(&desired, &facts);
+        let confirmed = planner::plan::after_execution(&desired, &facts);
         assert_eq!(confirmed.settings.values().next() == Some(&undone), !recurs);
     }
 }

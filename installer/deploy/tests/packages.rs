@@ -5,8 +5,8 @@
 mod bench;
 
 use bench::{Bench, packages, three};
-use cluster::facts::Question;
 use deploy::run::RunError;
+use facts::Question;
 
 /// The number of hosts whose package manager was asked about packages.
 fn asked(bench: &Bench) -> usize {

@@ -7,13 +7,13 @@ mod bench;
 use std::time::Duration;
 
 use bench::{Bench, Done, common};
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::plan::reboot::RebootOptions;
+use config::desired::DesiredHost;
+use data::Data;
 use deploy::event::Outcome;
 use deploy::host::memory::MemoryHost;
 use deploy::mission::Reboot;
 use deploy::run::RunError;
+use planner::plan::reboot::RebootOptions;
 
 struct Site {
     bench: Bench,

@@ -5,9 +5,9 @@
 mod bench;
 
 use bench::{Bench, Packages, packages, path, three};
-use cluster::history::StoredRecord;
-use cluster::receipt::Receipt;
+use config::receipt::Receipt;
 use deploy::event::Outcome;
+use facts::history::StoredRecord;
 use serde_json::{Value, json};
 
 /// Three hosts after two runs, the second of which changed a file on all.

@@ -11,31 +11,29 @@ use std::process::{Child, Command, Output, Stdio};
 
 use base64::Engine as _;
 use camino::{Utf8Path, Utf8PathBuf};
-use cluster::desired::{HealthCheck, ManagedUnit, Probe};
-use cluster::facts::{FactsQuery, Nonce};
-use cluster::plan::{ActionKind as _, Payload, Remote, Restart};
+use config::desired::{HealthCheck, ManagedUnit, Probe};
+use facts::{FactsQuery, Nonce};
 use model::{Digest, HostPath};
+use planner::plan::{ActionKind as _, Payload, Remote, Restart};
 use rustix::fs::FlockOperation;
 
-const ENTER: &str = include_str!("../../cluster/src/shell/enter.sh");
-const ON_DISK: &str = include_str!("../../cluster/src/plan/actions/on_disk.sh");
-const FILES: &str = include_str!("../../cluster/src/plan/actions/files.sh");
+const ENTER: &str = include_str!("../../config/src/shell/enter.sh");
+const ON_DISK: &str = include_str!("../../planner/src/plan/actions/on_disk.sh");
+const FILES: &str = include_str!("../../planner/src/plan/actions/files.sh");
 const PACKAGES: &str = concat!(
-    include_str!("../../cluster/src/shell/hold.sh"),
-    include_str!("../../cluster/src/plan/actions/packages.sh")
+    include_str!("../../config/src/shell/hold.sh"),
+    include_str!("../../planner/src/plan/actions/packages.sh")
 );
-const SYSTEM: &str = include_str!("../../cluster/src/plan/actions/system.sh");
-const TRIAL: &str = concat!(
-    include_str!("../../cluster/src/shell/hold.sh"),
-    include_str!("../../cluster/src/facts/trial.sh")
-);
-const RECORDS: &str = include_str!("../../cluster/src/facts/records.sh");
-const FACTS: &str = include_str!("../../cluster/src/facts/system.sh");
-const ARM: &str = include_str!("../../cluster/src/plan/actions/arm.sh");
-const UNDO: &str = include_str!("../../cluster/src/plan/actions/undo.sh");
+const SYSTEM: &str = include_str!("../../planner/src/plan/actions/system.sh");
+const TRIAL: &str =
+    concat!(include_str!("../../config/src/shell/hold.sh"), include_str!("../../facts/src/trial.sh"));
+const RECORDS: &str = include_str!("../../facts/src/records.sh");
+const FACTS: &str = include_str!("../../facts/src/system.sh");
+const ARM: &str = include_str!("../../planner/src/plan/actions/arm.sh");
+const UNDO: &str = include_str!("../../planner/src/plan/actions/undo.sh");
 const WORK: &str = include_str!("../src/host/work.sh");
 const LOCK: &str =
-    concat!(include_str!("../../cluster/src/plan/actions/confirm.sh"), include_str!("../src/host/lock.sh"));
+    concat!(include_str!("../../planner/src/plan/actions/confirm.sh"), include_str!("../src/host/lock.sh"));
 const REJOIN: &str = include_str!("../src/host/rejoin.sh");
 const PRUNE: &str = include_str!("../src/host/prune.sh");
 const STORE: &str = include_str!("../src/host/store.sh");
@@ -732,7 +730,7 @@ fn facts_leave_out_what_would_take_for_ever_to_read() {
         .unwrap();
     child.stdin.take().unwrap().write_all(command.input()).unwrap();
     let output = child.wait_with_output().unwrap();
-    let facts = cluster::facts::parse(&query, &nonce, &text(&output.stdout)).unwrap();
+    let facts = facts::parse(&query, &nonce, &text(&output.stdout)).unwrap();
     assert_eq!(facts.files[&small].digest, Some(Digest::of("text")));
     assert_eq!((facts.files[&endless].digest, facts.files[&endless].kind.as_str()), (None, "regular file"));
     let listener = &facts.environment.listeners[0];

@@ -5,9 +5,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use cluster::shell::ENTER;
+use config::shell::ENTER;
 
-const SCRIPT: &str = include_str!("../../cluster/src/plan/actions/role_data.sh");
+const SCRIPT: &str = include_str!("../../planner/src/plan/actions/role_data.sh");
 
 /// Moves the content of `data` below `aside`, on a disk with so much free space. Returns the script's complaint.
 fn set_aside(data: &Path, aside: &Path, free_kibibytes: u32) -> Result<(), String> {

@@ -9,12 +9,13 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use bench::{Bench, common};
-use cluster::data::Data;
-use cluster::desired::{DesiredHost, DesiredPackage, PackageKey, SystemSetting};
-use cluster::facts::{FactsQuery, Firewall, SeLinux, Sysctl, System, UnitFacts};
-use cluster::plan::{Action, HostPlan, plan};
+use config::desired::{DesiredHost, DesiredPackage, SystemSetting};
+use data::Data;
 use deploy::host::memory::MemoryHost;
 use deploy::mission::{Converge, Reset};
+use facts::{FactsQuery, Firewall, SeLinux, Sysctl, System, UnitFacts};
+use model::PackageKey;
+use planner::plan::{Action, HostPlan, plan};
 use proptest::prelude::*;
 
 fn inventory(vars: &str) -> String {
@@ -244,8 +245,8 @@ fn set_on_this_machine(records: &str) -> String {
     }
     let path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
     let script = [
-        include_str!("../../cluster/src/shell/enter.sh"),
-        include_str!("../../cluster/src/plan/actions/system.sh"),
+        include_str!("../../config/src/shell/enter.sh"),
+        include_str!("../../planner/src/plan/actions/system.sh"),
     ];
     let script = script.join("\n");
     let mut shell = Command::new("sh")
@@ -343,11 +344,11 @@ proptest! {
         for setting in desired.system.iter().filter(is_there) {
             prop_assert_ne!(
                 std::mem::discriminant(&host.system.effect(setting)),
-                std::mem::discriminant(&cluster::facts::Effect::Missing(String::new()))
+                std::mem::discriminant(&facts::Effect::Missing(String::new()))
             );
         }
         let closed = "port 6051/tcp for the cluster".parse().unwrap();
-        let is_open = host.system.effect(&closed) == cluster::facts::Effect::InEffect;
+        let is_open = host.system.effect(&closed) == facts::Effect::InEffect;
         prop_assert!(!is_open || later, "the first inventory never has this port");
     }
 }

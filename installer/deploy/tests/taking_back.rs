@@ -7,14 +7,14 @@ mod bench;
 use std::collections::BTreeMap;
 
 use bench::{Bench, PACKAGES, all, file, packages, path, three};
-use cluster::facts::FactsQuery;
-use cluster::history::{RunRecord, Units, as_of};
-use cluster::plan::{Action, HostPlan, reset};
-use cluster::receipt::Receipt;
-use cluster::rollout::{PlannedHost, teardown};
+use config::receipt::Receipt;
 use deploy::event::Outcome;
 use deploy::run::RunError;
+use facts::FactsQuery;
+use facts::history::{RunRecord, Units, as_of};
 use model::HostPath;
+use planner::plan::{Action, HostPlan, reset};
+use planner::rollout::{PlannedHost, teardown};
 
 #[test]
 fn a_reset_takes_away_what_runs_installed_and_nothing_else() {

@@ -10,7 +10,7 @@
 )]
 #![allow(missing_docs, unreachable_pub, dead_code, reason = "the server is shared with other tests")]
 
-#[path = "../../cluster/tests/common/mod.rs"]
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 #[path = "../../cli/tests/common/eventually.rs"]
 mod eventually;
@@ -23,14 +23,14 @@ use std::net::{IpAddr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
-use cluster::data::Data;
-use cluster::facts::{FactsQuery, Nonce};
-use cluster::memory::MemoryHost;
-use cluster::roles::Role;
+use config::roles::Role;
+use data::Data;
 use deploy::event::Events;
 use deploy::host::{Cancel, RemoteHosts};
 use deploy::mission::Converge;
 use deploy::run::{Run, RunOptions};
+use facts::{FactsQuery, Nonce};
+use planner::memory::MemoryHost;
 use rustix::net::{AddressFamily, SocketType};
 use server::{Server, plain};
 use transport::ssh::{SshConnector, SshOptions, Target};
@@ -101,7 +101,7 @@ fn copy(mut from: TcpStream, mut to: TcpStream, passed: &AtomicUsize) {
 /// commands, bytes to and from them.
 fn cost_of(agents: usize, lock: Option<&str>) -> [usize; 4] {
     let data = Data::built_in();
-    let roles = cluster::roles::Catalogue::load(&data).unwrap();
+    let roles = config::roles::Catalogue::load(&data).unwrap();
     let packages: BTreeSet<String> =
         roles.iter().flat_map(Role::all_packages).map(|package| format!("\"{}\"", package.value)).collect();
     let packages = packages.into_iter().collect::<Vec<_>>().join(", ");

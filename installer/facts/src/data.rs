@@ -1,7 +1,7 @@
 //! Data folders that had content before the tool installed their services.
 
-use crate::desired::{DesiredHost, FactKind, HostFact, ManagedUnit};
-use crate::facts::{Facts, STATE_DIR};
+use crate::{Facts, STATE_DIR};
+use config::desired::{DesiredHost, FactKind, HostFact, ManagedUnit};
 use model::HostPath;
 
 const NAME: &str = "found_data";

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 const ID: [u8; 2] = [0x6d, 0x73];
 
 /// A query for the addresses of a name.
-pub(crate) fn query(name: &str) -> Vec<u8> {
+pub fn query(name: &str) -> Vec<u8> {
     // Recursion desired, one question.
     let mut query = vec![ID[0], ID[1], 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     for label in name.split('.').filter(|label| !label.is_empty()) {
@@ -23,7 +23,7 @@ pub(crate) fn query(name: &str) -> Vec<u8> {
 ///
 /// # Errors
 /// The answer is invalid, or the server reports an error; the text describes it.
-pub(crate) fn addresses(answer: &[u8]) -> Result<Vec<Ipv4Addr>, String> {
+pub fn addresses(answer: &[u8]) -> Result<Vec<Ipv4Addr>, String> {
     let head = answer.get(..12).filter(|head| head[..2] == ID && head[2] & 0x80 != 0);
     let Some(head) = head else { return Err("an answer that is not DNS".to_owned()) };
     match head[3] & 15 {

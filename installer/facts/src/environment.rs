@@ -168,7 +168,7 @@ fn of_kernel(local: &str) -> Option<(String, u16)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::facts::records::{Nonce, records};
+    use crate::records::{Nonce, records};
 
     fn read(text: &str) -> Result<Environment, ParseFactsError> {
         let nonce = Nonce::new(1);

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use config::roles::requires::Severity;
 use model::HostName;
 use model::diagnostic::beginning;
 
@@ -55,6 +56,16 @@ pub enum Level {
     /// The check failed; the run is refused before any change.
     #[serde(alias = "fail")]
     Failed,
+}
+
+impl From<Severity> for Level {
+    fn from(severity: Severity) -> Self {
+        match severity {
+            Severity::Refuse => Self::Failed,
+            Severity::Exclude => Self::Excluded,
+            Severity::Warn => Self::Warned,
+        }
+    }
 }
 
 /// A tested connection between two tasks.

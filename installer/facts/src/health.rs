@@ -1,8 +1,8 @@
 //! The health of units: first the state in systemd, then the answers to their health checks.
 
 use super::{Answer, Facts, UnitFacts};
-use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
-use crate::tls;
+use config::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
+use config::tls;
 use model::UnitName;
 
 /// Every unit with its problem; `None` if it is active and all its checks pass.

@@ -1,7 +1,7 @@
 //! The digests of the images that units run.
 
 use super::Facts;
-use crate::desired::UnitImage;
+use config::desired::UnitImage;
 use model::Digest;
 
 /// The digests of a unit's image, as `sha256:…`.

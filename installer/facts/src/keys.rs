@@ -1,7 +1,7 @@
 //! The package keys in rpm's keyring.
 
-use crate::desired::{FactKind, HostFact};
-use crate::facts::Facts;
+use crate::Facts;
+use config::desired::{FactKind, HostFact};
 use model::{KeyFingerprint, Version};
 
 const NAME: &str = "package_keys";

@@ -1,4 +1,4 @@
-//! The current state of a host. One script gathers all facts in one round trip, and one parser reads its answer.
+//! What does each host have? One script gathers all facts in one round trip, and one parser reads its answer.
 //!
 //! - `state`: packages, files, units and settings, on which plans are based
 //! - `environment`: listening ports, networks and other facts for the checks
@@ -14,13 +14,16 @@
 //! - `keys`: the package keys in rpm's keyring
 //! - `paths`: the tool's own folders on a host
 //!
-//! This module knows neither the desired state nor the connection to the host.
+//! The desired state decides which questions are asked. The connection to the host belongs to the crate `deploy`. [`history`] has
+//! the records of earlier runs, [`proof`] the answers for `verify`, and [`finding`] the result of any check.
 
 mod compact;
 mod data;
-pub(crate) mod dns;
+pub mod dns;
 mod environment;
+pub mod finding;
 mod health;
+pub mod history;
 mod images;
 mod json;
 mod keys;
@@ -29,9 +32,11 @@ pub(crate) mod mirror;
 mod parse;
 mod paths;
 mod policy;
+pub mod proof;
 mod query;
 mod questions;
 mod records;
+pub mod redact;
 mod space;
 mod state;
 mod system;

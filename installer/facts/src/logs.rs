@@ -8,8 +8,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 use transport::Command;
 
 use super::{Facts, Nonce, ParseFactsError, records};
-use crate::desired::DesiredHost;
-use crate::shell::joined;
+use config::desired::DesiredHost;
+use config::shell::joined;
 use model::{HostPath, UnitName};
 
 const SCRIPT: &str = include_str!("logs.sh");

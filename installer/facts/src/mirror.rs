@@ -1,7 +1,7 @@
 //! The repository that a mirror serves.
 
-use crate::desired::{FactKind, HostFact};
-use crate::facts::{CACHE_DIR, Facts};
+use crate::{CACHE_DIR, Facts};
+use config::desired::{FactKind, HostFact};
 use model::Digest;
 
 /// The name of the fact.

@@ -10,7 +10,7 @@ use super::{
     Answer, Facts, FactsQuery, FileFacts, InstalledPackage, Nonce, PackageManager, ParseFactsError, Question,
     SettingFacts, System, UnitFacts, questions, space,
 };
-use crate::receipt::Receipt;
+use config::receipt::Receipt;
 use model::{HostPath, Mode, Nevra, UnitName};
 
 /// The records with texts, which can be long.
@@ -298,7 +298,7 @@ mod tests {
     use base64::engine::general_purpose::STANDARD as BASE64;
 
     use super::*;
-    use crate::desired::{FactKind, HealthCheck, HostFact, Probe, Setting};
+    use config::desired::{FactKind, HealthCheck, HostFact, Probe, Setting};
     use model::OsRelease;
 
     #[test]

@@ -1,8 +1,8 @@
 //! The stored network policy. What to read depends on the receipt, so it is a question of its own, after the other facts.
 
 use super::{Answer, Facts, Question};
-use crate::desired::DesiredHost;
-use crate::policy::{Applied, Stored};
+use config::desired::DesiredHost;
+use policy::{Applied, Stored};
 
 impl Facts {
     /// The groups that earlier runs have declared.

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::desired::DesiredHost;
-use crate::facts::{Answer, InstalledPackage, Question};
-use crate::resolve::{Cluster, ClusterHost};
+use crate::{Answer, InstalledPackage, Question};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
 use model::PackageName;
 
 /// The input of the checks.
@@ -23,7 +23,7 @@ pub struct Asked<'a> {
     pub desired: &'a DesiredHost,
     /// Its installed packages.
     pub packages: &'a BTreeMap<PackageName, InstalledPackage>,
-    /// Its answers to [`crate::verify::questions`].
+    /// Its answers to [`services::verify::questions`].
     pub answers: Vec<(Question, Answer)>,
 }
 

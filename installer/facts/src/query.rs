@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::desired::{DesiredHost, HealthCheck, HostFact, Setting, SystemSetting, Text};
-use crate::shell::{HOLD, called_once, joined};
+use config::desired::{DesiredHost, HealthCheck, HostFact, Setting, SystemSetting, Text};
+use config::shell::{HOLD, called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
 
@@ -216,7 +216,7 @@ fn system_records(address: std::net::IpAddr, settings: &[SystemSetting]) -> Stri
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::receipt::Receipt;
+    use config::receipt::Receipt;
     use model::Nevra;
 
     /// The script extracts all names from a receipt, and no other text.

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::records::{Record, records};
 use super::{NewPackage, Nonce, ParseFactsError, Trial, records, trial};
-use crate::desired::{HealthCheck, Probe};
-use crate::shell::{LISTENS, joined};
+use config::desired::{HealthCheck, Probe};
+use config::shell::{HOLD, LISTENS, joined};
 use model::HostPath;
 use transport::Command;
 
@@ -216,11 +216,11 @@ impl Question {
     pub fn command(questions: &[Self], nonce: &Nonce, pause: Duration) -> Command {
         let limit = pause + Self::longest(questions) + Duration::from_secs(60);
         let installs = questions.iter().any(|question| matches!(question, Self::Install(_)));
-        let trial = if installs { trial::SCRIPT } else { "" };
+        let [hold, trial] = if installs { [HOLD, trial::SCRIPT] } else { ["", ""] };
         let records = Self::records(questions);
         Command::new("bash")
             .arg("-c")
-            .arg(joined([records::SCRIPT, LISTENS, SCRIPT, trial, ASK_ONLY]))
+            .arg(joined([records::SCRIPT, LISTENS, SCRIPT, hold, trial, ASK_ONLY]))
             .args(["bash".to_owned(), records.len().to_string(), pause.as_secs_f32().to_string()])
             .stdin(format!("{nonce}\n{records}"))
             .limit(limit)

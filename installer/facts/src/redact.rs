@@ -10,9 +10,9 @@ use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
 use regex::{Captures, Regex};
 use secrecy::ExposeSecret as _;
 
-use crate::desired::DesiredHost;
-use crate::facts::Facts;
-use crate::resolve::Cluster;
+use crate::Facts;
+use config::desired::DesiredHost;
+use config::resolve::Cluster;
 
 /// What stands in the place of a secret.
 const MARK: &str = "[redacted]";

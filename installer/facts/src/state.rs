@@ -7,9 +7,9 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Answer, Environment, Space, System};
-use crate::policy::Stored;
-use crate::receipt::Receipt;
+use config::receipt::Receipt;
 use model::{Digest, FactName, HostPath, Mode, Nevra, OsRelease, PackageName, SettingName, UnitName};
+use policy::Stored;
 
 /// The state of a host at one time.
 #[derive(Debug, Clone, Default, PartialEq)]

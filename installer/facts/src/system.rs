@@ -7,7 +7,7 @@ use ipnet::Ipv4Net;
 use super::ParseFactsError;
 use super::records::Record;
 
-use crate::desired::{Caller, Opening, SystemSetting};
+use config::desired::{Caller, Opening, SystemSetting};
 use model::{HostPath, PortRange};
 
 /// The state of the operating system.

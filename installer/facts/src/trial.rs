@@ -13,7 +13,7 @@ use model::PackageName;
 const MOST: usize = 100;
 
 /// The shell function `would_install`.
-pub(super) const SCRIPT: &str = concat!(include_str!("../shell/hold.sh"), include_str!("trial.sh"));
+pub(super) const SCRIPT: &str = include_str!("trial.sh");
 
 /// A package in the question.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use super::query::SCRIPT_LIMIT;
 use super::questions::{TIMED_OUT, UNKNOWN, no_answer_within};
 use super::{Facts, SettingFacts};
-use crate::desired::DesiredHost;
+use config::desired::DesiredHost;
 use model::{FactName, SettingName};
 
 /// Why a script has failed: what it `said` to `unknown`, or else its status.

@@ -1,3 +1,5 @@
+//! Where can a cluster be tried?
+//!
 //! Local hosts for development and tests: containers with systemd, sshd, rpm and dnf, and their own addresses.
 //!
 //! A host is a systemd-nspawn container with a root folder over a shared base image (`image`), a network namespace

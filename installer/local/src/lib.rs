@@ -1,3 +1,5 @@
+//! How are files and programs of this machine handled safely?
+//!
 //! Operations on the local machine: atomic replacement of files and folders, file locks, child processes, the limit
 //! of open files.
 //!

@@ -1,3 +1,5 @@
+//! Which names, paths, digests and versions are valid?
+//!
 //! The shared vocabulary: validated types for names, paths, digests, versions and package identities.
 //!
 //! A value of these types is valid by construction; no other crate validates it again. This is the lowest crate of
@@ -11,6 +13,7 @@ mod key_kind;
 mod name;
 mod os_release;
 mod package;
+mod package_key;
 mod path;
 mod port;
 pub mod text;
@@ -26,6 +29,7 @@ pub use name::{
 };
 pub use os_release::OsRelease;
 pub use package::{Arch, Nevra, ParseNevraError};
+pub use package_key::PackageKey;
 pub use path::{HostPath, HostPathError, Mode};
 pub use port::{PortRange, PortRangeError};
 pub use version::{Version, VersionError};

@@ -7,13 +7,13 @@ use model::diagnostic::{Spanned, commas, few};
 use model::{Digest, HostName};
 
 use crate::archive::{Manifest, Part, Writer};
-use crate::desired::DesiredHost;
 use crate::ensemble::Roster;
-use crate::facts::{self, Facts};
-use crate::finding::{Finding, Level};
 use crate::plan::{self, Action, Payload, RoleData, SaveData, Step};
-use crate::resolve::{Cluster, ClusterHost};
-use crate::roles::{BackupKind, Role, RoleBackup};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::{BackupKind, Role, RoleBackup};
+use facts::Facts;
+use facts::finding::{Finding, Level};
 
 /// A host of the run.
 #[derive(Debug)]

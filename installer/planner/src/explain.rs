@@ -9,12 +9,12 @@ use std::fmt::Write as _;
 use model::HostName;
 use model::diagnostic::{commas, quantity};
 
-use crate::data::Data;
-use crate::desired::DesiredHost;
-use crate::inventory::Rollout;
 use crate::plan::{HostPlan, ManualStep, NoPayload};
-use crate::render::library;
 use crate::rollout::{Gate, GateId, Graph, Opens, PlannedHost, graph};
+use config::desired::DesiredHost;
+use config::inventory::Rollout;
+use config::render::library;
+use data::Data;
 
 /// The data of all explanations.
 #[derive(Debug)]

@@ -11,14 +11,14 @@ use model::{
     Digest, FactName, HostName, HostPath, KeyFingerprint, Mode, Nevra, PackageName, SettingName, UnitName,
 };
 
-use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
-use crate::facts::{
+use crate::plan;
+use config::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
+use config::receipt::Receipt;
+use facts::history::StoredRecord;
+use facts::{
     Answer, Environment, Facts, FactsQuery, FileFacts, InstalledPackage, Network, Question, SettingFacts,
     System, UnitFacts, problems,
 };
-use crate::history::StoredRecord;
-use crate::plan;
-use crate::receipt::Receipt;
 
 /// The time since the boot of a host in memory.
 pub const UPTIME: Duration = Duration::from_secs(3600);

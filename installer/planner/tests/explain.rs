@@ -3,18 +3,19 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+#[path = "../../config/tests/common/mod.rs"]
 mod common;
 
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::explain::Explanation;
-use cluster::facts::Facts;
-use cluster::inventory::Rollout;
-use cluster::plan::{Action, HostPlan, plan};
+use config::desired::DesiredHost;
+use config::inventory::Rollout;
+use data::Data;
+use facts::Facts;
 use model::Digest;
+use planner::explain::Explanation;
+use planner::plan::{Action, HostPlan, plan};
 
 const INVENTORY: &str = r#"
 [cluster]

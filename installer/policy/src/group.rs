@@ -208,7 +208,7 @@ impl Tag {
     }
 
     /// Its name in Calico. That of a network is its id, which only the cluster knows.
-    pub(crate) fn name(&self) -> Option<String> {
+    pub fn name(&self) -> Option<String> {
         match self {
             Self::Group(group) => group.profile_name(),
             Self::Plain(name) => Some(name.to_string()),

@@ -1,4 +1,4 @@
-//! Network policy: rules, and the connections that they allow. Pure.
+//! Who may reach whom? The rules of network policy, and the connections that they allow. Pure.
 //!
 //! A [`Policy`] gives each [`Group`] of tasks a [`Profile`] of [`Rule`]s. [`Policy::decide`] says what happens to a packet between
 //! two [`Party`]s. The [`Matrix`], the effects of a [`Change`] and the expectations of `verify` all come from it.

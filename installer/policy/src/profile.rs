@@ -65,7 +65,8 @@ impl Profile {
         }
     }
 
-    pub(crate) fn rules_mut(&mut self, direction: Direction) -> &mut Vec<Rule> {
+    /// The rules of one direction, to be changed.
+    pub fn rules_mut(&mut self, direction: Direction) -> &mut Vec<Rule> {
         match direction {
             Direction::Inbound => &mut self.inbound,
             Direction::Outbound => &mut self.outbound,

@@ -61,7 +61,7 @@ impl PackageSet {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::repository::PackageBuild;
+    use crate::PackageBuild;
 
     fn set() -> PackageSet {
         let mut mesos = PackageBuild::new("0.28.2", Digest::of("mesos"));

@@ -1,4 +1,4 @@
-//! The package repository written by `build`: its packages and their expected digests.
+//! Which packages were built? The repository that `build` writes, with the expected digests of its packages.
 //!
 //! Layout: `<repo>/<release>/<distro>/<arch>/` with RPMs, `repodata/` and `build.json` ([`Manifest`]).
 
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use camino::{Utf8Component, Utf8Path, Utf8PathBuf};
 
-use crate::desired::PackageKey;
+use model::PackageKey;
 use model::diagnostic::commas;
 use model::{Digest, OsRelease, PackageName};
 

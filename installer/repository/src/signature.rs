@@ -8,7 +8,7 @@ use model::KeyKind;
 use tempfile::TempDir;
 
 use super::{Fault, RepositoryError};
-use crate::desired::PackageKey;
+use model::PackageKey;
 
 /// Reads public keys from files.
 ///

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{BuiltPackage, PackageFile, PackageSet, RepositoryError, signature};
-use crate::desired::PackageKey;
 use model::Digest;
+use model::PackageKey;
 
 /// The result of verifying an RPM.
 #[derive(Debug, Clone)]

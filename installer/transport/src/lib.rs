@@ -1,3 +1,5 @@
+//! How does a command reach a host?
+//!
 //! Sessions on hosts: run a command, upload a file.
 //!
 //! This crate knows nothing of clusters, packages or plans. The crate `deploy` builds every operation on a host from

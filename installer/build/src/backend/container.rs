@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::{BuildTask, CommandLine, defines, macros_at};
 use crate::BuildError;
 use crate::distro::{Container, Distro};
-use cluster::data::Data;
+use data::Data;
 use local::program;
 use model::Digest;
 use model::diagnostic::Document;

@@ -1,7 +1,7 @@
 //! Errors of obtaining sources.
 
 use super::lock::Changed;
-use cluster::data::DataError;
+use data::DataError;
 use local::IoError;
 use local::program::ProgramError;
 use model::PackageName;

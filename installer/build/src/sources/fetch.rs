@@ -3,7 +3,7 @@
 use super::context::Context;
 use super::event::ObtainedFile;
 use super::{Obtained, Options, SourceError, SourceEvent, SourceRequest};
-use cluster::data::Data;
+use data::Data;
 use model::diagnostic::with_causes;
 
 /// Obtains all sources, at most `workers` at once, and sends their events to `observe`. Files without a known digest

@@ -14,7 +14,7 @@ use super::{
     LockOrigin, Locked, Obtained, Options, Origin, Source, SourceError, SourceFile, SourceRequest, apt,
     commit, files, own_program, tree,
 };
-use cluster::data::Data;
+use data::Data;
 use model::Digest;
 
 /// Obtains a source for a build; existing downloads are reused.

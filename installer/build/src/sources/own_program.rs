@@ -6,7 +6,7 @@ use super::context::Context;
 use super::event::SourceLocation;
 use super::file::{Content, digest_of};
 use super::{Obtained, Origin, SourceError, SourceFile, tree};
-use cluster::data::Data;
+use data::Data;
 
 /// Obtains both files.
 pub(super) fn obtain(context: &Context<'_>, data: &Data) -> Result<Obtained, SourceError> {

@@ -3,7 +3,7 @@
 use super::fetch::fetch;
 use super::files::is_authentic;
 use super::{Lock, LockOrigin, Locked, Options, Source, SourceError, SourceEvent, SourceRequest, given_file};
-use cluster::data::Data;
+use data::Data;
 use model::Digest;
 
 /// The result of [`record`].

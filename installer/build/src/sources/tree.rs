@@ -6,7 +6,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::file::{TreeContent, TreeFile};
-use cluster::data::{Data, DataError};
+use data::{Data, DataError};
 use model::Digest;
 
 /// All data files, sorted by path.

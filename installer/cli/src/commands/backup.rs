@@ -12,8 +12,8 @@ use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, load, lock_owner};
 use crate::line::Answer;
 use crate::report::{Paint as _, eprintln, json_line, println};
-use cluster::archive::{Archive, Writer};
 use deploy::run::Run;
+use planner::archive::{Archive, Writer};
 
 /// Arguments of `backup`.
 #[derive(Debug, clap::Args)]

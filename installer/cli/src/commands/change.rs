@@ -8,11 +8,11 @@ use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
 use super::{Common, Exit, Failure, finish, lock_owner};
 use crate::report::{Format, Paint as _, Reporter, eprint, print, show_findings, show_plan};
-use cluster::finding::{Finding, Level};
-use cluster::plan::HostPlan;
 use deploy::event::Event;
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run};
+use facts::finding::{Finding, Level};
+use planner::plan::HostPlan;
 
 /// The options of a command that changes hosts.
 pub(super) struct Change<'a> {

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Failure;
-use cluster::checks;
-use cluster::roles::Catalogue;
+use config::roles::Catalogue;
 use model::diagnostic::suggestion;
+use planner::checks;
 
 /// Checks of earlier releases that are gone. Scripts may still skip them.
 const FORMER: [&str; 1] = ["task-routes"];
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn a_check_of_an_earlier_release_can_be_skipped() {
-        let roles = Catalogue::load(&cluster::data::Data::built_in()).unwrap();
+        let roles = Catalogue::load(&data::Data::built_in()).unwrap();
         let is_known = |name: &str| CheckArgs { skip: vec![name.to_owned()] }.skipped(&roles).is_ok();
         assert!(is_known("task-routes") && !is_known("task-route"));
     }

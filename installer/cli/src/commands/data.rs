@@ -3,7 +3,7 @@
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure};
-use cluster::data::Data;
+use data::Data;
 
 /// The data folder of the tool's package, below a prefix such as `/usr`.
 const SHARE: &str = "share/calico-mesos-install";

@@ -6,14 +6,14 @@ use crate::report::{eprintln, print, println};
 use camino::Utf8PathBuf;
 
 use super::{Common, Exit, Failure, load};
-use cluster::desired::DesiredHost;
-use cluster::explain::Explanation;
-use cluster::facts::Facts;
-use cluster::inventory::Inventory;
-use cluster::plan::{self, HostPlan, PlanError};
-use cluster::repository::{PackageSet, Repository, signature};
-use cluster::resolve::Cluster;
+use config::desired::DesiredHost;
+use config::inventory::Inventory;
+use config::resolve::Cluster;
+use facts::Facts;
 use model::diagnostic::suggestion;
+use planner::explain::Explanation;
+use planner::plan::{self, HostPlan, PlanError};
+use repository::{PackageSet, Repository, signature};
 
 /// Arguments of `explain`.
 #[derive(Debug, clap::Args)]

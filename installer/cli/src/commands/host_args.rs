@@ -2,7 +2,7 @@
 
 use camino::Utf8PathBuf;
 
-use cluster::inventory::Rollout;
+use config::inventory::Rollout;
 
 /// Parses `--forks`, with the limit of the inventory's `[rollout] forks`.
 fn forks(text: &str) -> Result<u32, String> {

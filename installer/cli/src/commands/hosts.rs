@@ -10,17 +10,18 @@ use super::host_args::HostArgs;
 use super::interrupt::Interrupts;
 use super::{Common, Failure, journals, load};
 use crate::report::{Paint as _, Reporter, eprintln};
-use cluster::desired::{DesiredHost, PackageKey};
-use cluster::inventory::{Inventory, Selector};
-use cluster::plan::{self, PlanError};
-use cluster::render;
-use cluster::repository::{Repository, RepositoryError, signature};
-use cluster::resolve::{Cluster, Ensembles};
+use config::desired::DesiredHost;
+use config::inventory::{Inventory, Selector};
+use config::render;
+use config::resolve::{Cluster, Ensembles};
 use deploy::event::{Event, RunBegun, RunHost};
 use deploy::host::RemoteHosts;
 use deploy::mission::Converge;
 use deploy::run::{Render, Run, RunError, RunOptions};
 use model::HostName;
+use model::PackageKey;
+use planner::plan::{self, PlanError};
+use repository::{Repository, RepositoryError, signature};
 use transport::ssh::SshConnector;
 
 /// A prepared run: everything known without contacting a host.

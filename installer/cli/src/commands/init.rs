@@ -5,9 +5,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Common, Exit, Failure};
-use cluster::data::Data;
-use cluster::roles::{Catalogue, HostKind};
-use cluster::template::{Shape, Template};
+use config::roles::{Catalogue, HostKind};
+use data::Data;
+use data::template::{Shape, Template};
 use model::diagnostic::{Mistakes, suggestion};
 use model::{ContainerizerName, RoleName};
 
@@ -166,7 +166,7 @@ fn groups<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster::inventory::{Inventory, PathBase};
+    use config::inventory::{Inventory, PathBase};
     use model::diagnostic::Source;
 
     fn made(masters: u32, agents: u32) -> Vec<String> {

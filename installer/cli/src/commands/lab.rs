@@ -10,7 +10,7 @@ use ipnet::Ipv4Net;
 use super::{Common, Exit, Failure, cache, examples, init};
 use crate::line::{Answer, LabState, Summary};
 use crate::report::{eprintln, json_line, print, println};
-use cluster::roles::{Catalogue, HostKind};
+use config::roles::{Catalogue, HostKind};
 use deploy::event::{Outcome, Totals};
 use lab::{self, Contents, HostStatus, Kind, LabEvent, Systemd};
 use model::diagnostic::suggestion;

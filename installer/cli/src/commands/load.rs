@@ -5,15 +5,15 @@ use std::sync::Arc;
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure, mistakes};
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::inventory::{self, Inventory};
-use cluster::receipt::Origin;
-use cluster::render::{self, Templates};
-use cluster::resolve::{Cluster, Resolved, check_release};
-use cluster::roles::Catalogue;
-use cluster::secrets;
-use cluster::tls::{self, Access};
+use config::desired::DesiredHost;
+use config::inventory::{self, Inventory};
+use config::receipt::Origin;
+use config::render::{self, Templates};
+use config::resolve::{Cluster, Resolved, check_release};
+use config::roles::Catalogue;
+use config::secrets;
+use config::tls::{self, Access};
+use data::Data;
 use model::diagnostic::Mistakes;
 
 /// A valid inventory with everything derived from it.

@@ -14,12 +14,12 @@ use super::{Common, Exit, Failure, finish};
 use crate::escape::blank;
 use crate::line::Summary;
 use crate::report::{Format, plain, print, show_paragraphs, show_summary_as};
-use cluster::facts::{Logs, LogsQuery};
-use cluster::redact::Redactor;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Phase, Totals};
 use deploy::host::{Cancel, HostError};
 use deploy::run::{HostRun, outcome_of};
+use facts::redact::Redactor;
+use facts::{Logs, LogsQuery};
 use model::diagnostic::{parse_duration, quantity, with_causes};
 
 /// The number of hosts whose logs are in memory at once, unless `--forks` says otherwise.

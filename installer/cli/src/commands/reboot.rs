@@ -9,12 +9,12 @@ use super::change::{Asked, Terminal};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, lock_owner};
-use cluster::facts::BOOT_ID;
-use cluster::inventory::Drain;
-use cluster::plan::reboot::RebootOptions;
+use config::inventory::Drain;
 use deploy::mission::Reboot;
 use deploy::run::Run;
+use facts::BOOT_ID;
 use model::diagnostic::parse_duration;
+use planner::plan::reboot::RebootOptions;
 
 /// Arguments of `reboot`.
 #[derive(Debug, clap::Args)]

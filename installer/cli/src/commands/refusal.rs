@@ -2,9 +2,9 @@
 
 use super::{Exit, Failure};
 use crate::report::show_findings;
-use cluster::archive::ArchiveError;
-use cluster::finding::Finding;
 use deploy::run::{RunError, Stopped};
+use facts::finding::Finding;
+use planner::archive::ArchiveError;
 
 impl From<RunError> for Failure {
     fn from(error: RunError) -> Self {

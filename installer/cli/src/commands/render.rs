@@ -10,10 +10,10 @@ use camino::{Utf8Path, Utf8PathBuf};
 use super::{Common, Exit, Failure, load};
 use crate::line::Summary;
 use crate::report::{Paint as _, eprintln, json_line, println};
-use cluster::desired::{DesiredHost, ManagedBlock, ManagedFile};
-use cluster::repository::signature;
+use config::desired::{DesiredHost, ManagedBlock, ManagedFile};
 use model::HostPath;
 use model::diagnostic::quantity;
+use repository::signature;
 
 /// The file that marks a folder written by `render`.
 const MARK: &str = ".made-by-calico-mesos-install-render";

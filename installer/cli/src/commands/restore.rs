@@ -11,13 +11,13 @@ use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
 use super::{Common, Exit, Failure, finish, lock_owner};
-use cluster::archive::Archive;
-use cluster::inventory::Selector;
-use cluster::resolve::Cluster;
-use cluster::restore::Restoration;
+use config::inventory::Selector;
+use config::resolve::Cluster;
 use deploy::mission::Restore;
 use deploy::run::Run;
 use model::HostName;
+use planner::archive::Archive;
+use planner::restore::Restoration;
 
 /// Arguments of `restore`.
 #[derive(Debug, clap::Args)]

@@ -7,10 +7,10 @@ use camino::Utf8Path;
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Failure};
-use cluster::inventory::Inventory;
-use cluster::plan::{HostPlan, drift};
+use config::inventory::Inventory;
 use deploy::event::HostReport;
 use model::Format;
+use planner::plan::{HostPlan, drift};
 
 /// The format version of saved plans.
 const FORMAT: Format = Format(1);
@@ -95,15 +95,15 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use cluster::data::Data;
-    use cluster::desired::DesiredHost;
-    use cluster::facts::Facts;
-    use cluster::inventory::{Parsed, PathBase};
-    use cluster::plan::{self, Action, Payload, Restart, Start};
-    use cluster::render::{self, Templates};
-    use cluster::resolve::Resolved;
-    use cluster::roles::Catalogue;
+    use config::desired::DesiredHost;
+    use config::inventory::{Parsed, PathBase};
+    use config::render::{self, Templates};
+    use config::resolve::Resolved;
+    use config::roles::Catalogue;
+    use data::Data;
+    use facts::Facts;
     use model::diagnostic::Source;
+    use planner::plan::{self, Action, Payload, Restart, Start};
 
     const INVENTORY: &str = r#"
         cluster = { name = "t", release = "lab", containerizers = ["mesos"] }

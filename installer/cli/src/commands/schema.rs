@@ -3,8 +3,8 @@
 use super::{Common, Exit, Failure};
 use crate::line;
 use crate::report::println;
-use cluster::roles::Catalogue;
-use cluster::schema;
+use config::roles::Catalogue;
+use config::schema;
 
 /// Arguments of `schema`.
 #[derive(Debug, clap::Args)]

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Failure, load};
-use cluster::data::Data;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
+use data::Data;
 use model::diagnostic::list;
 
 /// A release with some or all of its packages.

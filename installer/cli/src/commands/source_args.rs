@@ -4,7 +4,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure, cache};
 use build::sources::{self, Lock, LockError, Mirror, Options, SourceRequest};
-use cluster::data::{Data, DataError};
+use data::{Data, DataError};
 use model::diagnostic::Source;
 
 /// The lock file among the data files.

@@ -12,7 +12,7 @@ use crate::line::{Answer, Summary};
 use crate::report::{Paint as _, Transfers, eprintln, json_line, println, show_table};
 use build::sources::{self, LockOrigin, NewRecord, Options, Source, SourceRequest};
 use build::{Distro, Release, os_release};
-use cluster::data::Data;
+use data::Data;
 
 /// Arguments of `sources`.
 #[derive(Debug, clap::Args)]

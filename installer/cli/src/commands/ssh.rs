@@ -7,8 +7,8 @@ use secrecy::SecretString;
 
 use super::host_args::HostArgs;
 use super::{Failure, ask_secret};
-use cluster::inventory::{self, Ssh};
-use cluster::resolve::{Cluster, ClusterHost};
+use config::inventory::{self, Ssh};
+use config::resolve::{Cluster, ClusterHost};
 use transport::ssh::{Become, Limits, SshConnector, SshOptions, Target};
 
 /// The environment variable for the sudo password.

@@ -9,13 +9,13 @@ use crate::line::Summary;
 use crate::report::{
     Format, HostStatus, count_services, json_line, print, show_findings, show_services, show_summary_as,
 };
-use cluster::facts::problems;
-use cluster::finding::Finding;
-use cluster::redact::Redactor;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::host::{telling_lines, until_last_failure};
 use deploy::run::{HostRun, Run};
+use facts::finding::Finding;
+use facts::problems;
+use facts::redact::Redactor;
 use model::diagnostic::with_causes;
 use model::{HostName, UnitName};
 

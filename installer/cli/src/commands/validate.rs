@@ -11,14 +11,14 @@ use crate::line::Summary;
 use crate::report::{
     Format, Paint as _, eprintln, json_line, print, println, show_findings, show_paragraphs, show_summary,
 };
-use cluster::compatibility;
-use cluster::finding::Level;
-use cluster::repository::Repository;
-use cluster::resolve::{Cluster, unchecked_settings};
+use config::resolve::{Cluster, unchecked_settings};
+use data::compatibility;
 use deploy::event::{Event, HostReport};
 use deploy::run::{Ask, HostRun, Run};
+use facts::finding::Level;
 use model::HostName;
 use model::diagnostic::{Document, Mistakes, quantity};
+use repository::Repository;
 
 /// Arguments of `validate`.
 #[derive(Debug, clap::Args)]

@@ -8,12 +8,12 @@ use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, load};
 use crate::line::Summary;
 use crate::report::{Format, count_checks, junit, print, show_checks, show_summary_as};
-use cluster::apps::tasks;
-use cluster::finding::Finding;
 use deploy::event::Event;
 use deploy::run::Run;
+use facts::finding::Finding;
 use model::HostName;
 use model::diagnostic::parse_duration;
+use services::apps::tasks;
 
 /// Arguments of `verify`.
 #[derive(Debug, clap::Args)]

@@ -8,9 +8,9 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::{CheckRun, HostRun, Run, StepRun};
-use cluster::plan::HostPlan;
 use deploy::event::{Event, JOURNAL, RunBegun};
 use model::{HostName, LaterFormat};
+use planner::plan::HostPlan;
 
 /// Why a file cannot be read as a run's journal.
 #[derive(Debug, thiserror::Error)]
@@ -163,7 +163,7 @@ impl Reader {
     }
 }
 
-fn step(step: cluster::plan::Step) -> StepRun {
+fn step(step: planner::plan::Step) -> StepRun {
     let text = step.action.to_string();
     let diff = step.action.kind().diff().map(ToOwned::to_owned);
     StepRun { text, reason: step.reason, diff, begun: None, duration: None, error: None }

@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 
 use super::HostStatus;
-use cluster::desired::{DesiredHost, Probe};
-use cluster::finding::{Finding, Level};
-use cluster::resolve::Cluster;
+use config::desired::{DesiredHost, Probe};
+use config::resolve::Cluster;
+use facts::finding::{Finding, Level};
 use model::HostName;
 use model::diagnostic::{few, quantity};
 

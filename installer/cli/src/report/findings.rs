@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use super::screen::{Paint as _, indented};
 use crate::alike::{AddressOf, SINGLE, groups, names};
 
-use cluster::finding::{Finding, Level};
+use facts::finding::{Finding, Level};
 
 /// A finding with the hosts that have it.
 type Shared<'a> = (&'a Finding, Vec<&'a str>);

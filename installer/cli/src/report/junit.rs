@@ -5,7 +5,7 @@ use std::time::Duration;
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
 use crate::escape::escape;
-use cluster::finding::{Finding, Level};
+use facts::finding::{Finding, Level};
 
 /// All findings of a command as a test suite.
 ///

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::screen::{Paint as _, indented};
 use crate::alike::{AddressOf, Alike, groups, names};
 
-use cluster::plan::{HostPlan, Sign, Step};
+use planner::plan::{HostPlan, Sign, Step};
 
 /// The plans as text. Hosts without changes are left out, and hosts whose plans differ in their own names and addresses only
 /// are grouped: the plan of the first one is shown.

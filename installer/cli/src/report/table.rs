@@ -9,12 +9,12 @@ use comfy_table::{ContentArrangement, Table, presets};
 
 use crate::escape::escape;
 use crate::journal::Run;
-use cluster::apps::api::AppState;
-use cluster::finding::{Edge, Finding, Level};
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
+use facts::finding::{Edge, Finding, Level};
 use model::HostName;
 use model::diagnostic::{commas, elapsed, quantity, shortened};
+use services::apps::api::AppState;
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;

@@ -85,8 +85,8 @@ fn what_messages_link_to_is_there() {
             }));
         }
     }
-    let roles = cluster::roles::Catalogue::load(&cluster::data::Data::built_in()).unwrap();
-    links.extend(cluster::verify::all(&roles).into_iter().map(|(name, _)| name.to_owned()));
+    let roles = config::roles::Catalogue::load(&data::Data::built_in()).unwrap();
+    links.extend(services::verify::all(&roles).into_iter().map(|(name, _)| name.to_owned()));
     assert!(links.len() > 8, "{links:?}");
     let missing: Vec<&String> = links.iter().filter(|link| !guide.anchors.contains(link)).collect();
     assert!(missing.is_empty(), "write these entries: {missing:?}");

@@ -1,8 +1,8 @@
 //! Credentials in a running cluster: tasks continue, clients without credentials are refused, every secret can be
 //! replaced, and no other user can read one.
 
-use cluster::data::Data;
-use cluster::roles::{Catalogue, VarKind};
+use config::roles::{Catalogue, VarKind};
+use data::Data;
 
 use crate::harness::{Lab, text};
 

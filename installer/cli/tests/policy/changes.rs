@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use cluster::data::Data;
-use cluster::policy::{Applied, DesiredPolicy, Group, Kind, Profile, Stored, import};
+use data::Data;
 use model::diagnostic::commas;
+use policy::{Applied, DesiredPolicy, Group, Kind, Profile, Stored, import};
 use serde_json::{Value, json};
 
 use crate::{common, fuzz, inventory};

@@ -1,8 +1,8 @@
 //! The function that decides. `end_to_end/policy/random.rs` compares it with Felix.
 
-use cluster::policy::Service::{Ping, Tcp, Udp};
-use cluster::policy::Verdict::{Allowed, Denied, Depends};
-use cluster::policy::{Matrix, Ports};
+use policy::Service::{Ping, Tcp, Udp};
+use policy::Verdict::{Allowed, Denied, Depends};
+use policy::{Matrix, Ports};
 
 use crate::declared;
 

@@ -9,7 +9,7 @@
 
 mod changes;
 mod command;
-#[path = "../../../cluster/tests/common/mod.rs"]
+#[path = "../../../config/tests/common/mod.rs"]
 mod common;
 mod decisions;
 #[path = "../common/fuzz.rs"]
@@ -18,8 +18,8 @@ mod mistakes;
 
 use std::sync::Arc;
 
-use cluster::data::Data;
-use cluster::policy::Declared;
+use data::Data;
+use policy::Declared;
 
 /// An inventory that begins with these lines.
 fn inventory(lines: &str) -> String {

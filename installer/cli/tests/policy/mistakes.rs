@@ -1,7 +1,7 @@
 //! The grammar of rules, mistakes, warnings and limits.
 
-use cluster::data::Data;
-use cluster::policy::{MOST_GROUPS, MOST_RULES, Rule, warnings};
+use data::Data;
+use policy::{MOST_GROUPS, MOST_RULES, Rule, warnings};
 
 use crate::{common, declared, fuzz, inventory};
 

@@ -5,10 +5,11 @@ use std::fmt::Write as _;
 use calico_mesos_install::commands::{Cli, Exit};
 use clap::builder::StyledStr;
 use clap::{Arg, ArgAction, Command, CommandFactory as _};
-use cluster::data::Data;
-use cluster::finding::Level;
-use cluster::roles::{Catalogue, PortRef};
-use cluster::{checks, verify};
+use config::roles::{Catalogue, PortRef};
+use data::Data;
+use facts::finding::Level;
+use planner::checks;
+use services::verify;
 
 use super::{cell, head};
 

@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use cluster::data::Data;
-use cluster::roles::{Catalogue, RoleContainerizer, RoleEnsemble, RoleExport, RoleFlagFolder, RoleRights};
-use cluster::schema;
+use config::roles::{Catalogue, RoleContainerizer, RoleEnsemble, RoleExport, RoleFlagFolder, RoleRights};
+use config::schema;
+use data::Data;
 use model::diagnostic::Spanned;
 use model::{ContainerizerName, KeyPattern, VarName};
 use serde_json::Value as Json;
@@ -53,8 +53,8 @@ pub(crate) fn roles(data: &Data) -> String {
             name.unwrap_or_default()
         };
         let place = |on| match on {
-            cluster::roles::Where::Host => "on the same host",
-            cluster::roles::Where::Cluster => "in the cluster",
+            config::roles::Where::Host => "on the same host",
+            config::roles::Where::Cluster => "in the cluster",
         };
         let code = |text: &dyn std::fmt::Display| format!("`{text}`");
         list(
@@ -80,11 +80,11 @@ pub(crate) fn roles(data: &Data) -> String {
             "units",
             role.units.iter().map(|u| format!("`{}`{}", u.name.value, only(&u.containerizer))).collect(),
         );
-        let port = |port: &cluster::roles::RolePort| {
+        let port = |port: &config::roles::RolePort| {
             let number = match &port.port.value {
-                cluster::roles::PortRef::Number(number) => number.to_string(),
-                cluster::roles::PortRef::Range(range) => range.to_string(),
-                cluster::roles::PortRef::Var(name) => format!("`{name}`"),
+                config::roles::PortRef::Number(number) => number.to_string(),
+                config::roles::PortRef::Range(range) => range.to_string(),
+                config::roles::PortRef::Var(name) => format!("`{name}`"),
             };
             format!("{number}/{} ({})", port.protocol, port.description)
         };
@@ -120,8 +120,8 @@ pub(crate) fn roles(data: &Data) -> String {
         for (name, variable) in &role.vars {
             let property = &properties[name.as_str()];
             let scope = match variable.scope {
-                cluster::roles::Scope::Host => "host",
-                cluster::roles::Scope::Cluster => "cluster",
+                config::roles::Scope::Host => "host",
+                config::roles::Scope::Cluster => "cluster",
             };
             writeln!(
                 page,

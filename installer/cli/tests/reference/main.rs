@@ -11,9 +11,9 @@ mod outside;
 
 use std::path::Path;
 
-use cluster::data::Data;
-use cluster::roles::Catalogue;
-use cluster::schema;
+use config::roles::Catalogue;
+use config::schema;
+use data::Data;
 
 /// The command that updates all pages.
 const REGENERATE: &str = "UPDATE=1 cargo nextest run -E 'binary(reference)'";
@@ -85,7 +85,7 @@ fn roles() {
 /// A component without Rust code is described like a built-in one.
 #[test]
 fn a_new_component_is_described() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster/tests/component");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../config/tests/component");
     let data = Data::load(Some(camino::Utf8Path::new(folder))).unwrap();
     let (roles, checks) = (files::roles(&data), commands::checks(&data));
     for text in ["## `store`", "`exports.store.servers`", "`ensembles.store`", "`store_port`"] {

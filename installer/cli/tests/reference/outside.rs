@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use cluster::data::Data;
-use cluster::render::Templates;
-use cluster::roles::Catalogue;
-use cluster::template::Shape;
+use config::render::Templates;
+use config::roles::Catalogue;
+use data::Data;
+use data::template::Shape;
 use serde_json::Value as Json;
 
 use super::{REGENERATE, commands};

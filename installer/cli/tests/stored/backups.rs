@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
-use cluster::archive::{Archive, ArchiveError, Manifest, Writer};
 use flate2::{Compression, write::GzEncoder};
+use planner::archive::{Archive, ArchiveError, Manifest, Writer};
 use tar::{EntryType, Header};
 
 use crate::{Folder, assert_later, path};

@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use cluster::checks::{self, Input, Subject};
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::facts::{Facts, FactsQuery, FileFacts, InstalledPackage, STATE_DIR};
-use cluster::finding::{Finding, Level};
-use cluster::history::{EarlierState, RecordError, RunRecord, StoredRecord, as_of};
-use cluster::plan::{self, Action, HostPlan, PackageChange};
-use cluster::receipt::{Origin, Receipt};
-use cluster::resolve::Cluster;
+use config::desired::DesiredHost;
+use config::receipt::{Origin, Receipt};
+use config::resolve::Cluster;
+use data::Data;
 use deploy::mission::earlier_runs;
+use facts::finding::{Finding, Level};
+use facts::history::{EarlierState, RecordError, RunRecord, StoredRecord, as_of};
+use facts::{Facts, FactsQuery, FileFacts, InstalledPackage, STATE_DIR};
 use model::Digest;
+use planner::checks::{self, Input, Subject};
+use planner::plan::{self, Action, HostPlan, PackageChange};
 use serde_json::{Value as Json, json};
 
 use super::{Folder, LATER, RELEASES, assert_later, common, json, path, text};

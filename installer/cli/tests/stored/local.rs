@@ -1,11 +1,12 @@
 //! The files on the operator's machine.
 
 use calico_mesos_install::journal::Run;
-use cluster::inventory::{Parsed, PathBase};
-use cluster::repository::PackageSet;
-use cluster::tls::{self, Access};
-use cluster::{data::Data, secrets};
+use config::inventory::{Parsed, PathBase};
+use config::secrets;
+use config::tls::{self, Access};
+use data::Data;
 use model::diagnostic::Source;
+use repository::PackageSet;
 use serde_json::{Value as Json, json};
 
 use super::{Folder, LATER, RELEASES, assert_later, common, json, path, text};
@@ -128,7 +129,7 @@ fn a_later_lab_is_left_alone() {
 }
 
 /// Loads certificates and secrets as `apply` does.
-fn load(folder: &Folder, table: &str) -> Result<cluster::resolve::Cluster, String> {
+fn load(folder: &Folder, table: &str) -> Result<config::resolve::Cluster, String> {
     let text = format!(
         "cluster = {{ name = \"t\", release = \"lab\", containerizers = [\"mesos\"] }}\n{table}\n\
          hosts = [{{ name = \"m\", address = \"10.0.0.1\", roles = [\"master\"] }}]"

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 mod backups;
-#[path = "../../../cluster/tests/common/mod.rs"]
+#[path = "../../../config/tests/common/mod.rs"]
 mod common;
 mod hosts;
 mod local;

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cluster::archive::Archive;
-use cluster::data::Data;
-use cluster::facts::{Facts, PackageManager};
-use cluster::plan::{HostPlan, RoleData};
-use cluster::receipt::Receipt;
-use cluster::render::{Templates, render_round};
-use cluster::resolve::Cluster;
-use cluster::restore::Restoration;
-use cluster::rollout::{Graph, NodeId, Opens, PlannedHost};
+use config::receipt::Receipt;
+use config::render::{Templates, render_round};
+use config::resolve::Cluster;
+use data::Data;
+use facts::{Facts, PackageManager};
+use planner::archive::Archive;
+use planner::plan::{HostPlan, RoleData};
+use planner::restore::Restoration;
+use planner::rollout::{Graph, NodeId, Opens, PlannedHost};
 
 use crate::{common, path};
 

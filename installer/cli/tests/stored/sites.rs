@@ -134,7 +134,7 @@ fn stand_in_is_a_tag() {
     folder.write("site/specs/releases/mine.toml", &text("3458756", "release-lab.toml"));
     let said = folder.run(0, &["sources", "list", "--release", "mine", "--data", "site", "mesos-dns"]);
     assert!(said.contains("`stand_in = true` is a former name of `tag = \"standin\"`"), "{said}");
-    let mut data = cluster::data::Data::load(Some(&folder.path("site"))).unwrap();
+    let mut data = data::Data::load(Some(&folder.path("site"))).unwrap();
     data.insert("specs/etcd.spec.tera", "{{ package.release }} {{ package.stand_in }}");
     data.insert("specs/mesos-dns.spec.tera", "{{ package.release }} {{ package.stand_in }}");
     let (release, distro) =
@@ -193,7 +193,7 @@ fn a_copy_of_the_second_release_works_or_is_named() {
 #[test]
 fn versions_outside_of_the_table_are_a_mistake_only_if_they_have_to_be_built() {
     let folder = Folder::new();
-    let release = cluster::data::Data::built_in().text("specs/releases/0.28.toml").unwrap();
+    let release = data::Data::built_in().text("specs/releases/0.28.toml").unwrap();
     let release = release.text().replace("version = \"0.28.2\"", "version = \"1.11.0\"");
     folder.write("site/specs/releases/mine.toml", &release);
     let inventory = include_str!("../../../../inventory.example.toml")

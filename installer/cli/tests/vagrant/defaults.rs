@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use build::{Distro, Release};
-use cluster::data::Data;
+use data::Data;
 use ipnet::Ipv4Net;
 
 use crate::{TOOL, apart, text};

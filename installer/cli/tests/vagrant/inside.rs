@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 
 use build::{Distro, Release};
-use cluster::data::Data;
+use data::Data;
 
 use crate::upstream::Upstream;
 use crate::{Vagrant, text};

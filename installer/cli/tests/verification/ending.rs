@@ -3,8 +3,8 @@
 use calico_mesos_install::commands::{Cli, Command};
 use calico_mesos_install::report::{HostStatus, count_services, show_addresses};
 use clap::Parser as _;
-use cluster::data::Data;
-use cluster::desired::Probe;
+use config::desired::Probe;
+use data::Data;
 use deploy::event::Service;
 
 use super::common;

@@ -5,15 +5,15 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use calico_mesos_install::report::{count_checks, screen, show_checks};
-use cluster::apps::api::Call;
-use cluster::apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
-use cluster::data::Data;
-use cluster::facts::{Answer, Question};
-use cluster::finding::{Finding, Level};
-use cluster::policy::Group;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
+use data::Data;
+use facts::finding::{Finding, Level};
+use facts::{Answer, Question};
 use model::HostName;
+use policy::Group;
 use serde_json::{Value, json};
+use services::apps::api::Call;
+use services::apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
 
 use super::common;
 
@@ -227,7 +227,7 @@ impl Access for Fake {
 }
 
 fn run(setup: &Setup<'_>, fake: &mut Fake) -> Vec<Finding> {
-    cluster::apps::tasks::run(setup, fake);
+    services::apps::tasks::run(setup, fake);
     fake.reported.iter().map(|(_, finding)| finding.clone()).collect()
 }
 
@@ -288,7 +288,7 @@ fn a_cluster_that_keeps_to_its_policy_passes_and_is_left_as_it_was() {
         .collect();
     let seen = "one-a-verify-tasks.marathon.mesos: 192.168.0.3, says";
     assert_eq!(dns, [format!("m1: {seen} Mesos-DNS"), format!("a2: {seen} the host's resolver")]);
-    let known = |name: &str| cluster::apps::tasks::CHECKS.iter().any(|check| check.name == name);
+    let known = |name: &str| services::apps::tasks::CHECKS.iter().any(|check| check.name == name);
     assert!(checks.iter().all(|check| known(&check.name)));
     let edge = |from: &str, to: &str| {
         let edges = checks.iter().filter_map(|check| check.edge.as_ref());

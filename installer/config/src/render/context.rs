@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 
 use crate::resolve::{self, Cluster, ClusterContext, ClusterHost, HostContext, LoginContext};
 use crate::roles::{Catalogue, Role, VarKind};
-use crate::template::Shape;
+use data::template::Shape;
 
 /// The names in the context of a role's template, besides `cluster` (a [`ClusterContext`]), `ensembles` and `exports`. The
 /// host is serialized once for all its templates; see `OwnContext` for the others.

@@ -4,7 +4,7 @@
 use serde_json::{Value as Json, json};
 
 use crate::resolve::{Cluster, ClusterContext, ClusterHost, HostContext, Member};
-use crate::template::Shape;
+use data::template::Shape;
 use model::diagnostic::Mistake;
 
 /// Each former name with its successor.

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{context, former_names};
-use crate::data::{Data, DataError};
 use crate::roles::{Catalogue, Role};
 use crate::shell::Library;
-use crate::template::{Shape, Template};
+use data::template::{Shape, Template};
+use data::{Data, DataError};
 use model::diagnostic::{Mistake, Mistakes, Place, suggestion};
 
 /// All templates that roles name, by their paths below `templates/`.

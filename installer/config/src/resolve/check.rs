@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::conflicts::Conflicts;
 use super::{Cluster, ClusterHost, collisions, external, settings};
-use crate::data::Data;
 use crate::inventory::{Host, Inventory};
 use crate::roles::{
     Catalogue, Each, Need, PortRef, Protocol, Role, VarKind, Where, applies, unknown_containerizer,
 };
+use data::Data;
 use model::diagnostic::{Mistake, Mistakes, Place, Spanned, list, suggestion};
 use model::{ContainerizerName, HostName, PackageName, PortRange, RoleName, VarName};
 

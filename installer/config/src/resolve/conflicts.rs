@@ -9,7 +9,7 @@ use super::context::ClusterContext;
 use super::{Cluster, ClusterHost, collisions};
 use crate::inventory::Inventory;
 use crate::roles::{Catalogue, Conflict, Protocol, Role, Setting};
-use crate::template::{Shape, Shared};
+use data::template::{Shape, Shared};
 use model::diagnostic::{Mistake, Mistakes, Place};
 use model::{ContainerizerName, VarName};
 

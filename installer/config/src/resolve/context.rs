@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Cluster, ClusterHost};
-use crate::release::Packages;
+use data::release::Packages;
 
 /// `cluster`: the values common to all hosts.
 #[derive(Debug, Serialize, JsonSchema)]

@@ -9,7 +9,7 @@ use super::{ClusterHost, Rights};
 use crate::desired::LeavesLast;
 use crate::inventory::{External, Inventory};
 use crate::roles::{Catalogue, Role, RoleEnsemble};
-use crate::template::Shape;
+use data::template::Shape;
 use model::diagnostic::{Kind, Mistake, Mistakes, Place, Value};
 use model::{HostName, RoleName, VarName};
 

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::context::{ClusterContext, HostContext};
 use super::{Cluster, HostVars, ensemble};
 use crate::roles::{Catalogue, Role, RoleExport, Scope};
-use crate::template::{Shape, Shared};
+use data::template::{Shape, Shared};
 use model::diagnostic::Mistakes;
 use model::{RoleName, VarName};
 

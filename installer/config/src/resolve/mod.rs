@@ -44,10 +44,10 @@ use secrecy::SecretString;
 use crate::desired::Mirrors;
 use crate::drafts::Drafts;
 use crate::inventory::{Candidate, Inventory, Registry, Rollout, Selector, SelectorError, Ssh, Vars};
-use crate::policy::Declared;
 use crate::receipt::Origin;
-use crate::release::Packages;
 use crate::roles::{Catalogue, PathRef, Role, RolePort, VarKind};
+use ::policy::Declared;
+use data::release::Packages;
 use model::diagnostic::{Kind, Mistakes, Place, Spanned, Value};
 use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, PortRange, RoleName, VarName};
 
@@ -91,7 +91,7 @@ pub struct Cluster {
     /// The hosts in the order of the inventory.
     pub hosts: Vec<ClusterHost>,
     /// The positions in `hosts`, by name.
-    pub(crate) places: BTreeMap<HostName, usize>,
+    pub places: BTreeMap<HostName, usize>,
     /// All roles.
     pub roles: Arc<Catalogue>,
     /// The ensembles, by role.
@@ -246,7 +246,7 @@ impl ClusterHost {
     }
 
     /// The value of a variable in the inventory for this host; `None` if the role's default applies.
-    pub(crate) fn written<'a>(&'a self, cluster: &'a Cluster, var: &'a VarName) -> Option<&'a Value> {
+    pub fn written<'a>(&'a self, cluster: &'a Cluster, var: &'a VarName) -> Option<&'a Value> {
         self.all_written(cluster, var).next()
     }
 
@@ -269,7 +269,7 @@ impl ClusterHost {
     }
 
     /// A data folder of a role on this host.
-    pub(crate) fn folder(&self, folder: &PathRef) -> Option<HostPath> {
+    pub fn folder(&self, folder: &PathRef) -> Option<HostPath> {
         match folder {
             PathRef::Path(path) => Some(path.clone()),
             PathRef::Var(name) => self.vars.get(name)?.as_str()?.parse().ok(),

@@ -9,12 +9,12 @@ use serde_json::Value as Json;
 
 use super::{Cluster, ClusterHost};
 use crate::inventory::{Inventory, PolicyTable, Selector, SelectorError};
-use crate::policy::{
+use crate::roles::RolePolicy;
+use model::diagnostic::{self, Mistake, Mistakes, Place, Spanned, closest};
+use policy::{
     Declared, DeclaredList, Direction, Group, Kind, MOST_GROUPS, MOST_RULES, NameError, Profile, Rule, Side,
     Site, SiteHost, Tag, WrittenRule,
 };
-use crate::roles::RolePolicy;
-use model::diagnostic::{self, Mistake, Mistakes, Place, Spanned, closest};
 
 /// The number of mistakes after which no similar name is looked for, which takes a comparison with every group.
 const SUGGESTED: usize = 100;

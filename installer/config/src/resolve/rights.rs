@@ -71,7 +71,7 @@ impl Cluster {
     }
 
     /// Whether the host's programs store data below its host name, which must then be its own name in the inventory.
-    pub(crate) fn needs_unique_name(&self, host: &ClusterHost) -> bool {
+    pub fn needs_unique_name(&self, host: &ClusterHost) -> bool {
         self.rights_of(host).flat_map(|(_, rights)| &rights.write).any(|key| key.as_str().contains(HOST))
     }
 }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::requires::Pattern;
-use crate::release::PackageCondition;
+use data::release::PackageCondition;
 use model::VarName;
 use model::diagnostic::Spanned;
 

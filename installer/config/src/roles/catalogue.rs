@@ -8,8 +8,8 @@ use super::{
     Each, HostKind, PathRef, PortRef, Role, RoleContainerizer, RoleExport, RoleHealth, Scope, SysctlValue,
     VarKind, Variable, applies,
 };
-use crate::data::Data;
-use crate::release::{Packages, Releases};
+use data::Data;
+use data::release::{Packages, Releases};
 use model::diagnostic::{Mistake, Mistakes, Place, Spanned, list, suggestion};
 use model::{ContainerizerName, RoleName, VarName};
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::port::variable;
-use crate::template::Template;
+use data::template::Template;
 use model::VarName;
 use model::diagnostic::{Mistake, Spanned};
 

@@ -16,7 +16,7 @@ use super::{
     Declaration, PathRef, PortRef, RoleContainerizer, RoleEnsemble, RoleFile, RoleFlagFolder, RoleLabel,
     RoleLayout, RoleModule, RolePort, RoleProtocol, RoleRights, RoleSysctl, RoleUnit,
 };
-use crate::release::PackageCondition;
+use data::release::PackageCondition;
 use model::diagnostic::{Document, Spanned};
 use model::{ContainerizerName, PackageName, RoleName, VarName};
 
@@ -181,7 +181,7 @@ pub fn applies(
 
 impl Definition {
     /// The roles that it includes, and those that it needs.
-    pub(crate) fn included_or_needed(&self) -> impl Iterator<Item = &Spanned<RoleName>> {
+    pub fn included_or_needed(&self) -> impl Iterator<Item = &Spanned<RoleName>> {
         self.includes.iter().map(|include| &include.role).chain(self.needs.iter().map(|need| &need.role))
     }
 

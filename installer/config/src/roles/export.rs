@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::Scope;
-use crate::template::Template;
+use data::template::Template;
 use model::diagnostic::{Mistake, Spanned};
 
 /// A text that templates see as `exports.ROLE.NAME`, such as a connection string.

@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::release::PackageCondition;
+use data::release::PackageCondition;
 use model::diagnostic::{Document, Mistake, Spanned};
 use model::{AccountName, ContainerizerName, HostPath, HostPathError, Mode, UnitName, VarName};
 

@@ -49,7 +49,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use crate::desired;
-use crate::release::{PackageCondition, Packages};
+use data::release::{PackageCondition, Packages};
 use model::diagnostic::{Document, Mistake, Mistakes, Place, Source, Spanned, suggestion};
 use model::{PackageName, RoleName, VarName};
 
@@ -81,7 +81,7 @@ impl Deref for Role {
 
 impl Role {
     /// The protocol of its ensemble. The quorum is fixed if a requirement names the file that has it.
-    pub(crate) fn protocol(&self) -> desired::Protocol {
+    pub fn protocol(&self) -> desired::Protocol {
         let leaves_stopped = self.ensemble.as_ref().is_some_and(|ensemble| ensemble.leaves_stopped);
         let mut majorities = self.requires.iter().filter_map(|requirement| requirement.majority.as_ref());
         match majorities.any(|majority| majority.of.value == self.name && majority.file.is_some()) {

@@ -3,9 +3,9 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::policy::Kind;
 use model::diagnostic::Spanned;
 use model::{ContainerizerName, RoleName, VarName};
+use policy::Kind;
 
 /// How `[netgroups]` and `[networks]` of the inventory are applied. One host of the role does it for the whole cluster: the first
 /// with the plugin for networks, or else the first with that for net-groups.

@@ -5,10 +5,10 @@ use camino::Utf8PathBuf;
 use secrecy::ExposeSecret as _;
 
 use super::*;
-use crate::data::Data;
 use crate::inventory::{Parsed, PathBase};
 use crate::resolve::Resolved;
 use crate::roles::Catalogue;
+use data::Data;
 use model::diagnostic::Source;
 
 struct Bench(tempfile::TempDir);

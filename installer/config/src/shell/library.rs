@@ -42,7 +42,7 @@ impl Library {
     }
 
     /// Takes the linked functions out of `commands` again, and returns them by name.
-    pub(crate) fn unlink(&self, commands: &mut String) -> BTreeMap<&str, &str> {
+    pub fn unlink(&self, commands: &mut String) -> BTreeMap<&str, &str> {
         let names = commands.lines().filter_map(defined);
         let known =
             names.filter_map(|name| self.0.get_key_value(name)).filter(|(_, text)| commands.contains(*text));
@@ -55,7 +55,7 @@ impl Library {
 }
 
 /// The functions that a script calls through `once`.
-pub(crate) fn called_once(script: &str) -> BTreeSet<&str> {
+pub fn called_once(script: &str) -> BTreeSet<&str> {
     let calls = code(script).flat_map(|line| line.split("once ").skip(1));
     calls.filter_map(|rest| rest.split(|c| !is_of_name(c)).next()).filter(|name| !name.is_empty()).collect()
 }

@@ -3,7 +3,7 @@
 mod library;
 
 pub use library::Library;
-pub(crate) use library::called_once;
+pub use library::called_once;
 
 /// `enter FOLDER`: changes to a folder whose parents other users can write to.
 pub const ENTER: &str = include_str!("enter.sh");
@@ -22,7 +22,7 @@ pub fn with_functions(script: &str) -> String {
 }
 
 /// Joins the parts of a script, without their comments.
-pub(crate) fn joined<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
+pub fn joined<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
     let lines = parts.into_iter().flat_map(str::lines).filter(|line| !line.trim_start().starts_with('#'));
     lines.flat_map(|line| [line, "\n"]).collect()
 }

@@ -6,10 +6,10 @@ use camino::{Utf8Path, Utf8PathBuf};
 use secrecy::ExposeSecret as _;
 
 use super::*;
-use crate::data::Data;
 use crate::inventory::{Parsed, PathBase};
 use crate::resolve::Resolved;
 use crate::roles::Catalogue;
+use data::Data;
 use model::diagnostic::Source;
 
 /// A time in the past, with which a check by openssl's own clock would fail.

@@ -9,15 +9,15 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-use cluster::data::Data;
-use cluster::desired::DesiredHost;
-use cluster::inventory::{Parsed, PathBase};
-use cluster::render::{self, Templates};
-use cluster::repository::PackageSet;
-use cluster::resolve::{Cluster, Resolved, check_release};
-use cluster::roles::Catalogue;
+use config::desired::DesiredHost;
+use config::inventory::{Parsed, PathBase};
+use config::render::{self, Templates};
+use config::resolve::{Cluster, Resolved, check_release};
+use config::roles::Catalogue;
+use data::Data;
 use model::Digest;
 use model::diagnostic::{Mistakes, Source};
+use repository::PackageSet;
 
 /// The embedded data with its roles, shared by all tests of a process.
 static BUILT_IN: LazyLock<(Data, Arc<Catalogue>)> = LazyLock::new(|| {

@@ -4,9 +4,9 @@ use std::io::{BufRead as _, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::os::unix::net::UnixListener;
 
-use cluster::data::Data;
-use cluster::desired::{FactKind, HostFact};
-use cluster::facts::{self, Facts, FactsQuery, Nonce};
+use config::desired::{FactKind, HostFact};
+use data::Data;
+use facts::{Facts, FactsQuery, Nonce};
 use serde_json::{Value, json};
 
 use crate::{Daemon, Place};
@@ -130,7 +130,7 @@ impl Services {
             "PATH={here}/bin:$PATH ADDRESS=127.0.0.1 MASTER=127.0.0.1 PORT={port} MEMBER=127.0.0.1:{port} MASTERS=$MEMBER \
              SCHEME=http DATA_DIR={here} IMAGE_RECORDS={here}\n"
         );
-        let library = cluster::render::library(&Data::built_in());
+        let library = config::render::library(&Data::built_in());
         let fact = |(number, script): (usize, &&str)| {
             let linked =
                 library.link(script).replace("/usr/local/libexec/calico-mesos-install", "/var/run/bin");

@@ -13,7 +13,8 @@ const OLD_TRAP: &str = r#"trap() {
 
 #[test]
 fn the_signal_of_a_time_limit_ends_a_question_in_bash_4_2() {
-    let scripts = [include_str!("../../src/facts/records.sh"), include_str!("../../src/facts/questions.sh")];
+    let scripts =
+        [include_str!("../../../facts/src/records.sh"), include_str!("../../../facts/src/questions.sh")];
     let questions =
         ["script", "setting", "value"].map(|kind| format!("{kind}\tq\t600\tkill $BASHPID; echo survived\n"));
     let questions = questions.concat();

@@ -1,6 +1,6 @@
 //! Marathon's health check, against canned answers.
 
-use cluster::desired::Probe;
+use config::desired::Probe;
 
 use crate::{Place, follower, host, master};
 

@@ -7,11 +7,11 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use cluster::data::Data;
-use cluster::desired::{DesiredHost, Probe};
-use cluster::inventory::{Parsed, PathBase};
-use cluster::render::{self, Templates};
-use cluster::tls;
+use config::desired::{DesiredHost, Probe};
+use config::inventory::{Parsed, PathBase};
+use config::render::{self, Templates};
+use config::tls;
+use data::Data;
 use model::diagnostic::Source;
 use serde_json::Value;
 
@@ -213,7 +213,9 @@ fn hosts() -> Vec<DesiredHost> {
 #[test]
 fn every_program_that_scripts_call_comes_with_a_package_or_is_checked() {
     let mut own = Calls::default();
-    for folder in ["installer/cluster/src", "installer/deploy/src"] {
+    for folder in
+        ["config", "facts", "services", "planner", "deploy"].map(|name| format!("installer/{name}/src"))
+    {
         add_folder(&mut own, &top().join(folder));
     }
     // For backups, the tool takes Python on a host without it.

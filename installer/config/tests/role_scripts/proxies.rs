@@ -1,6 +1,6 @@
 //! Hosts whose environment names a proxy.
 
-use cluster::data::Data;
+use data::Data;
 
 #[test]
 fn no_script_asks_the_cluster_through_a_proxy() {

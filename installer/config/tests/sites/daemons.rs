@@ -1,7 +1,7 @@
 //! Settings of daemons: their way into files, and the refusal of those with which a daemon would not start.
 
 use super::{SMALL, common, file, mistakes};
-use cluster::data::Data;
+use data::Data;
 
 /// Each row is refused with these words, at its own line.
 #[test]

@@ -1,7 +1,7 @@
 //! Roles see the versions of a release's packages, and never its name.
 
 use super::{SMALL, common};
-use cluster::data::Data;
+use data::Data;
 
 /// The built-in data with the release `copy`: another one, changed by `change`.
 fn with_copy(of: &str, change: impl FnOnce(&str) -> String) -> Data {

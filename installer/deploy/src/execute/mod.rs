@@ -14,11 +14,11 @@ pub(crate) use schedule::{Rehearsal, rehearse};
 
 use crate::event::{Event, Events};
 use crate::host::{Cancel, Host, HostError, Progress, Reminder, StepFailed};
-use cluster::facts::{self, FactsQuery};
-use cluster::plan::{Action, HostPlan};
-use cluster::receipt::Receipt;
-use cluster::rollout::{Graph, IfLeader, Node, NodeId};
+use config::receipt::Receipt;
+use facts::FactsQuery;
 use model::Digest;
+use planner::plan::{Action, HostPlan};
+use planner::rollout::{Graph, IfLeader, Node, NodeId};
 
 /// A host with its plan.
 pub struct HostTask<'a> {

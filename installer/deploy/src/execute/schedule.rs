@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use cluster::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
+use planner::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The result of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -354,7 +354,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use cluster::rollout::IfLeader;
+    use planner::rollout::IfLeader;
 
     fn node(after: Option<NodeId>, gates: Vec<GateId>, window: Option<usize>) -> Node {
         Node { host: 0, steps: vec![0], after, gates, window, if_leader: None }

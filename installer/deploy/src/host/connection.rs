@@ -7,9 +7,9 @@ use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::time::Duration;
 
 use super::{HostError, Reconnect, store};
-use cluster::facts::{CACHE_DIR, Nonce, STATE_DIR};
-use cluster::plan::CONFIRM_SCRIPT;
+use facts::{CACHE_DIR, Nonce, STATE_DIR};
 use model::diagnostic::beginning;
+use planner::plan::CONFIRM_SCRIPT;
 use transport::{Command, Held, Output, Session, TransportError, Upload};
 
 /// Takes the host's lock until the session ends.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use cluster::facts::ParseFactsError;
+use facts::ParseFactsError;
 use model::UnitName;
 use transport::{Output, TransportError};
 
@@ -123,7 +123,7 @@ pub enum HostError {
     Interrupted,
     /// A step lacks its payload.
     #[error(transparent)]
-    NoPayload(#[from] cluster::plan::NoPayload),
+    NoPayload(#[from] planner::plan::NoPayload),
     /// A local file cannot be read.
     #[error("{what}")]
     Local {

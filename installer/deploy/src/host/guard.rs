@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use cluster::facts::STATE_DIR;
-use cluster::plan::CONFIRM_SCRIPT;
+use facts::STATE_DIR;
 use model::diagnostic::{with_causes, write_duration};
+use planner::plan::CONFIRM_SCRIPT;
 use transport::{Command, Session, TransportError};
 
 use super::HostError;

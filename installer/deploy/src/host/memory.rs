@@ -5,15 +5,15 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-pub use cluster::memory::{Inputs, MemoryFile, MemoryHost};
+pub use planner::memory::{Inputs, MemoryFile, MemoryHost};
 
 use super::error::Tail;
 use super::{Connect, Host, HostError, StepFailed};
-use cluster::facts::{Answer, Facts, FactsQuery, Question};
-use cluster::history::StoredRecord;
-use cluster::plan::Action;
-use cluster::receipt::Receipt;
+use config::receipt::Receipt;
+use facts::history::StoredRecord;
+use facts::{Answer, Facts, FactsQuery, Question};
 use model::{Digest, HostName, UnitName};
+use planner::plan::Action;
 use transport::TransportError;
 
 /// Hosts in memory by their names.
@@ -145,7 +145,7 @@ impl Host for MemorySession<'_> {
             }
             if machine.unreadable > 0 && !facts.settings.is_empty() {
                 machine.unreadable -= 1;
-                facts.settings.values_mut().for_each(|it| *it = cluster::facts::SettingFacts::Unreadable(1));
+                facts.settings.values_mut().for_each(|it| *it = facts::SettingFacts::Unreadable(1));
             }
         }
         Ok(facts)

@@ -23,11 +23,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cluster::facts::{Answer, Facts, FactsQuery, Logs, LogsQuery, Question};
-use cluster::history::StoredRecord;
-use cluster::plan::Action;
-use cluster::receipt::Receipt;
+use config::receipt::Receipt;
+use facts::history::StoredRecord;
+use facts::{Answer, Facts, FactsQuery, Logs, LogsQuery, Question};
 use model::{Digest, HostName, UnitName};
+use planner::plan::Action;
 
 /// Connects to the hosts of a run: over SSH in the product, to hosts in memory in tests.
 pub trait Connect: Sync {

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use cluster::components::{OnHost, Procedure, Stop};
-use cluster::facts::{Answer, Question};
-use cluster::plan::Invocation;
+use facts::{Answer, Question};
 use model::HostName;
+use planner::plan::Invocation;
+use services::components::{OnHost, Procedure, Stop};
 use transport::Command;
 
 use super::{Cancel, Connect, Host, HostError, Progress};

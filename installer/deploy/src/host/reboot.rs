@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use cluster::facts::BOOT_ID;
+use facts::BOOT_ID;
 use model::diagnostic::{with_causes, write_duration};
 use transport::{Command, Output};
 

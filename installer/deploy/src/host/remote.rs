@@ -14,15 +14,15 @@ use super::reboot::reboot;
 use super::store::{self, RECORDS};
 use super::stream::Stream;
 use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
-use cluster::desired::Mirrors;
-use cluster::facts::{
+use config::desired::Mirrors;
+use config::receipt::Receipt;
+use config::shell::{HOLD, with_functions};
+use facts::history::StoredRecord;
+use facts::{
     self, Answer, CACHE_DIR, Facts, FactsQuery, Logs, LogsQuery, Nonce, ParseFactsError, Question, STATE_DIR,
 };
-use cluster::history::StoredRecord;
-use cluster::plan::{Action, Invocation, NoPayload, Remote, ScriptRecord, Transfer, cached_name};
-use cluster::receipt::Receipt;
-use cluster::shell::{HOLD, with_functions};
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
+use planner::plan::{Action, Invocation, NoPayload, Remote, ScriptRecord, Transfer, cached_name};
 use transport::{Command, Connector, Output, Session, Upload};
 
 /// The time limit for reading something from the host.

@@ -1,7 +1,7 @@
 //! The commands that store the tool's own state on a host. Each command has its cost, so the receipt travels with another one.
 
-use cluster::facts::{CACHE_DIR, STATE_DIR};
-use cluster::history::StoredRecord;
+use facts::history::StoredRecord;
+use facts::{CACHE_DIR, STATE_DIR};
 use model::Digest;
 use transport::Command;
 

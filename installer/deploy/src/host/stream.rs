@@ -5,8 +5,8 @@
 
 use std::io::Read as _;
 
-use cluster::archive::{Section, Sink};
-use cluster::plan::Invocation;
+use planner::archive::{Section, Sink};
+use planner::plan::Invocation;
 use transport::Command;
 
 use super::connection::Connection;

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::error::Tail;
 use super::{Cancel, Host, HostError, Progress};
-use cluster::desired::ManagedUnit;
-use cluster::facts::{Answer, Facts, FactsQuery, Question, problems};
+use config::desired::ManagedUnit;
+use facts::{Answer, Facts, FactsQuery, Question, problems};
 use model::PortRange;
 
 /// The first and the longest pause between two checks.

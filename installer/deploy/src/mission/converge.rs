@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use cluster::facts::Facts;
-use cluster::repository::{PackageSet, Repository, RepositoryError};
+use facts::Facts;
 use model::HostName;
+use repository::{PackageSet, Repository, RepositoryError};
 
 use super::{Checked, Mission};
 

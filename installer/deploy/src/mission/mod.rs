@@ -8,16 +8,16 @@ mod rollback;
 
 use std::sync::Arc;
 
-use cluster::checks::Input;
-use cluster::desired::DesiredHost;
-use cluster::facts::Facts;
-use cluster::finding::Finding;
-use cluster::inventory::Rollout;
-use cluster::plan::{self, HostPlan, PlanError};
-use cluster::receipt::{Origin, Receipt};
-use cluster::repository::{PackageSet, RepositoryError};
-use cluster::rollout::{self, Graph, PlannedHost};
+use config::desired::DesiredHost;
+use config::inventory::Rollout;
+use config::receipt::{Origin, Receipt};
+use facts::Facts;
+use facts::finding::Finding;
 use model::HostName;
+use planner::checks::Input;
+use planner::plan::{self, HostPlan, PlanError};
+use planner::rollout::{self, Graph, PlannedHost};
+use repository::{PackageSet, RepositoryError};
 
 pub use converge::Converge;
 pub use reboot::Reboot;

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cluster::checks::{self, Input};
-use cluster::desired::DesiredHost;
-use cluster::facts::{Facts, leaders};
-use cluster::finding::Finding;
-use cluster::inventory::Rollout;
-use cluster::plan::reboot::{self, RebootOptions};
-use cluster::plan::{HostPlan, PlanError};
-use cluster::repository::{PackageSet, RepositoryError};
-use cluster::resolve::Cluster;
-use cluster::rollout::{self, Graph, PlannedHost};
+use config::desired::DesiredHost;
+use config::inventory::Rollout;
+use config::resolve::Cluster;
+use facts::finding::Finding;
+use facts::{Facts, leaders};
 use model::HostName;
+use planner::checks::{self, Input};
+use planner::plan::reboot::{self, RebootOptions};
+use planner::plan::{HostPlan, PlanError};
+use planner::rollout::{self, Graph, PlannedHost};
+use repository::{PackageSet, RepositoryError};
 
 use super::{Mission, Target};
 

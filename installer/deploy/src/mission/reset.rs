@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cluster::desired::DesiredHost;
-use cluster::facts::Facts;
-use cluster::inventory::Rollout;
-use cluster::plan::{self, HostPlan, PlanError};
-use cluster::receipt::Receipt;
-use cluster::repository::{PackageSet, RepositoryError};
-use cluster::rollout::{self, Graph, PlannedHost};
+use config::desired::DesiredHost;
+use config::inventory::Rollout;
+use config::receipt::Receipt;
+use facts::Facts;
 use model::diagnostic::commas;
 use model::{HostName, HostPath};
+use planner::plan::{self, HostPlan, PlanError};
+use planner::rollout::{self, Graph, PlannedHost};
+use repository::{PackageSet, RepositoryError};
 
 use super::{Mission, Target};
 

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cluster::facts::Facts;
-use cluster::inventory::Rollout;
-use cluster::plan::{HostPlan, PlanError};
-use cluster::repository::{PackageSet, RepositoryError};
-use cluster::restore::Restoration;
-use cluster::rollout::{Graph, PlannedHost};
+use config::inventory::Rollout;
+use facts::Facts;
 use model::HostName;
+use planner::plan::{HostPlan, PlanError};
+use planner::restore::Restoration;
+use planner::rollout::{Graph, PlannedHost};
+use repository::{PackageSet, RepositoryError};
 
 use super::{Converge, Mission, Target};
 

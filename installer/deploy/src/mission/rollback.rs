@@ -7,13 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cluster::desired::DesiredHost;
-use cluster::facts::Facts;
-use cluster::history::{EarlierState, RecordError, RunRecord, as_of};
-use cluster::plan::{self, Action, HostPlan, PlanError};
-use cluster::receipt::Origin;
-use cluster::repository::{BuiltPackage, Manifest, PackageSet, Repository, RepositoryError};
+use config::desired::DesiredHost;
+use config::receipt::Origin;
+use facts::Facts;
+use facts::history::{EarlierState, RecordError, RunRecord, as_of};
 use model::{Digest, HostName, RunName};
+use planner::plan::{self, Action, HostPlan, PlanError};
+use repository::{BuiltPackage, Manifest, PackageSet, Repository, RepositoryError};
 use schemars::JsonSchema;
 use serde::Serialize;
 

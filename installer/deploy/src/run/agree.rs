@@ -2,8 +2,8 @@
 
 use super::{Run, RunError};
 use crate::event::Event;
-use cluster::finding::Finding;
-use cluster::plan::HostPlan;
+use facts::finding::Finding;
+use planner::plan::HostPlan;
 
 /// The person or script that a run is done for.
 pub trait Operator {

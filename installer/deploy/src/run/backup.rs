@@ -6,9 +6,9 @@ use super::host_run::{outcome_of, with_help};
 use super::{HostRun, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use crate::execute::execute_step;
-use cluster::archive::{Archive, Manifest, Writer};
-use cluster::backup::{self, BackupPlan, Candidate};
-use cluster::plan::{HostPlan, Step};
+use planner::archive::{Archive, Manifest, Writer};
+use planner::backup::{self, BackupPlan, Candidate};
+use planner::plan::{HostPlan, Step};
 
 impl Run<'_> {
     /// Saves the data of the roles. Afterwards the run has only the hosts that were to save something.

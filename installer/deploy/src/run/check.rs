@@ -8,11 +8,11 @@ use model::HostName;
 use super::{CannotPlan, HostRun, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use crate::mission::{Checked, Mission};
-use cluster::checks::{self, Input, Subject, Surroundings};
-use cluster::facts::{FactsQuery, NewPackage, Question, problems};
-use cluster::finding::{Finding, Level};
-use cluster::plan::{HostPlan, PlanError};
-use cluster::repository::{PackageSet, VerifiedPackages};
+use facts::finding::{Finding, Level};
+use facts::{FactsQuery, NewPackage, Question, problems};
+use planner::checks::{self, Input, Subject, Surroundings};
+use planner::plan::{HostPlan, PlanError};
+use repository::{PackageSet, VerifiedPackages};
 
 /// The hosts that are asked about their surroundings, which takes another round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

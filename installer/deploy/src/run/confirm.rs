@@ -13,11 +13,11 @@ use crate::event::{Event, Events, Outcome, Phase};
 use crate::execute::Executed;
 use crate::host::HostError;
 use crate::mission::{Mission, Target};
-use cluster::facts::{Facts, FactsQuery, Question};
-use cluster::history::{StoredRecord, digest_of_members};
-use cluster::plan::{self, HostPlan};
-use cluster::receipt::Receipt;
-use cluster::resolve::Cluster;
+use config::receipt::Receipt;
+use config::resolve::Cluster;
+use facts::history::{StoredRecord, digest_of_members};
+use facts::{Facts, FactsQuery, Question};
+use planner::plan::{self, HostPlan};
 
 /// The maximum number of checks of a host, so that a service that keeps failing does not block the run.
 const LOOKS: usize = 4;

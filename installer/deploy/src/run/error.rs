@@ -1,10 +1,10 @@
 //! Errors that end a run before any change.
 
-use cluster::archive::ArchiveError;
-use cluster::finding::Finding;
-use cluster::plan::PlanError;
-use cluster::repository::RepositoryError;
+use facts::finding::Finding;
 use model::diagnostic::Mistakes;
+use planner::archive::ArchiveError;
+use planner::plan::PlanError;
+use repository::RepositoryError;
 
 /// Why a run ended before any change. Errors of single hosts are in their reports.
 #[derive(Debug, thiserror::Error)]

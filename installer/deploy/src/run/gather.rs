@@ -12,11 +12,11 @@ use crate::event::{Event, Events, Phase};
 use crate::execute::Executed;
 use crate::host::{Host, HostError};
 use crate::mission::{Histories, Mission};
-use cluster::desired::DesiredHost;
-use cluster::ensemble;
-use cluster::facts::{Facts, FactsQuery};
-use cluster::history::{RunRecord, Units};
-use cluster::resolve::{ClusterHost, FormerRoles};
+use config::desired::DesiredHost;
+use config::resolve::{ClusterHost, FormerRoles};
+use facts::history::{RunRecord, Units};
+use facts::{Facts, FactsQuery};
+use planner::ensemble;
 
 /// Selects the facts to ask a host for.
 pub(super) type Query = fn(&DesiredHost) -> FactsQuery;

@@ -11,14 +11,14 @@ use crate::event::{Event, Events, HostReport, Outcome};
 use crate::execute::{Executed, HostTask, TaskState};
 use crate::host::{Host, HostError};
 use crate::mission::{Checked, Mission, Target};
-use cluster::desired::{DesiredHost, ManagedUnit};
-use cluster::ensemble::Peers;
-use cluster::facts::{Answer, Facts, Question};
-use cluster::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanError};
-use cluster::receipt::Receipt;
-use cluster::repository::{PackageSet, RepositoryError};
-use cluster::resolve::{Cluster, ClusterHost};
-use cluster::rollout::PlannedHost;
+use config::desired::{DesiredHost, ManagedUnit};
+use config::receipt::Receipt;
+use config::resolve::{Cluster, ClusterHost};
+use facts::{Answer, Facts, Question};
+use planner::ensemble::Peers;
+use planner::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanError};
+use planner::rollout::PlannedHost;
+use repository::{PackageSet, RepositoryError};
 
 /// The maximum length of a reported error, in characters.
 const ERROR_LIMIT: usize = 8000;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{HostRun, Run, RunError};
-use cluster::desired::DesiredHost;
-use cluster::finding::{Finding, Level};
-use cluster::plan;
+use config::desired::DesiredHost;
+use facts::finding::{Finding, Level};
 use model::HostName;
+use planner::plan;
 
 impl Run<'_> {
     /// Leaves the hosts of leaving members out of a plan that repairs others. If a remaining member has no plan, the checks get

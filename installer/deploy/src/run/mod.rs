@@ -29,12 +29,12 @@ use crate::event::{Event, Events, HostReport, Outcome, Phase};
 use crate::execute::execute;
 use crate::host::{Cancel, Connect};
 use crate::mission::{Checked, Mission};
-use cluster::desired::DesiredHost;
-use cluster::ensemble::{Peers, Round};
-use cluster::plan::{self, HostPlan, PlanError};
-use cluster::repository::VerifiedPackages;
-use cluster::resolve::{Cluster, Ensembles, FormerRoles};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, Ensembles, FormerRoles};
 use model::diagnostic::Mistakes;
+use planner::ensemble::{Peers, Round};
+use planner::plan::{self, HostPlan, PlanError};
+use repository::VerifiedPackages;
 
 /// Renders hosts with the members of a round.
 pub type Render = dyn Fn(&Cluster, &Ensembles) -> Result<Vec<Arc<DesiredHost>>, Mistakes> + Sync;

@@ -7,7 +7,7 @@ use model::diagnostic::few;
 use super::{HostRun, Run, RunError};
 use crate::execute::{Rehearsal, rehearse};
 use crate::mission::Mission;
-use cluster::rollout::{Graph, Node, PlannedHost};
+use planner::rollout::{Graph, Node, PlannedHost};
 
 impl Run<'_> {
     /// The plans of all hosts in the mission's order.

@@ -8,11 +8,11 @@ use model::HostName;
 use super::{Ask, HostRun, Operator, Run, RunError, Stopped};
 use crate::host::HostError;
 use crate::mission::Restore;
-use cluster::ensemble;
-use cluster::facts::{Answer, Question};
-use cluster::finding::Finding;
-use cluster::resolve::ClusterHost;
-use cluster::restore::Restoration;
+use config::resolve::ClusterHost;
+use facts::finding::Finding;
+use facts::{Answer, Question};
+use planner::ensemble;
+use planner::restore::Restoration;
 
 impl<'a> Run<'a> {
     /// Completes a restore after facts were gathered; each line is a phase.

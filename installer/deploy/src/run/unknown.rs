@@ -6,8 +6,8 @@ use model::RoleName;
 
 use super::host_run::UNKNOWN_REMEDY;
 use super::{HostRun, Run};
-use cluster::finding::{Finding, Level};
-use cluster::plan;
+use facts::finding::{Finding, Level};
+use planner::plan;
 
 impl Run<'_> {
     /// Takes the settings out of the plans that are only there because they could not be read.

@@ -10,11 +10,11 @@ use model::{RoleName, UnitName};
 use super::{HostRun, Run, RunError};
 use crate::event::Event;
 use crate::mission::Mission;
-use cluster::desired::ManagedUnit;
-use cluster::facts::{FactsQuery, problems};
-use cluster::finding::Finding;
-use cluster::plan::{AwaitHealthy, HostPlan, Payload};
-use cluster::verify::{self, Asked, Proof};
+use config::desired::ManagedUnit;
+use facts::finding::Finding;
+use facts::{FactsQuery, problems};
+use planner::plan::{AwaitHealthy, HostPlan, Payload};
+use services::verify::{self, Asked, Proof};
 
 /// The time within which services may need others that were just started to be ready.
 const RECENT: Duration = Duration::from_secs(60);

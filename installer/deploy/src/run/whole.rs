@@ -3,7 +3,7 @@
 use super::{Operator, Run, RunError};
 use crate::event::Event;
 use crate::host::HostError;
-use cluster::finding::Finding;
+use facts::finding::Finding;
 
 impl Run<'_> {
     /// Refuses to continue if another run holds the lock of any host.

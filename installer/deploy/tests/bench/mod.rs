@@ -7,7 +7,7 @@
     reason = "not every test uses all of it; a test may stop at the first surprise"
 )]
 
-#[path = "../../../cluster/tests/common/mod.rs"]
+#[path = "../../../config/tests/common/mod.rs"]
 pub(crate) mod common;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,20 +17,20 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use camino::Utf8PathBuf;
-use cluster::data::Data;
-use cluster::desired::{
+use config::desired::{
     DesiredHost, DesiredPackage, HealthCheck, Identity, ManagedFile, ManagedUnit, Probe, Rolling, Setting,
 };
-use cluster::finding::Finding;
-use cluster::plan::HostPlan;
-use cluster::repository::Repository;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
+use data::Data;
 use deploy::event::{Event, Events, HostReport, Message};
 use deploy::host::memory::{MemoryFile, MemoryHosts};
 use deploy::host::{Cancel, Connect};
 use deploy::mission::{Converge, Mission, Reset, Rollback, earlier_runs};
 use deploy::run::{Operator, Run, RunError, RunOptions, Stopped};
+use facts::finding::Finding;
 use model::{Digest, HostPath, UnitName};
+use planner::plan::HostPlan;
+use repository::Repository;
 
 pub(crate) const PACKAGES: [&str; 3] = ["zookeeper", "mesos", "net-modules"];
 
@@ -345,7 +345,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         reads: files.keys().filter(|file| usize::from(**file) % 3 == *index).map(path).collect(),
         needs: if *index > 0 { vec![role(index - 1)] } else { Vec::new() },
         quorum: *index == 0,
-        protocol: cluster::desired::Protocol::SharedList,
+        protocol: config::desired::Protocol::SharedList,
         leaves_last: None,
         rolling: Rolling::One,
         leader: (*index == 0).then(|| "leads".to_owned()),

@@ -2,7 +2,7 @@
 
 use super::ensembles::some_file;
 use super::{Bench, INVENTORY};
-use cluster::facts::{FileFacts, UnitFacts};
+use facts::{FileFacts, UnitFacts};
 
 #[test]
 fn a_running_quorum_is_not_switched_to_tls_or_from_it_member_by_member() {

@@ -1,9 +1,9 @@
 //! Quorums and the members of ensembles.
 
 use super::{Bench, INVENTORY};
-use cluster::facts::{Answer, FactsQuery, FileFacts, Question, UnitFacts};
-use cluster::receipt::Receipt;
+use config::receipt::Receipt;
 use deploy::host::memory::MemoryHost;
+use facts::{Answer, FactsQuery, FileFacts, Question, UnitFacts};
 use model::Digest;
 
 pub(super) fn some_file() -> FileFacts {
@@ -183,7 +183,7 @@ fn a_member_with_data_in_another_folder_is_not_started_without_it() {
     facts
         .answers
         .iter_mut()
-        .for_each(|answer| *answer = cluster::facts::Answer::Bytes(b"imok Mode: standalone".to_vec()));
+        .for_each(|answer| *answer = facts::Answer::Bytes(b"imok Mode: standalone".to_vec()));
     let findings = bench.findings();
     assert!(
         findings.contains("exclude membership m1: zookeeper runs with another data folder"),

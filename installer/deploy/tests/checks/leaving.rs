@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use super::Bench;
 use super::ensembles::{masters, with_roles};
-use cluster::desired::{DesiredHost, ManagedUnit, Mirrors, Probe};
-use cluster::ensemble::Peers;
-use cluster::facts::{Answer, Facts, FactsQuery, UnitFacts};
-use cluster::inventory::Rollout;
-use cluster::plan::{Action, HostPlan, with_peers};
-use cluster::receipt::Receipt;
-use cluster::rollout::{self, Graph, Node, Opens, PlannedHost};
+use config::desired::{DesiredHost, ManagedUnit, Mirrors, Probe};
+use config::inventory::Rollout;
+use config::receipt::Receipt;
 use deploy::host::memory::MemoryHost;
+use facts::{Answer, Facts, FactsQuery, UnitFacts};
+use planner::ensemble::Peers;
+use planner::plan::{Action, HostPlan, with_peers};
+use planner::rollout::{self, Graph, Node, Opens, PlannedHost};
 
 /// Settled hosts after a change of the inventory, whose members with this number lead.
 fn changed(leader: u32, before: &str, after: &str) -> Bench {
@@ -40,7 +40,7 @@ fn changed(leader: u32, before: &str, after: &str) -> Bench {
     let known = facts(&new);
     let by_name = new.cluster.hosts.iter().map(|host| (&host.name, &known[host.name.as_str()])).collect();
     let mut cluster = new.cluster.clone();
-    cluster.ensembles = cluster::ensemble::decide(&new.cluster, &by_name).ensembles;
+    cluster.ensembles = planner::ensemble::decide(&new.cluster, &by_name).ensembles;
     let mut new = Bench::of(cluster);
     new.facts = facts(&new);
     new

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Bench, listener};
-use cluster::facts::{Answer, Firewall, Listener, ModuleState, Network, Question, SeLinux, UnitFacts};
+use facts::{Answer, Firewall, Listener, ModuleState, Network, Question, SeLinux, UnitFacts};
 
 #[test]
 fn a_port_is_only_taken_where_it_is_not_ours() {

@@ -12,7 +12,7 @@ fn a_member_that_is_listed_under_another_address_is_no_stranger() {
         }
         let facts =
             bench.cluster.hosts.iter().map(|host| (&host.name, &bench.facts[host.name.as_str()])).collect();
-        let mut all = cluster::ensemble::Roster::all(&bench.cluster, &facts).into_iter();
+        let mut all = planner::ensemble::Roster::all(&bench.cluster, &facts).into_iter();
         let ensemble = all.find(|ensemble| ensemble.role.name.as_str() == role).unwrap();
         ensemble.leaving().into_iter().map(|known| known.address.clone()).collect::<Vec<_>>()
     };

@@ -1,12 +1,15 @@
 //! The secrets and certificates on the operator's machine, compared with those that hosts have.
 
-use cluster::data::Data;
-use cluster::facts::{FileFacts, InstalledPackage, UnitFacts};
-use cluster::inventory::{Parsed, PathBase};
-use cluster::rollout::{self, Opens, PlannedHost};
-use cluster::{checks, plan, secrets, tls};
+use config::inventory::{Parsed, PathBase};
+use config::secrets;
+use config::tls;
+use data::Data;
+use facts::{FileFacts, InstalledPackage, UnitFacts};
 use jiff::{SignedDuration, Timestamp};
 use model::diagnostic::Source;
+use planner::checks;
+use planner::plan;
+use planner::rollout::{self, Opens, PlannedHost};
 
 use super::{Bench, INVENTORY, common};
 
@@ -165,7 +168,7 @@ fn members_with_expired_certificates_restart_together() {
     assert!(standing[0].seen.contains(" expires on 2025-10-04 "), "{standing:?}");
     assert_eq!(due.takes_turns(), [true; 3]);
 
-    let problems = cluster::facts::problems(&expired.desired[0].units, &expired.facts["m1"]);
+    let problems = facts::problems(&expired.desired[0].units, &expired.facts["m1"]);
     let (_, problem) = problems.iter().find(|(unit, _)| unit.name.as_str() == "etcd.service").unwrap();
     let wanted = "the certificate /etc/etcd/tls/cert.pem expired on 2025-10-04 00:00 UTC; run `apply`";
     assert_eq!(problem.as_deref(), Some(wanted));

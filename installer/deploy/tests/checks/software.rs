@@ -63,7 +63,7 @@ fn what_others_installed_is_not_taken_back() {
     bench.facts("a1").packages.insert("mesos".parse().unwrap(), installed("mesos-1.11.0-1.x86_64"));
     insta::assert_snapshot!(bench.findings());
     // A package of an earlier run may be downgraded.
-    let mut receipt = cluster::receipt::Receipt::new("t", "a1".parse().unwrap());
+    let mut receipt = config::receipt::Receipt::new("t", "a1".parse().unwrap());
     receipt.packages.insert("mesos".parse().unwrap(), "mesos-1.11.0-1.x86_64".parse().unwrap());
     bench.facts("a1").receipt = Some(receipt);
     assert_eq!(bench.findings(), "");

@@ -1,6 +1,6 @@
 //! What the package manager of a host says to the plan's packages.
 
-use cluster::facts::{Answer, Question};
+use facts::{Answer, Question};
 
 use super::*;
 
@@ -130,7 +130,7 @@ fn signed_packages_need_a_known_key() {
 #[test]
 fn a_key_that_the_hosts_rpm_cannot_use_excludes_it() {
     let mut bench = Bench::new();
-    let key = cluster::desired::PackageKey {
+    let key = model::PackageKey {
         fingerprint: "a".repeat(40).parse().unwrap(),
         owner: "packager".to_owned(),
         text: "".into(),

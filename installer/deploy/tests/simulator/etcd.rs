@@ -1,6 +1,6 @@
 //! etcd 3.4 with its strict check of changes. The list of voters is part of the data.
 
-use cluster::memory::MemoryHost;
+use planner::memory::MemoryHost;
 
 use crate::models::{Data, Ensemble, Model, Place, Process, file, majority};
 

@@ -16,7 +16,7 @@
     reason = "a test stops at the first surprise"
 )]
 
-#[path = "../../../cluster/tests/common/mod.rs"]
+#[path = "../../../config/tests/common/mod.rs"]
 mod common;
 mod engine;
 mod etcd;

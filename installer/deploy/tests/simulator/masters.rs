@@ -1,6 +1,6 @@
 //! The replicated log of Mesos masters. A master knows no list, only the size of the quorum.
 
-use cluster::memory::MemoryHost;
+use planner::memory::MemoryHost;
 
 use crate::models::{Data, Ensemble, Model, Place, Process, file};
 

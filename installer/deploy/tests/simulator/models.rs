@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cluster::memory::MemoryHost;
+use planner::memory::MemoryHost;
 
 /// The place of a host: 0 for `m1`.
 pub(crate) type Place = usize;

@@ -4,12 +4,12 @@ use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 
 use camino::Utf8PathBuf;
-use cluster::data::Data;
-use cluster::inventory::{Inventory, PathBase};
-use cluster::resolve::Cluster;
-use cluster::roles::VarKind;
-use cluster::secrets;
-use cluster::tls::{self, Access};
+use config::inventory::{Inventory, PathBase};
+use config::resolve::Cluster;
+use config::roles::VarKind;
+use config::secrets;
+use config::tls::{self, Access};
+use data::Data;
 use model::diagnostic::Source;
 
 use crate::common;

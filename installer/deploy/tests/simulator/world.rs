@@ -3,10 +3,10 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 
-use cluster::desired::{HealthCheck, ManagedUnit, Probe};
-use cluster::facts::{Answer, Facts, FactsQuery, SettingFacts, problems};
-use cluster::memory::MemoryHost;
-use cluster::plan::Action;
+use config::desired::{HealthCheck, ManagedUnit, Probe};
+use facts::{Answer, Facts, FactsQuery, SettingFacts, problems};
+use planner::memory::MemoryHost;
+use planner::plan::Action;
 
 use crate::etcd::Etcd;
 use crate::masters::Masters;

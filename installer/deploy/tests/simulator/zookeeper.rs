@@ -1,6 +1,6 @@
 //! ZooKeeper 3.8 with static lists and `db.autocreate=false`. Servers know each other by their numbers.
 
-use cluster::memory::MemoryHost;
+use planner::memory::MemoryHost;
 
 use crate::models::{Data, Ensemble, HOSTS, Model, Place, Process, file, majority};
 

@@ -13,10 +13,10 @@ use std::collections::BTreeMap;
 
 use model::{RunName, UnitName};
 
-use crate::desired::{DesiredHost, ManagedUnit};
-use crate::receipt::{Origin, Receipt};
-use crate::repository::{BuiltPackage, PackageSet};
-use crate::resolve::Cluster;
+use config::desired::{DesiredHost, ManagedUnit};
+use config::receipt::{Origin, Receipt};
+use config::resolve::Cluster;
+use repository::{BuiltPackage, PackageSet};
 
 pub use error::RecordError;
 use record::Record;

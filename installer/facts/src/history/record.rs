@@ -8,20 +8,20 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{EarlierState, RecordError, Units, migrate};
-use crate::desired::{
+use config::desired::{
     DesiredHost, DesiredPackage, HealthCheck, ManagedBlock, ManagedFile, ManagedUnit, Probe, Rolling,
     SystemSetting,
 };
-use crate::policy::{DesiredPolicy, Policy};
-use crate::receipt::{MOST, MOST_SETTINGS, MOST_UNITS, Origin, is_unique};
-use crate::repository::{BuiltPackage, PackageSet};
-use crate::resolve::{Cluster, Member};
-use crate::roles::{PathRef, Where};
+use config::receipt::{MOST, MOST_SETTINGS, MOST_UNITS, Origin, is_unique};
+use config::resolve::{Cluster, Member};
+use config::roles::{PathRef, Where};
 use model::diagnostic::{Spanned, few};
 use model::{
     AccountName, Digest, Format, HostName, HostPath, Nevra, PackageName, RoleName, SettingName, UnitName,
     UrlPath,
 };
+use policy::{DesiredPolicy, Policy};
+use repository::{BuiltPackage, PackageSet};
 
 /// The format of records; `migrate` has the earlier ones.
 const FORMAT: Format = Format(5);
@@ -410,7 +410,7 @@ impl RecordedUnit {
             health: Vec::new(),
             needs: Vec::new(),
             quorum: false,
-            protocol: crate::desired::Protocol::SharedList,
+            protocol: config::desired::Protocol::SharedList,
             leaves_last: None,
             rolling: Rolling::One,
             leader: None,

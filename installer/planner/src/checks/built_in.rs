@@ -4,7 +4,7 @@ use super::{
     Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, policy,
     ports, remaining, restore, secrets, security, tls, transaction, update,
 };
-use crate::finding::{Finding, Level};
+use facts::finding::{Finding, Level};
 
 /// A built-in check, independent of roles.
 pub(super) struct BuiltIn {

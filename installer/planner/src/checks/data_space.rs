@@ -3,7 +3,7 @@
 use bytesize::ByteSize;
 
 use super::{Input, Problem};
-use crate::facts::{Space, Supply};
+use facts::{Space, Supply};
 
 /// A tenth of a file system should be free, within these bounds. Services allocate their transaction logs 64 MiB at a time.
 const BYTES: (u64, u64) = (128 << 20, 5 << 30);

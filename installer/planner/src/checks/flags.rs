@@ -1,7 +1,7 @@
 //! Detects unknown files in flag folders, where a program reads every file as an option.
 
 use super::{Input, Problem, Subject, at};
-use crate::desired::FlagFolder;
+use config::desired::FlagFolder;
 
 pub(super) fn stray_flags(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().flat_map(strays).collect()

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytesize::ByteSize;
 
 use super::{Input, Problem, Subject};
-use crate::desired::SystemSetting;
-use crate::facts::{CACHE_DIR, Facts, ModuleState, STATE_DIR};
 use crate::plan::{Action, PackageChange, PlanError};
+use config::desired::SystemSetting;
+use facts::{CACHE_DIR, Facts, ModuleState, STATE_DIR};
 use model::diagnostic::{commas, few};
 use model::{Digest, HostPath, KeyKind};
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::SignedDuration;
 
 use super::{Input, Problem, Subject};
-use crate::finding::Level;
+use facts::finding::Level;
 use model::diagnostic::{commas, few};
 use model::{Digest, HostName};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Input, Problem, Subject};
-use crate::facts::ImageDigests;
+use facts::ImageDigests;
 use model::diagnostic::few;
 
 /// A tag that was moved leads hosts that pulled at different times to different images. Only warns, since digests are the

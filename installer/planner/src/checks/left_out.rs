@@ -1,10 +1,10 @@
 //! Restarts of members of a quorum while others take no part in the run, for example with `--limit`.
 
 use super::{Input, Problem, Subject};
-use crate::desired::ManagedUnit;
-use crate::facts::{Answer, Question};
 use crate::plan::restarts;
-use crate::resolve::{ClusterHost, majority};
+use config::desired::ManagedUnit;
+use config::resolve::{ClusterHost, majority};
+use facts::{Answer, Question};
 use model::diagnostic::few;
 
 pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {

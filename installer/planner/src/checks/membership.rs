@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::{Input, Problem, Subject};
 use crate::ensemble::{Refusal, Roster, in_receipt};
-use crate::facts::{Answer, Facts, Question};
-use crate::finding::{Finding, Level};
-use crate::resolve::{Cluster, ListedMember};
-use crate::roles::{PathRef, Role};
+use config::resolve::{Cluster, ListedMember};
+use config::roles::{PathRef, Role};
+use facts::finding::{Finding, Level};
+use facts::{Answer, Facts, Question};
 use model::diagnostic::{Spanned, commas};
 use model::{HostName, UnitName};
 

@@ -37,16 +37,16 @@ pub use reboot::before_reboots;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::built_in::{BUILT_IN, Judge};
-use crate::desired::DesiredHost;
-use crate::facts::{Answer, Facts, Question};
-use crate::finding::{Finding, Level};
 use crate::plan::{HostPlan, PlanError};
-use crate::repository::PackageSet;
-use crate::resolve::{Cluster, ClusterHost};
-use crate::roles::Catalogue;
-use crate::roles::requires::{Requirement, Severity};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::Catalogue;
+use config::roles::requires::Requirement;
+use facts::finding::{Finding, Level};
+use facts::{Answer, Facts, Question};
 use model::diagnostic::{beginning, quantity};
 use model::{HostName, HostPath};
+use repository::PackageSet;
 
 /// The description of a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -245,16 +245,6 @@ impl Input<'_> {
     /// The asked hosts with their answers.
     fn asked(&self) -> impl Iterator<Item = (&Subject<'_>, &[(Question, Answer)])> {
         self.hosts.iter().filter_map(|subject| Some((subject, subject.answers?)))
-    }
-}
-
-impl From<Severity> for Level {
-    fn from(severity: Severity) -> Self {
-        match severity {
-            Severity::Refuse => Self::Failed,
-            Severity::Exclude => Self::Excluded,
-            Severity::Warn => Self::Warned,
-        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use super::{Subject, at};
-use crate::roles::requires::NamedFiles;
+use config::roles::requires::NamedFiles;
 
 /// The named paths that do not exist on the host, each with whether that is certain: the file lists of all its packages are known.
 pub(super) fn missing(subject: &Subject<'_>, named: &NamedFiles) -> Vec<(String, bool)> {

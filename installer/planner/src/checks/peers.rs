@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::{Input, Problem, Subject, membership, transaction};
-use crate::desired::{Opening, SystemSetting};
-use crate::facts::{Facts, Question, Reached};
-use crate::finding::Level;
 use crate::plan::{Action, Step};
-use crate::resolve::{Cluster, ClusterHost, Ensemble};
-use crate::roles::{Catalogue, PortRef, Protocol, Role, Where, applies};
+use config::desired::{Opening, SystemSetting};
+use config::resolve::{Cluster, ClusterHost, Ensemble};
+use config::roles::{Catalogue, PortRef, Protocol, Role, Where, applies};
+use facts::finding::Level;
+use facts::{Facts, Question, Reached};
 use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 

@@ -1,8 +1,8 @@
 //! Refuses a change of the network policy that tasks or networks of the cluster stand against.
 
 use super::{Input, Problem};
-use crate::finding::Level;
 use crate::plan::Action;
+use facts::finding::Level;
 
 pub(super) fn policy(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();

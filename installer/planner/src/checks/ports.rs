@@ -1,9 +1,9 @@
 //! Checks that the ports of the host's services are free or used by these services themselves.
 
 use super::{Input, Problem, Subject};
-use crate::desired::ManagedUnit;
-use crate::facts::{Listener, problems};
-use crate::roles::Protocol;
+use config::desired::ManagedUnit;
+use config::roles::Protocol;
+use facts::{Listener, problems};
 use model::PortRange;
 
 pub(super) fn ports(input: &Input<'_>) -> Vec<Problem> {

@@ -1,10 +1,10 @@
 //! The checks before hosts are rebooted.
 
 use super::{Input, Problem, Subject};
-use crate::desired::ManagedUnit;
-use crate::finding::{Finding, Level};
 use crate::plan::reboot::{installed, is_indispensable, outages};
-use crate::resolve::{ClusterHost, majority};
+use config::desired::ManagedUnit;
+use config::resolve::{ClusterHost, majority};
+use facts::finding::{Finding, Level};
 use model::diagnostic::{commas, few};
 
 /// The reasons to refuse the planned reboots, and warnings of the outages that they cause. `own_boot` is the boot id of the machine

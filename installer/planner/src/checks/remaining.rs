@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Input, Problem};
-use crate::desired::DesiredHost;
-use crate::finding::{Finding, Level};
+use config::desired::DesiredHost;
+use facts::finding::{Finding, Level};
 use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 

@@ -2,14 +2,14 @@
 
 use super::{Input, Problem, Subject, membership, named_files};
 use crate::ensemble::Quorums;
-use crate::facts::Network;
 use crate::plan::{Action, PackageChange};
-use crate::resolve::ClusterHost;
-use crate::roles::requires::{
+use config::resolve::ClusterHost;
+use config::roles::requires::{
     BuiltFor, FactBounds, LastingFile, Majority, OwnNetwork, Requirement, Severity, Subject as About,
     VersionBounds,
 };
-use crate::roles::{Role, applies};
+use config::roles::{Role, applies};
+use facts::Network;
 use ipnet::IpNet;
 use model::{Nevra, PackageName, UnitName, Version};
 

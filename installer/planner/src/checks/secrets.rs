@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use secrecy::ExposeSecret as _;
 
 use super::{Input, Problem, Subject};
-use crate::finding::Level;
-use crate::resolve::Cluster;
+use config::resolve::Cluster;
+use facts::finding::Level;
 use model::RoleName;
 use model::diagnostic::few;
 

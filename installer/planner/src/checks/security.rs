@@ -1,9 +1,9 @@
 //! Checks of SELinux and firewalld.
 
 use super::{Input, Problem, Subject};
-use crate::desired::{Caller, Opening, SystemSetting};
-use crate::facts::{Effect, UnitFacts};
 use crate::plan::Action;
+use config::desired::{Caller, Opening, SystemSetting};
+use facts::{Effect, UnitFacts};
 use model::diagnostic::commas;
 
 pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {

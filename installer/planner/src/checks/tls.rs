@@ -1,9 +1,9 @@
 //! Checks that services will trust each other's certificates, during the run and after it.
 
 use super::{Input, Problem, Subject};
-use crate::finding::Level;
-use crate::resolve::Certificate;
-use crate::tls::{self, Revocation};
+use config::resolve::Certificate;
+use config::tls::{self, Revocation};
+use facts::finding::Level;
 use model::HostPath;
 use model::diagnostic::few;
 

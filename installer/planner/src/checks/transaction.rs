@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Input, Problem, Subject};
-use crate::facts::{NewPackage, Question, RefusalKind, Trial};
 use crate::plan::PackageChange;
+use facts::{NewPackage, Question, RefusalKind, Trial};
 use model::diagnostic::few;
 
 /// The question about the packages that the plan installs. The headers of the repository's packages are added later.

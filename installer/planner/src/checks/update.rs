@@ -1,9 +1,9 @@
 //! Checks the first run of another version of the tool on a host.
 
 use super::{Input, Problem, Subject};
-use crate::receipt::Receipt;
-use crate::resolve::Cluster;
-use crate::roles::Role;
+use config::receipt::Receipt;
+use config::resolve::Cluster;
+use config::roles::Role;
 use model::diagnostic::{few, list};
 
 pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {

@@ -8,8 +8,8 @@ use std::ops::RangeInclusive;
 use super::roster::{Roster, State, names};
 use super::stage::Move::{Heal, Join, Prepare, Restart, RestartAtOnce, Start};
 use super::stage::{After, Move, Stage, Voters};
-use crate::resolve::majority;
-use crate::roles::requires::Majority;
+use config::resolve::majority;
+use config::roles::requires::Majority;
 use model::HostPath;
 
 pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {

@@ -27,7 +27,7 @@ pub use roster::{Roster, in_receipt};
 pub use round::{Round, decide};
 pub use stage::{After, Move, Stage, Voters};
 
-use crate::desired::{ManagedUnit, Protocol};
+use config::desired::{ManagedUnit, Protocol};
 
 impl Voters<'_> {
     /// The order of the moves of a unit across its hosts. `count` gives the number of hosts that make a move.
@@ -60,7 +60,7 @@ impl Roster<'_> {
                 Protocol::OwnLists => own_lists::refuses(self, service),
                 Protocol::FixedQuorum { .. } => fixed_quorum::refuses(self),
             };
-            let remedy = crate::components::with_known_limits(&self.role.name).and_then(remedy);
+            let remedy = services::components::with_known_limits(&self.role.name).and_then(remedy);
             refusal::alone(self, about).or_else(|| Some(refusal::not_this_change(self, about, remedy?)))
         })
     }

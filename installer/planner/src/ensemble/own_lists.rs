@@ -12,8 +12,8 @@ use super::report::Report;
 use super::roster::{Former, Roster, State, names};
 use super::stage::Move::{AwaitHealthy, HandOver, Leave, LeaveLast, Restart, RestartAtOnce, Start};
 use super::stage::{After, Move, Stage, Voters, remaining_are_ready};
-use crate::desired::{LeavesLast, ManagedUnit, Preparation};
-use crate::resolve::{ListedMember, Member, majority};
+use config::desired::{LeavesLast, ManagedUnit, Preparation};
+use config::resolve::{ListedMember, Member, majority};
 use model::HostName;
 use model::diagnostic::commas;
 

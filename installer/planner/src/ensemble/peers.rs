@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe, Protocol};
-use crate::resolve::majority;
+use config::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe, Protocol};
+use config::resolve::majority;
 use model::{HostName, UnitName};
 
 /// The members of all ensembles on the hosts that answered: an input of planning.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::own_lists;
 use super::report::Report;
 use super::roster::{Roster, Seat, State, names};
-use crate::resolve::{Member, majority};
+use config::resolve::{Member, majority};
 use model::HostName;
 use model::diagnostic::commas;
 

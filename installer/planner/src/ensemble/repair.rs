@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::roster::{Former, Roster, State};
-use crate::resolve::{ClusterHost, Ensemble, ListedMember, Member, majority};
+use config::resolve::{ClusterHost, Ensemble, ListedMember, Member, majority};
 use model::HostName;
 
 /// A round that keeps the existing members of all ensembles. The next one removes those that leave.

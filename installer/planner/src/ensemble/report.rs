@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::resolve::{ListedMember, Member};
+use config::resolve::{ListedMember, Member};
 use model::HostName;
 
 /// The membership of a host, from the fact in `[ensemble] member` of the role.

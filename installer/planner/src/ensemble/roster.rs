@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::report::Report;
-use crate::desired::Protocol;
-use crate::facts::{Facts, UnitFacts};
-use crate::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
-use crate::roles::Role;
+use config::desired::Protocol;
+use config::resolve::{Cluster, ClusterHost, Ensemble, ListedMember, Member, majority};
+use config::roles::Role;
+use facts::{Facts, UnitFacts};
 use model::diagnostic::commas;
 use model::{HostName, UnitName};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::own_lists;
 use super::repair::{self, Repair};
 use super::roster::Roster;
-use crate::facts::Facts;
-use crate::resolve::{Cluster, Ensemble, Ensembles, Member, majority};
+use config::resolve::{Cluster, Ensemble, Ensembles, Member, majority};
+use facts::Facts;
 use model::diagnostic::commas;
 use model::{Digest, HostName};
 

@@ -1,7 +1,7 @@
 //! The order within a round as data, and the part of it that all protocols share.
 
-use crate::desired::{LeavesLast, ManagedUnit, Protocol};
-use crate::resolve::majority;
+use config::desired::{LeavesLast, ManagedUnit, Protocol};
+use config::resolve::majority;
 
 /// What a host does with a unit, in the order on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

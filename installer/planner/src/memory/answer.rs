@@ -5,7 +5,7 @@ use std::fmt::{Display, Write as _};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 
 use super::MemoryHost;
-use crate::facts::{Answer, Facts, FactsQuery, FileFacts, ModuleState, Nonce, SettingFacts};
+use facts::{Answer, Facts, FactsQuery, FileFacts, ModuleState, Nonce, SettingFacts};
 
 /// The records of an answer.
 struct Records(String);

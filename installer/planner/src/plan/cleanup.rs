@@ -1,8 +1,8 @@
 //! Decides whether the stop of a unit removes what its service leaves behind.
 
 use super::{Action, Payload, Step, Stop};
-use crate::desired::{DesiredHost, ManagedUnit};
-use crate::facts::Facts;
+use config::desired::{DesiredHost, ManagedUnit};
+use facts::Facts;
 use model::UnitName;
 
 /// The step that stops a unit for a `reason` and cleans up after it; `None` if there is nothing that the tool may remove.

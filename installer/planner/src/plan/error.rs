@@ -1,7 +1,7 @@
 //! Errors of planning.
 
-use crate::facts::STATE_DIR;
-use crate::history::RecordError;
+use facts::STATE_DIR;
+use facts::history::RecordError;
 use model::{HostName, HostPath, PackageName, RunName, UnitName};
 
 /// Why a host cannot be planned. The host was not changed; the text carries the remedy.

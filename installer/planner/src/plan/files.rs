@@ -4,8 +4,8 @@ use super::{
     Action, FileChange, Payload, PlanError, RemoveBlock, RemoveFile, Step, WriteBlock, WriteFile,
     unified_diff,
 };
-use crate::desired::{DesiredHost, ManagedFile};
-use crate::facts::{Facts, FileFacts};
+use config::desired::{DesiredHost, ManagedFile};
+use facts::{Facts, FileFacts};
 use model::HostPath;
 use model::diagnostic::commas;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Action, Arm, Confirm, HostPlan, Kept, Payload, Step};
-use crate::desired::{DesiredHost, SystemSetting};
+use config::desired::{DesiredHost, SystemSetting};
 use model::UnitName;
 use model::diagnostic::few;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{Action, Hold, Step};
-use crate::desired::DesiredHost;
-use crate::facts::Facts;
-use crate::repository::PackageSet;
+use config::desired::DesiredHost;
+use facts::Facts;
 use model::PackageName;
+use repository::PackageSet;
 
 /// The step that holds the packages which come from the repository. Those that the host's own repositories provide are patched with
 /// the host.

@@ -2,8 +2,8 @@
 
 use super::files::removal;
 use super::{Action, FileChange, Step};
-use crate::desired::{DesiredHost, Identity};
-use crate::facts::Facts;
+use config::desired::{DesiredHost, Identity};
+use facts::Facts;
 use model::HostPath;
 
 /// The steps that delete the stored identity of services whose configured identity changes with `files`.

@@ -2,7 +2,7 @@
 
 use super::units::{is_unit_file, reads};
 use super::{Action, HostPlan};
-use crate::desired::{DesiredHost, ManagedUnit};
+use config::desired::{DesiredHost, ManagedUnit};
 use model::HostPath;
 
 impl HostPlan {

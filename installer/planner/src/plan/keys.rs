@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{Action, ImportKey, Payload, RemoveKey, Step};
-use crate::desired::DesiredHost;
-use crate::facts::Facts;
-use crate::receipt::Receipt;
+use config::desired::DesiredHost;
+use config::receipt::Receipt;
+use facts::Facts;
 use model::KeyFingerprint;
 
 /// The steps that import missing keys and remove replaced ones. Without `[packages] keys` nothing is removed.

@@ -53,11 +53,11 @@ pub use update::with_update;
 
 pub(crate) use {step::stops, tasks::restarts};
 
-use crate::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
-use crate::facts::{Facts, SettingFacts, UnitFacts};
-use crate::receipt::Receipt;
-use crate::repository::PackageSet;
+use config::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
+use config::receipt::Receipt;
+use facts::{Facts, SettingFacts, UnitFacts};
 use model::{Digest, HostPath, PackageName, UnitName};
+use repository::PackageSet;
 
 /// Plans one host.
 ///

@@ -7,12 +7,11 @@ use std::sync::Arc;
 use super::{
     Action, HostPlan, PackageChange, Packages, Payload, PlanError, Publish, Step, Upload, cached_name,
 };
-use crate::desired::{DesiredHost, DesiredPackage, Mirrors, PackageKey};
-use crate::facts::{Facts, InstalledPackage};
-use crate::repository::{
-    BuiltPackage, PackageFile, PackageSet, Repository, RepositoryError, VerifiedPackages,
-};
+use config::desired::{DesiredHost, DesiredPackage, Mirrors};
+use facts::{Facts, InstalledPackage};
+use model::PackageKey;
 use model::{Digest, Nevra, PackageName};
+use repository::{BuiltPackage, PackageFile, PackageSet, Repository, RepositoryError, VerifiedPackages};
 
 /// The steps that install the repository's versions of all packages.
 pub(super) fn steps(

@@ -1,8 +1,8 @@
 //! Has the restarts and stops of members of ensembles wait for their peers.
 
 use super::{Action, HostPlan, Payload};
-use crate::desired::DesiredHost;
 use crate::ensemble::Peers;
+use config::desired::DesiredHost;
 use model::UnitName;
 
 /// The plan with the health checks of other members: in each restart and reboot, in the files that wait for it, and in the wait before a member

@@ -1,9 +1,9 @@
 //! Plans the change of the network policy, on the host that applies it.
 
 use super::{Action, Payload, SetPolicy, Step};
-use crate::desired::DesiredHost;
-use crate::facts::Facts;
-use crate::policy::{Effect, Stored};
+use config::desired::DesiredHost;
+use facts::Facts;
+use policy::{Effect, Stored};
 
 /// The number of effects that a plan shows as text.
 const SHOWN: usize = 200;

@@ -2,7 +2,7 @@
 //! operator agrees to the whole change before the first.
 
 use super::units::reads;
-use crate::desired::{DesiredHost, ManagedFile, Setting};
+use config::desired::{DesiredHost, ManagedFile, Setting};
 
 /// The differences between the desired states of a host in two rounds, in the words of steps.
 pub fn preview(now: &DesiredHost, next: &DesiredHost) -> Vec<String> {

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use super::tasks::listed;
 use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Reboot, RunCommand, Step};
-use crate::components::{self, ServiceOnHost};
-use crate::desired::{DesiredHost, ManagedUnit};
-use crate::facts::{Facts, leaders, problems};
-use crate::inventory;
-use crate::resolve::{Cluster, majority};
+use config::desired::{DesiredHost, ManagedUnit};
+use config::inventory;
+use config::resolve::{Cluster, majority};
+use facts::{Facts, leaders, problems};
 use model::UnitName;
 use model::diagnostic::commas;
+use services::components::{self, ServiceOnHost};
 
 /// What the operator has asked for.
 #[derive(Debug, Clone)]

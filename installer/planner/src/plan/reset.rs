@@ -11,10 +11,10 @@ use super::{
     RemoveFile, Restart, RestoreFile, Step, Stop, UnsetSystem,
 };
 use super::{hold, keys, system};
-use crate::desired::{DesiredHost, ManagedUnit, SystemSetting};
-use crate::facts::{Facts, UnitFacts};
-use crate::receipt::{MOST, Receipt};
 use camino::Utf8Path;
+use config::desired::{DesiredHost, ManagedUnit, SystemSetting};
+use config::receipt::{MOST, Receipt};
+use facts::{Facts, UnitFacts};
 use model::{HostPath, PackageName, UnitName};
 
 /// Plans to remove everything named in a host's receipt; a host without a receipt is left unchanged.

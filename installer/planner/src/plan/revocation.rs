@@ -1,9 +1,9 @@
 //! Plans when a new list of revoked certificates takes effect.
 
 use super::{Action, HostPlan, Payload};
-use crate::facts::Facts;
-use crate::resolve::Cluster;
-use crate::tls::Revocation;
+use config::resolve::Cluster;
+use config::tls::Revocation;
+use facts::Facts;
 
 /// Defers the list to the end of the run if it revokes certificates of hosts that stay. Their services use the old ones until
 /// they restart, and agents that were cut off could not take each other's tasks.

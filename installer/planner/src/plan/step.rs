@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
-use crate::facts::Facts;
+use facts::Facts;
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -3,8 +3,8 @@
 use camino::Utf8Path;
 
 use super::{Action, Payload, Reload, SetSystem, Step, UnsetSystem};
-use crate::desired::{DesiredHost, MODULES_FILE, SystemSetting};
-use crate::facts::{Effect, Facts};
+use config::desired::{DesiredHost, MODULES_FILE, SystemSetting};
+use facts::{Effect, Facts};
 use model::HostPath;
 
 /// The desired state without files that do not apply to this kind of host. The file for a unit that was stopped stays,

@@ -2,13 +2,13 @@
 
 use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Start, Step, identity};
-use crate::components::{self, ServiceOnHost};
-use crate::desired::{DesiredHost, ManagedUnit, Tasks};
-use crate::facts::Facts;
-use crate::inventory;
-use crate::resolve::Cluster;
+use config::desired::{DesiredHost, ManagedUnit, Tasks};
+use config::inventory;
+use config::resolve::Cluster;
+use facts::Facts;
 use model::diagnostic::few;
 use model::{FactName, UnitName};
+use services::components::{self, ServiceOnHost};
 
 /// Starts a unit unless it is running: its tasks may have been none that had to be moved.
 const UNLESS_RUNNING: &str = "systemctl is-active -q -- \"$unit\" || start";

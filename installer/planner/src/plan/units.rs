@@ -5,10 +5,10 @@ use super::{
     Action, AwaitHealthy, Enable, PackageChange, Payload, PlanError, ReloadSystemd, Restart, Set, Start,
     Step, Stop,
 };
-use crate::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
 use crate::ensemble::{self, Move};
-use crate::facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
-use crate::tls;
+use config::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
+use config::tls;
+use facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
 use model::diagnostic::commas;
 use model::{HostPath, UnitName};
 

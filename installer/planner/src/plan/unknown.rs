@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Action, HostPlan, Set, Step};
-use crate::desired::{DesiredHost, ManagedUnit, Setting};
-use crate::facts::Facts;
+use config::desired::{DesiredHost, ManagedUnit, Setting};
+use facts::Facts;
 use model::RoleName;
 
 impl Step {

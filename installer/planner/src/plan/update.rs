@@ -2,8 +2,8 @@
 
 use super::files::CHANGED;
 use super::{Action, HostPlan, PackageChange};
-use crate::facts::Facts;
-use crate::receipt::{Origin, Receipt};
+use config::receipt::{Origin, Receipt};
+use facts::Facts;
 
 /// The plan with the other version as the reason for all that differs from the receipt. Repairs of the host keep their
 /// reasons, and restarts name the files that cause them.

@@ -9,10 +9,10 @@ use model::{HostName, RoleName};
 use super::scope::Restoration;
 use crate::backup::fingerprints;
 use crate::ensemble::Roster;
-use crate::facts::Facts;
-use crate::finding::{Finding, Level};
-use crate::resolve::ClusterHost;
-use crate::roles::requires::Requirement;
+use config::resolve::ClusterHost;
+use config::roles::requires::Requirement;
+use facts::Facts;
+use facts::finding::{Finding, Level};
 
 fn refusal(host: Option<&HostName>, seen: impl Into<String>, remedy: impl Into<String>) -> Finding {
     Finding::new("restore", host, Level::Failed, seen).with_remedy(remedy)

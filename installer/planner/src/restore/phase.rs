@@ -3,10 +3,10 @@
 use model::{HostPath, UnitName};
 
 use super::scope::Restoration;
-use crate::desired::{DesiredHost, ManagedUnit};
-use crate::inventory::Rollout;
 use crate::plan::{Action, MarkRestore, RoleData, Step};
 use crate::rollout::{self, Graph, Opens, PlannedHost};
+use config::desired::{DesiredHost, ManagedUnit};
+use config::inventory::Rollout;
 
 /// The phases in their order. Each ends on all hosts before the next one begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{Digest, HostName, RoleName};
 
 use crate::archive::{Archive, Manifest, Part, Section};
-use crate::resolve::{Cluster, ClusterHost, Ensembles};
-use crate::roles::{BackupKind, Role};
+use config::resolve::{Cluster, ClusterHost, Ensembles};
+use config::roles::{BackupKind, Role};
 
 /// A part of the backup with its content.
 pub(super) type Stored<'a> = (&'a Part, &'a (Section, Digest));

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use super::scope::{Restoration, Stored};
 use crate::backup::script;
-use crate::desired::{DesiredHost, ManagedUnit};
-use crate::facts::{Facts, STATE_DIR, UnitFacts};
 use crate::plan::{
     self, Action, HostPlan, LoadData, MarkRestore, Payload, PlanError, Reconcile, RoleData, SendData,
     SetAside, Step, Stop,
 };
-use crate::repository::PackageSet;
-use crate::resolve::ClusterHost;
-use crate::roles::Role;
+use config::desired::{DesiredHost, ManagedUnit};
+use config::resolve::ClusterHost;
+use config::roles::Role;
+use facts::{Facts, STATE_DIR, UnitFacts};
+use repository::PackageSet;
 
 impl Restoration<'_> {
     /// Plans one host, with its steps in the order of their phases.

@@ -2,9 +2,9 @@
 
 use super::graph::{Node, NodeId, Opens};
 use super::nodes::Work;
-use crate::desired::ManagedUnit;
 use crate::ensemble::Move::{Configure, Prepare, Start};
 use crate::plan::{Action, Step, stops};
+use config::desired::ManagedUnit;
 
 const STILL_USED: &str =
     "a host that loses its roles could not stop its services, so it keeps its access to this one's";

@@ -1,6 +1,6 @@
 //! The graph of a run: nodes of consecutive steps, the gates that they wait for, and the windows that limit restarts.
 
-use crate::desired::ManagedUnit;
+use config::desired::ManagedUnit;
 use model::RoleName;
 
 /// The index of a node in [`Graph::nodes`].

@@ -19,7 +19,7 @@ pub use phases::in_phases;
 pub use reboots::reboots;
 pub use teardown::teardown;
 
-use crate::inventory::Rollout;
+use config::inventory::Rollout;
 
 /// Orders the plans of all hosts that could be planned. `hosts` include those without a plan, because they count for majorities.
 pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use super::graph::{Graph, NodeId};
 use super::parts::{Order, Units, units_of};
-use crate::desired::{DesiredHost, ManagedUnit};
 use crate::ensemble::{Move, Voters, is_removed_first};
 use crate::plan::{Action, HostPlan, Step, restarts, stops};
+use config::desired::{DesiredHost, ManagedUnit};
 use model::{RoleName, UnitName};
 
 /// A host of a run with the data that determine the order of work.

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::desired::{DesiredHost, ManagedUnit, Rolling};
 use crate::ensemble::{Move, Voters};
 use crate::plan::{Action, HostPlan, restarts};
+use config::desired::{DesiredHost, ManagedUnit, Rolling};
 use model::{RoleName, UnitName};
 
 /// The units of all hosts by name. A role has the same `needs` on every host.

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::graph::{Graph, IfLeader, NodeId, Opens, Window};
 use super::nodes::PlannedHost;
-use crate::desired::{ManagedUnit, Rolling};
-use crate::resolve::Cluster;
+use config::desired::{ManagedUnit, Rolling};
+use config::resolve::Cluster;
 use model::{HostName, RoleName};
 
 const STOPPED: &str = "the reboot of an agent has failed, so this host is left running";

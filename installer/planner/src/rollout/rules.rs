@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::graph::{GateId, IfLeader, NodeId, Opens, Window};
 use super::nodes::{PlannedHost, Work, with_role};
 use super::parts::relies_on;
-use crate::desired::{ManagedUnit, Rolling};
 use crate::ensemble::Move::{self, AwaitHealthy, Configure, Heal, Join, Leave, Prepare, Restart};
-use crate::inventory::Rollout;
 use crate::plan::{Action, Step};
-use crate::resolve::majority;
+use config::desired::{ManagedUnit, Rolling};
+use config::inventory::Rollout;
+use config::resolve::majority;
 use model::RoleName;
 
 /// The moves after which a unit is healthy.

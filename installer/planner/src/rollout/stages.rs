@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::graph::{NodeId, Opens};
 use super::nodes::Work;
-use crate::desired::ManagedUnit;
 use crate::ensemble::{After, Move, Stage, is_removed_first};
+use config::desired::ManagedUnit;
 
 impl Work<'_> {
     pub(super) fn stages(&mut self) {

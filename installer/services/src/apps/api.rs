@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{AppDefinition, version};
-use crate::facts::{self, http_answer};
+use facts::http_answer;
 use model::Version;
 
 /// A request to Marathon, independent of the instance.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::data::Data;
-use crate::template::Template;
+use data::Data;
+use data::template::Template;
 use model::diagnostic::{Document, Mistake, Mistakes, Source, suggestion};
 use model::{ContainerizerName, Version};
 

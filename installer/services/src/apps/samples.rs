@@ -8,8 +8,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{AppDefinition, Catalogue, Sample, version};
-use crate::resolve::{Cluster, ClusterHost};
-use crate::template::{Shape, Template};
+use config::resolve::{Cluster, ClusterHost};
+use data::template::{Shape, Template};
 use model::diagnostic::{Mistake, Mistakes};
 use model::{ContainerizerName, Version};
 

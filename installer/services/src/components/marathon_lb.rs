@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::Component;
-use crate::facts::{HttpRequest, Question, json};
-use crate::finding::{Finding, Level, NamedCheck};
-use crate::proof::{Asked, Proof};
-use crate::resolve::{Cluster, ClusterHost};
+use config::resolve::{Cluster, ClusterHost};
+use facts::finding::{Finding, Level, NamedCheck};
+use facts::proof::{Asked, Proof};
+use facts::{HttpRequest, Question, json};
 
 const NAME: &str = "marathon-lb-apps";
 

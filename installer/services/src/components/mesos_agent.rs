@@ -22,8 +22,8 @@ use transport::Command;
 use self::room::{Moving, RESOURCES, Usage, moving};
 use super::{Component, OnHost, Procedure, ServiceOnHost, Stop};
 use crate::apps::api::{AppState, Call};
-use crate::desired::{HealthCheck, Probe};
-use crate::facts::{Answer, HttpRequest, Question, json};
+use config::desired::{HealthCheck, Probe};
+use facts::{Answer, HttpRequest, Question, json};
 use model::diagnostic::{beginning, few, write_duration};
 use model::{HostName, UnitName};
 

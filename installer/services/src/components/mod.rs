@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use transport::Command;
 
-use crate::desired::{DesiredHost, ManagedUnit};
-use crate::facts::{Answer, Question};
-use crate::finding::{Finding, NamedCheck};
-use crate::proof::Proof;
-use crate::resolve::{Cluster, ClusterHost};
+use config::desired::{DesiredHost, ManagedUnit};
+use config::resolve::{Cluster, ClusterHost};
+use facts::finding::{Finding, NamedCheck};
+use facts::proof::Proof;
+use facts::{Answer, Question};
 use model::{HostName, RoleName};
 
 /// A component with its own algorithms.
@@ -39,7 +39,7 @@ pub trait Component: Sync {
     }
 
     /// Moves the tasks of its service to other hosts. `lists` are scripts that list tasks, in the form of
-    /// [`Tasks::listed_by`](crate::desired::Tasks::listed_by): if all lists are empty, no task has to be moved.
+    /// [`Tasks::listed_by`](config::desired::Tasks::listed_by): if all lists are empty, no task has to be moved.
     fn move_tasks(&self, _on: &ServiceOnHost<'_>, _lists: Vec<String>) -> Option<Arc<dyn Procedure>> {
         None
     }
@@ -125,7 +125,7 @@ pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {
 }
 
 /// The name of a service that is known to have the limits of its protocol. The ensemble of another role may allow more.
-pub(crate) fn with_known_limits(role: &RoleName) -> Option<&'static str> {
+pub fn with_known_limits(role: &RoleName) -> Option<&'static str> {
     let known = [("etcd", "etcd"), ("zookeeper", "ZooKeeper"), ("mesos-master", "Mesos")];
     known.into_iter().find(|(name, _)| *name == role.as_str()).map(|(_, service)| service)
 }

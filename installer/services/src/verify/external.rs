@@ -3,13 +3,13 @@
 use serde_json::Value as Json;
 
 use super::read::{read_answer, text};
-use crate::desired::DesiredHost;
-use crate::facts::{HttpRequest, Question};
-use crate::finding::Finding;
-use crate::proof::{Asked, Proof};
-use crate::resolve::{Cluster, ClusterHost, Ensemble, Member};
-use crate::roles::verify::{Ask, VerifyRule};
-use crate::roles::{Role, Where, applies};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost, Ensemble, Member};
+use config::roles::verify::{Ask, VerifyRule};
+use config::roles::{Role, Where, applies};
+use facts::finding::Finding;
+use facts::proof::{Asked, Proof};
+use facts::{HttpRequest, Question};
 use model::HostPath;
 use model::diagnostic::commas;
 

@@ -10,12 +10,12 @@ mod rules;
 use std::time::Duration;
 
 use crate::components;
-use crate::desired::DesiredHost;
-use crate::facts::Question;
-use crate::finding::{Finding, NamedCheck};
-pub use crate::proof::{Asked, Proof};
-use crate::resolve::{Cluster, ClusterHost};
-use crate::roles::Catalogue;
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::Catalogue;
+use facts::Question;
+use facts::finding::{Finding, NamedCheck};
+pub use facts::proof::{Asked, Proof};
 
 /// The checks based on a host's own facts, which the command line makes.
 const OF_HOSTS: [NamedCheck; 3] = [

@@ -2,11 +2,11 @@
 
 use serde_json::Value as Json;
 
-use crate::desired::{DesiredHost, HealthCheck, Probe};
-use crate::facts::{self, Answer, Question, dns};
-use crate::resolve::ClusterHost;
-use crate::roles::PortRef;
-use crate::roles::verify::{Ask, Read, VerifyRule};
+use config::desired::{DesiredHost, HealthCheck, Probe};
+use config::resolve::ClusterHost;
+use config::roles::PortRef;
+use config::roles::verify::{Ask, Read, VerifyRule};
+use facts::{Answer, Question, dns};
 use model::diagnostic::Spanned;
 
 /// The question of a rule for a host; `None` if the host lacks the port or script.

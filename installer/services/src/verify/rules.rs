@@ -6,13 +6,13 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::read::{label, of_host, question, read_answer, text, whole};
-use crate::desired::DesiredHost;
-use crate::facts::Question;
-use crate::finding::{Finding, Level};
-use crate::proof::{Asked, Proof};
-use crate::resolve::{Cluster, ClusterHost};
-use crate::roles::verify::{AddressOf, Expectation, HostProperty, LineForEach, OnOneHost, VerifyRule};
-use crate::roles::{Catalogue, Role, TimeRef, applies};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::verify::{AddressOf, Expectation, HostProperty, LineForEach, OnOneHost, VerifyRule};
+use config::roles::{Catalogue, Role, TimeRef, applies};
+use facts::Question;
+use facts::finding::{Finding, Level};
+use facts::proof::{Asked, Proof};
 use model::diagnostic::commas;
 
 /// The time that a service may need to read its data, in addition to its polling interval.

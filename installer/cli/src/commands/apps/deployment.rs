@@ -6,10 +6,10 @@ use super::marathon::{Marathon, MarathonError};
 use super::show::Outcome;
 use crate::line::AppOutcome;
 use crate::report::eprintln;
-use cluster::apps::api::{AppState, Call};
-use cluster::apps::{AppDefinition, Dependencies};
 use deploy::host::{Cancel, Reminder};
 use model::diagnostic::with_causes;
+use services::apps::api::{AppState, Call};
+use services::apps::{AppDefinition, Dependencies};
 
 /// The pause on the host between two rounds of requests.
 const PAUSE: Duration = Duration::from_secs(2);

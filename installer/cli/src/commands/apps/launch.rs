@@ -14,11 +14,11 @@ use crate::commands::hosts::Prepared;
 use crate::commands::{Common, Exit, Failure, finish};
 use crate::line::{AppOutcome, Summary};
 use crate::report::show_summary_as;
-use cluster::apps::api::{AppState, Call};
-use cluster::apps::{AppDefinition, Catalogue, Definitions};
 use deploy::event::Totals;
 use model::Version;
 use model::diagnostic::{Mistakes, Source, with_causes};
+use services::apps::api::{AppState, Call};
+use services::apps::{AppDefinition, Catalogue, Definitions};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Invalid definitions are refused before a host is contacted.

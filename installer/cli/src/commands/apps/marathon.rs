@@ -5,12 +5,12 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::commands::Failure;
-use cluster::apps::api::{ApiError, Call, Info};
-use cluster::facts::{Answer, HttpRequest, Question};
-use cluster::resolve::ClusterHost;
+use config::resolve::ClusterHost;
 use deploy::host::{Host, HostError};
 use deploy::run::Run;
+use facts::{Answer, HttpRequest, Question};
 use model::diagnostic::with_causes;
+use services::apps::api::{ApiError, Call, Info};
 
 /// A Marathon instance that answers; every instance knows all apps.
 pub(in crate::commands) struct Marathon<'f, 'h> {

@@ -13,11 +13,11 @@ use clap::Subcommand;
 use super::host_args::HostArgs;
 use super::{Common, Exit, Failure, examples};
 use build::Release;
-use cluster::apps::{Catalogue, Rendered, Samples};
-use cluster::data::Data;
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
+use data::Data;
 use model::Version;
 use model::diagnostic::parse_duration;
+use services::apps::{Catalogue, Rendered, Samples};
 
 /// Arguments of `apps`.
 #[derive(Debug, clap::Args)]

@@ -8,8 +8,8 @@ use super::{RenderArgs, rendered, version_of_release};
 use crate::commands::{Common, Exit, Failure, load};
 use crate::line::{Answer, Summary};
 use crate::report::{json_line, print, println};
-use cluster::apps::Catalogue;
 use model::diagnostic::quantity;
+use services::apps::Catalogue;
 
 pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
     let started = Instant::now();
@@ -69,7 +69,7 @@ pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
 }
 
 /// One definition as an object, several as a list. Marathon accepts an object for POST and both for PUT /v2/apps.
-fn text(apps: &[cluster::apps::AppDefinition]) -> String {
+fn text(apps: &[services::apps::AppDefinition]) -> String {
     match apps {
         [app] => app.to_text(),
         apps => format!("{:#}\n", json!(apps)),

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::line::{Answer, AppOutcome};
 use crate::report::{indented, json_line, print, println, show_apps};
-use cluster::apps::api::AppState;
 use model::diagnostic::{commas, quantity};
+use services::apps::api::AppState;
 
 /// The result for one app.
 pub(super) struct Outcome {

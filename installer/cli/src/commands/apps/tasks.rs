@@ -8,15 +8,15 @@ use serde_json::Value;
 use super::marathon::{self, Marathon, MarathonError};
 use crate::commands::hosts::Prepared;
 use crate::commands::{Exit, Failure};
-use cluster::apps::api::Call;
-use cluster::apps::tasks::{Access, AccessError, Setup};
-use cluster::facts::{Answer, Question};
-use cluster::finding::Finding;
-use cluster::resolve::ClusterHost;
+use config::resolve::ClusterHost;
 use deploy::host::{Cancel, Host, HostError};
 use deploy::run::{HostRun, Run};
+use facts::finding::Finding;
+use facts::{Answer, Question};
 use model::HostName;
 use model::diagnostic::with_causes;
+use services::apps::api::Call;
+use services::apps::tasks::{Access, AccessError, Setup};
 
 /// Refuses a second concurrent run, since each would remove the other's tasks: only one run can hold the locks of most hosts
 /// with Marathon. A lock on another host does not matter, because the tasks can run elsewhere.

@@ -7,10 +7,10 @@ use crate::commands::hosts::Prepared;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Answer;
 use crate::report::{Paint as _, eprintln, json_line, print};
-use cluster::facts::{self, Question};
-use cluster::policy::{DesiredPolicy, Stored, import};
 use deploy::run::HostRun;
+use facts::Question;
 use model::diagnostic::with_causes;
+use policy::{DesiredPolicy, Stored, import};
 
 pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     let mut prepared = Prepared::load_for_inspection(common, args)?;

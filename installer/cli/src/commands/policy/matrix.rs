@@ -2,7 +2,7 @@
 
 use crate::line::Answer;
 use crate::report::{json_line, println, show_grid};
-use cluster::policy::{Declared, Matrix, Party};
+use policy::{Declared, Matrix, Party};
 
 /// The most columns that a terminal can show. A larger matrix is printed as a list.
 const COLUMNS: usize = 16;

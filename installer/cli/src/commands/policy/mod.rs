@@ -14,9 +14,9 @@ use super::host_args::HostArgs;
 use super::{Common, Exit, Failure, load};
 use crate::line::Summary;
 use crate::report::{Paint as _, eprintln, json_line, println};
-use cluster::policy::{Declared, warnings};
-use cluster::resolve::Cluster;
+use config::resolve::Cluster;
 use model::diagnostic::quantity;
+use policy::{Declared, warnings};
 
 /// The number of warnings that are shown.
 const WARNINGS: usize = 100;

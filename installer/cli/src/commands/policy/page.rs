@@ -5,7 +5,7 @@ use tera::{Context, Tera};
 
 use super::picture::Picture;
 use crate::escape::escape;
-use cluster::policy::{Declared, Direction, Group, Matrix, Party, Profile, Reach, Tag, warnings};
+use policy::{Declared, Direction, Group, Matrix, Party, Profile, Reach, Tag, warnings};
 
 const TEMPLATE: &str = include_str!("page.html");
 const NAME: &str = "page.html";

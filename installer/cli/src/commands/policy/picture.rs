@@ -4,8 +4,8 @@ use std::f64::consts::{PI, TAU};
 
 use serde::Serialize;
 
-use cluster::policy::{Kind, Matrix, Party, Reach};
 use model::diagnostic::shortened;
+use policy::{Kind, Matrix, Party, Reach};
 
 /// The name of the box from which the arrows come that hold for every sender.
 const ANYONE: &str = "anyone";

@@ -5,8 +5,8 @@ use clap::value_parser;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Answer;
 use crate::report::{Paint as _, json_line, println};
-use cluster::policy::{Declared, Packet, Party, Ports, Service, Verdict};
 use model::HostName;
+use policy::{Declared, Packet, Party, Ports, Service, Verdict};
 
 /// The connection to decide about.
 #[derive(Debug, clap::Args)]

@@ -8,10 +8,10 @@ pub(crate) mod random;
 
 use std::sync::Arc;
 
-use cluster::data::Data;
-use cluster::inventory::{Inventory, PathBase};
-use cluster::resolve::Cluster;
-use cluster::roles::Catalogue;
+use config::inventory::{Inventory, PathBase};
+use config::resolve::Cluster;
+use config::roles::Catalogue;
+use data::Data;
 use model::diagnostic::Source;
 
 use crate::eventually::{LIMIT, eventually, so};

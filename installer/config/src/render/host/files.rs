@@ -10,7 +10,7 @@ use crate::render::context::Item;
 use crate::render::templates::RoleTemplate;
 use crate::resolve::ClusterHost;
 use crate::roles::{Each, Role, RoleFile};
-use crate::template::Template;
+use data::template::Template;
 use model::diagnostic::Mistake;
 use model::{HostPath, VarName};
 

@@ -7,7 +7,7 @@ use crate::desired::{DesiredHost, ManagedUnit, Protocol};
 use crate::render::Templates;
 use crate::resolve::{Cluster, ClusterHost};
 use crate::roles::Role;
-use crate::template::Shared;
+use data::template::Shared;
 use model::diagnostic::{Mistakes, Spanned};
 
 /// Adds the lost units of a host to `left`, with their needs and their cleanups. They are rendered with the host's former roles,

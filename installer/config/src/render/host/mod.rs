@@ -23,7 +23,7 @@ use crate::desired::{
 use crate::resolve::{Cluster, ClusterContext, ClusterHost, Ensembles, HostContext};
 use crate::roles::requires::Requirement;
 use crate::roles::{Role, RoleFlagFolder, applies};
-use crate::template::Shared;
+use data::template::Shared;
 use model::diagnostic::{Mistake, Mistakes, Place};
 use model::{HostName, HostPath, PackageName, RoleName, VarName};
 

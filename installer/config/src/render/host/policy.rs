@@ -1,8 +1,8 @@
 //! The network policy, on the host that applies it.
 
 use super::Work;
-use crate::policy::{DesiredPolicy, Kind, Program};
 use crate::roles::Role;
+use policy::{DesiredPolicy, Kind, Program};
 
 impl<'a> Work<'_, 'a> {
     /// The host has it even if nothing is declared: its receipt may name groups to take back.

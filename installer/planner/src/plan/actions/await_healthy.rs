@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
 use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::desired::{HealthCheck, ManagedUnit, Probe};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use config::desired::{HealthCheck, ManagedUnit, Probe};
 
 /// Waits until a unit is healthy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

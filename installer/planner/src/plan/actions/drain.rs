@@ -7,9 +7,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::components::Procedure;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use services::components::Procedure;
 
 /// Moves the tasks of a unit's service to other hosts before a restart or a stop that would end them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

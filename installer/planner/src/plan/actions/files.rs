@@ -4,8 +4,8 @@ use model::{HostPath, UnitName};
 use transport::Command;
 
 use super::{ON_DISK_SCRIPT, Remote, ScriptRecord};
-use crate::facts::STATE_DIR;
-use crate::shell::ENTER;
+use config::shell::ENTER;
+use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("files.sh");
 

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-use crate::facts::{CACHE_DIR, STATE_DIR};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use facts::{CACHE_DIR, STATE_DIR};
 
 const SCRIPT: &str = include_str!("forget.sh");
 

@@ -12,7 +12,7 @@ use transport::Command;
 use super::{ActionKind, Invocation, ManualStep, NoPayload, ON_DISK_SCRIPT, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::shell::{HOLD, joined};
+use config::shell::{HOLD, joined};
 
 const SCRIPT: &str = include_str!("hold.sh");
 

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-use crate::facts::{RESTORE_MARK, STATE_DIR};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use facts::{RESTORE_MARK, STATE_DIR};
 
 /// Sets or removes the mark that keeps other commands from starting services in the middle of a restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

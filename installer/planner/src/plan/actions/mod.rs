@@ -91,9 +91,9 @@ use model::{HostName, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::desired::ManagedUnit;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use config::desired::ManagedUnit;
 
 /// Confirms changes that the host would undo: the shell function `confirm`.
 pub const CONFIRM_SCRIPT: &str = include_str!("confirm.sh");

@@ -11,11 +11,11 @@ use transport::Command;
 use super::upload::cached_path;
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
 #[cfg(feature = "test-support")]
-use crate::facts::InstalledPackage;
-use crate::facts::STATE_DIR;
-#[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::shell::{HOLD, with_functions};
+use config::shell::{HOLD, with_functions};
+#[cfg(feature = "test-support")]
+use facts::InstalledPackage;
+use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("packages.sh");
 

@@ -11,10 +11,10 @@ use transport::Command;
 
 use super::manual_step::quoted;
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign, cached_name};
-use crate::facts::CACHE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::repository::PackageSet;
+use facts::CACHE_DIR;
+use repository::PackageSet;
 
 const SCRIPT: &str = include_str!("publish.sh");
 
@@ -80,7 +80,7 @@ impl ActionKind for Publish {
     #[cfg(feature = "test-support")]
     fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
         self.repodata.get()?;
-        host.values.insert(crate::facts::mirror::NAME.parse()?, self.digest.to_string());
+        host.values.insert(facts::mirror::NAME.parse()?, self.digest.to_string());
         Ok(())
     }
 }

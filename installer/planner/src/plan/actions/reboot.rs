@@ -8,9 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::desired::ManagedUnit;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use config::desired::ManagedUnit;
 
 /// Reboots the host, and waits until it answers from a new boot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

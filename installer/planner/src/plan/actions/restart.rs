@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
 use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign, await_healthy, start};
-use crate::desired::ManagedUnit;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use config::desired::ManagedUnit;
 
 /// The longest stop of a member that steps down. An election takes about a second; without a result, the ensemble needs it back.
 const ELECTION_SECONDS: u32 = 15;

@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::files::FileRecord;
 use super::manual_step::quoted;
 use super::{ActionKind, Batch, ManualStep, NoPayload, Remote, Sign};
-use crate::facts::STATE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use facts::STATE_DIR;
 
 /// Restores the original of a file that an earlier run replaced. Without one, that run ended before it changed the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

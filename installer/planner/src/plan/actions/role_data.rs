@@ -6,10 +6,10 @@ use model::{HostPath, RoleName};
 use transport::Command;
 
 use super::Invocation;
-use crate::facts::STATE_DIR;
-use crate::resolve::{Cluster, ClusterHost};
-use crate::roles::{PathRef, Role};
-use crate::shell::{ENTER, joined};
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::{PathRef, Role};
+use config::shell::{ENTER, joined};
+use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("role_data.sh");
 

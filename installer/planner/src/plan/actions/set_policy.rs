@@ -11,7 +11,7 @@ use transport::Command;
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::policy::{Effect, Group, Obstacle};
+use policy::{Effect, Group, Obstacle};
 
 /// Changes the network policy of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

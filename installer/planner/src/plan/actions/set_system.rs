@@ -10,11 +10,11 @@ use transport::Command;
 
 use super::manual_step::quoted;
 use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, ScriptRecord, Sign};
-use crate::desired::{Caller, Opening, SystemSetting};
-use crate::facts::{ACCESS_SET, ZONE_SCRIPT};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::shell::ENTER;
+use config::desired::{Caller, Opening, SystemSetting};
+use config::shell::ENTER;
+use facts::{ACCESS_SET, ZONE_SCRIPT};
 
 const SCRIPT: &str = include_str!("system.sh");
 

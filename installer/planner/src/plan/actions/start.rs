@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::facts::STATE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("start.sh");
 

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::desired::Text;
-use crate::facts::STATE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use config::desired::Text;
+use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("stop.sh");
 

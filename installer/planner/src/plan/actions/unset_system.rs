@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::manual_step::quoted;
 use super::set_system::{self, firewall};
 use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::desired::SystemSetting;
-use crate::facts::ACCESS_SET;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
+use config::desired::SystemSetting;
+use facts::ACCESS_SET;
 
 /// Reverts a setting of an earlier run that the inventory no longer requires.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

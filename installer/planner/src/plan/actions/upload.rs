@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
 use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign, Transfer};
-use crate::facts::CACHE_DIR;
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use crate::repository::PackageFile;
+use facts::CACHE_DIR;
+use repository::PackageFile;
 
 /// Uploads an RPM to the host's upload folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::files::FileRecord;
 use super::manual_step::quoted;
 use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-use crate::desired::{ManagedFile, ManagedUnit};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryFile, MemoryHost};
+use config::desired::{ManagedFile, ManagedUnit};
 
 /// Writes a file, atomically.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

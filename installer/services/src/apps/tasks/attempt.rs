@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::task::Task;
 use super::{Access, PORT, Running};
-use crate::facts::{HttpRequest, Question, json};
-use crate::policy::{Decision, Declared, Packet, Party, Ports, Reason, Service, Verdict};
+use facts::{HttpRequest, Question, json};
 use model::HostName;
+use policy::{Decision, Declared, Packet, Party, Ports, Reason, Service, Verdict};
 
 /// The number of rounds for an unexpected result, with a pause before each, because policy takes a moment to become effective.
 const ROUNDS: usize = 5;

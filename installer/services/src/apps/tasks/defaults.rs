@@ -6,9 +6,9 @@ use super::attempt::{Attempt, try_all};
 use super::launch::Probes;
 use super::task::{Task, pairs};
 use super::{Access, PORT, Running, Setup, containerizer, names, skip};
-use crate::finding::{Edge, Finding};
-use crate::policy::Kind::{Netgroup, Network};
-use crate::policy::{Declared, Group, Kind, Profile, Service, Verdict};
+use facts::finding::{Edge, Finding};
+use policy::Kind::{Netgroup, Network};
+use policy::{Declared, Group, Kind, Profile, Service, Verdict};
 
 /// Name, agent number and groups. The tasks include every kind of pair: on the same and on different agents; in a common group, in
 /// different groups, in several, in `public`, in none; in the same and in different containerizers.

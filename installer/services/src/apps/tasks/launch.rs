@@ -10,10 +10,10 @@ use super::super::api::{AppState, Call, Info};
 use super::super::version::is_from;
 use super::task::{IMAGE, Task};
 use super::{Access, GROUP, Running, Setup};
-use crate::facts::{Answer, Question};
-use crate::finding::Finding;
-use crate::policy::Group;
+use facts::finding::Finding;
+use facts::{Answer, Question};
 use model::HostName;
+use policy::Group;
 
 const FUNCTIONS: &str = include_str!("agent.sh");
 

@@ -1,6 +1,6 @@
 //! `verify --tasks` and `verify --policy`: tests with probe tasks on two agents.
 //!
-//! Both launch [`Probes`], have them make each [`Attempt`] to connect, compare the results with [`crate::policy`], and remove the probes,
+//! Both launch [`Probes`], have them make each [`Attempt`] to connect, compare the results with [`policy`], and remove the probes,
 //! also after a failure. They reach Marathon and the hosts through the trait [`Access`].
 
 mod attempt;
@@ -18,10 +18,10 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::api::{ApiError, Call};
-use crate::facts::{Answer, Question};
-use crate::finding::{Finding, Level, NamedCheck};
-use crate::policy::Kind;
-use crate::resolve::Cluster;
+use ::policy::Kind;
+use config::resolve::Cluster;
+use facts::finding::{Finding, Level, NamedCheck};
+use facts::{Answer, Question};
 use model::HostName;
 
 pub use attempt::{Attempt, try_all};

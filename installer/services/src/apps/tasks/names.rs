@@ -9,9 +9,9 @@ use serde_json::Value;
 use super::task::Task;
 use super::{Access, GROUP, Running, Setup};
 use crate::apps::samples::domain;
-use crate::facts::{Answer, Question, dns};
-use crate::finding::Finding;
-use crate::resolve::ClusterHost;
+use config::resolve::ClusterHost;
+use facts::finding::Finding;
+use facts::{Answer, Question, dns};
 
 /// Additional time after Mesos-DNS' refresh interval.
 const GRACE: Duration = Duration::from_secs(30);

@@ -7,9 +7,9 @@ use super::launch::Probes;
 use super::selection::{TriedPorts, batches};
 use super::task::{Task, pairs};
 use super::{Access, Running, Setup, skip};
-use crate::finding::{Edge, Finding};
-use crate::policy::{Decision, Declared, Direction, Group, Rule, Service, Verdict};
+use facts::finding::{Edge, Finding};
 use model::diagnostic::{commas, few, quantity};
+use policy::{Decision, Declared, Direction, Group, Rule, Service, Verdict};
 
 const REACH: &str = "policy-reach";
 const RULES: &str = "policy-rules";

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::policy::{Declared, Group, Policy, Ports, Profile, Rule, WrittenRule};
+use policy::{Declared, Group, Policy, Ports, Profile, Rule, WrittenRule};
 
 /// The most groups whose probes run at the same time, one on each of two agents.
 const GROUPS_AT_ONCE: usize = 12;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::{GROUP, PORT, Running, skip};
-use crate::finding::Finding;
-use crate::policy::{Group, Kind};
+use facts::finding::Finding;
 use model::HostName;
+use policy::{Group, Kind};
 
 const PROBE: &str = include_str!("probe.py");
 

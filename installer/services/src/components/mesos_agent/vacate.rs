@@ -16,8 +16,8 @@ use super::serving::{Need, Spread};
 use super::{Load, Move, PAUSE, SETTLES, agents, because, names, places};
 use crate::apps::api::Call;
 use crate::components::{OnHost, Procedure, Stop};
-use crate::desired::Text;
-use crate::facts::{Answer, HttpRequest, Question};
+use config::desired::Text;
+use facts::{Answer, HttpRequest, Question};
 use model::diagnostic::{beginning, few, write_duration};
 
 /// Agents are emptied one at a time, and only their reboots overlap: two could each count on the other's task of an application.

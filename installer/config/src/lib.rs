@@ -1,0 +1,16 @@
+//! What should each host have?
+//!
+//! Start with [`inventory`] and [`roles`], the files that people write. [`resolve`] combines them, and [`render`] produces the
+//! [`desired`] state of each host. Pure, except for the loaders: equal input gives equal output.
+
+pub mod desired;
+pub mod drafts;
+pub mod inventory;
+pub mod receipt;
+pub mod render;
+pub mod resolve;
+pub mod roles;
+pub mod schema;
+pub mod secrets;
+pub mod shell;
+pub mod tls;
