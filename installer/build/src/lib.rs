@@ -6,8 +6,8 @@
 //! release + distribution profile → sources → rendered specs → keys → rpmbuild → publish
 //! ```
 //!
-//! [`build()`] lists the phases. This crate knows neither hosts nor inventories. From [`cluster`] it uses the data
-//! files, the template language and the manifest format of repositories, which planning reads later.
+//! [`build()`] lists the phases. This crate knows neither hosts nor inventories. [`data`] has its specs and
+//! their template language, and [`repository`] the format of the manifest, which planning reads later.
 
 mod backend;
 mod budget;

@@ -3,8 +3,8 @@
 //! The engine: a run over the hosts of a cluster.
 //!
 //! A [`run::Run`] connects to hosts, gathers facts, plans, checks, asks the operator, executes the plans and confirms
-//! the result. A [`mission::Mission`] defines the desired state. The crate [`cluster`] determines the desired state
-//! of a host and the steps that lead to it; [`transport`] reaches the hosts; the command line shows the [`event`]s.
+//! the result. A [`mission::Mission`] defines the desired state. The crate [`planner`] determines the
+//! steps that lead there; [`transport`] reaches the hosts; the command line shows the [`event`]s.
 
 pub mod event;
 pub mod execute;

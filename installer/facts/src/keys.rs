@@ -38,7 +38,7 @@ impl Facts {
 #[cfg(feature = "test-support")]
 impl Facts {
     /// The facts of a host in memory with these keys.
-    pub(crate) fn with_keys<'a>(mut self, keys: impl IntoIterator<Item = &'a KeyFingerprint>) -> Self {
+    pub fn with_keys<'a>(mut self, keys: impl IntoIterator<Item = &'a KeyFingerprint>) -> Self {
         let keys: Vec<&str> = keys.into_iter().map(KeyFingerprint::as_str).collect();
         self.values.extend(NAME.parse().ok().map(|name| (name, keys.join(" "))));
         self

@@ -28,7 +28,7 @@ mod images;
 mod json;
 mod keys;
 mod logs;
-pub(crate) mod mirror;
+pub mod mirror;
 mod parse;
 mod paths;
 mod policy;

@@ -5,7 +5,7 @@ use config::desired::{FactKind, HostFact};
 use model::Digest;
 
 /// The name of the fact.
-pub(crate) const NAME: &str = "mirror_repodata";
+pub const NAME: &str = "mirror_repodata";
 
 /// The fact, in the form of a role's: the digest of the metadata, computed as in `Manifest::repodata_digest`.
 pub(super) fn fact() -> Option<HostFact> {

@@ -1,15 +1,13 @@
 //! The packages that all tests on hosts share: those of release `lab`, or those in a given folder.
 
-#![allow(dead_code, reason = "not every test uses all of it")]
-
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{FlockOperation, flock};
 
 /// The folder for shared and remaining files of tests on hosts.
-pub(crate) fn shared() -> Utf8PathBuf {
-    Utf8Path::new(env!("CARGO_TARGET_TMPDIR")).join("end-to-end")
+pub fn shared() -> Utf8PathBuf {
+    Utf8Path::new(env!("PROFILE_DIR")).with_file_name("tmp").join("end-to-end")
 }
 
 /// A folder that `build` has made for one release, to test with the real programs.
@@ -19,7 +17,7 @@ fn given() -> Option<Utf8PathBuf> {
 }
 
 /// The release of the packages.
-pub(crate) fn release() -> String {
+pub fn release() -> String {
     let Some(folder) = given() else { return "lab".to_owned() };
     let entries = folder.read_dir_utf8().unwrap().map(|entry| entry.unwrap().file_name().to_owned());
     let releases: Vec<String> = entries.filter(|name| !name.starts_with('.')).collect();
@@ -28,12 +26,12 @@ pub(crate) fn release() -> String {
 }
 
 /// The folder of the packages.
-pub(crate) fn packages() -> Utf8PathBuf {
+pub fn packages() -> Utf8PathBuf {
     given().unwrap_or_else(of_the_lab)
 }
 
 /// The folder with release `lab`. The first test of a run that needs it builds it, while the others wait.
-pub(crate) fn of_the_lab() -> Utf8PathBuf {
+pub fn of_the_lab() -> Utf8PathBuf {
     let (dist, done) = (shared().join("dist"), shared().join("dist.run"));
     fs_err::create_dir_all(shared()).unwrap();
     let lock = fs_err::File::create(shared().join("dist.lock")).unwrap();
@@ -41,7 +39,7 @@ pub(crate) fn of_the_lab() -> Utf8PathBuf {
     // nextest sets an id for each run. Without it, every test checks the packages.
     let run = std::env::var("NEXTEST_RUN_ID").unwrap_or_default();
     if run.is_empty() || fs_err::read_to_string(&done).ok().as_ref() != Some(&run) {
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+        let mut tool = Command::new(crate::TOOL);
         let output = tool.args(["build", "--release", "lab", "--out", dist.as_str()]).output().unwrap();
         assert!(output.status.success(), "build: {}", String::from_utf8_lossy(&output.stderr));
         fs_err::write(&done, run).unwrap();

@@ -14,7 +14,7 @@ use rustix::net::{AddressFamily, SocketType};
 use transport::ssh::{Limits, SshConnector, SshOptions, Target};
 use transport::{Connector, Session, TransportError};
 
-use super::eventually::{LIMIT, eventually, so};
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// A folder that is deleted after the test.
 pub struct Folder {

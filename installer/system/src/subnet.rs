@@ -1,22 +1,20 @@
 //! Subnets for lab hosts. Concurrent tests, including those of other checkouts, must not share one.
 
-#![allow(dead_code, reason = "not every test uses all of it")]
-
 use std::process::Command;
 
 use camino::Utf8Path;
 use rustix::fs::{FlockOperation, flock};
 
 /// A subnet of this machine, reserved for one test as long as the value exists.
-pub(crate) struct Subnet {
+pub struct Subnet {
     /// The first three numbers of its addresses.
-    pub(crate) prefix: String,
+    pub prefix: String,
     _lock: fs_err::File,
 }
 
 impl Subnet {
     /// Reserves the first subnet that no other test uses and that this machine has no route to.
-    pub(crate) fn claim() -> Self {
+    pub fn claim() -> Self {
         let folder = Utf8Path::new("/run/lock/calico-mesos-install-tests");
         fs_err::create_dir_all(folder).unwrap();
         let free = (0..250).find_map(|number| {
@@ -35,12 +33,12 @@ impl Subnet {
     }
 
     /// The subnet in the format of `lab up --subnet`.
-    pub(crate) fn cidr(&self) -> String {
+    pub fn cidr(&self) -> String {
         format!("{}.0/24", self.prefix)
     }
 
     /// The address of a host by its position; the first host of a lab has position 101.
-    pub(crate) fn address(&self, place: u8) -> String {
+    pub fn address(&self, place: u8) -> String {
         format!("{}.{place}", self.prefix)
     }
 }

@@ -3,19 +3,14 @@
 //! The release is the built-in one with other addresses, so a source that it does not pin stays unpinned. Placeholders
 //! cannot be compiled: the packages that are made from git get a spec that compiles nothing.
 
-#![allow(dead_code, reason = "not every test uses all of it")]
-
-#[path = "../sources/server.rs"]
-mod server;
-
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::os::fd::OwnedFd;
 use std::process::{Child, Command, Stdio};
 
+use crate::web_server::{Answer, Server};
 use camino::{Utf8Path, Utf8PathBuf};
 use model::Digest;
-use server::{Answer, Server};
 
 /// Writes `file`, the download of the source `$1` in version `$2`, with what its spec takes from it.
 const DOWNLOAD: &str = r#"
@@ -69,7 +64,7 @@ xargs -I @ install -D -m 0755 /dev/null %{buildroot}@ <files
 ";
 
 /// The servers, and a data folder that names them.
-pub(crate) struct Upstream {
+pub struct Upstream {
     folder: tempfile::TempDir,
     release: toml::Table,
     web: Server,
@@ -80,12 +75,12 @@ pub(crate) struct Upstream {
 
 impl Upstream {
     /// Serves all sources except those that are `gone`.
-    pub(crate) fn without(gone: &[&str]) -> Self {
+    pub fn without(gone: &[&str]) -> Self {
         let folder = tempfile::Builder::new().prefix("upstream-").tempdir().unwrap();
         let root = Utf8Path::from_path(folder.path()).unwrap();
         fs_err::create_dir_all(root.join("data/specs/releases")).unwrap();
         let (git_port, (registry, registry_port)) = (serve_git(root.to_owned()), serve_images(root));
-        let mut release: toml::Table = include_str!("../../../../specs/releases/0.28.toml").parse().unwrap();
+        let mut release: toml::Table = include_str!("../../../specs/releases/0.28.toml").parse().unwrap();
         let mut upstream = Self {
             folder,
             release: toml::Table::new(),
@@ -111,22 +106,22 @@ impl Upstream {
     }
 
     /// The folder for `--data`.
-    pub(crate) fn data(&self) -> Utf8PathBuf {
+    pub fn data(&self) -> Utf8PathBuf {
         Utf8Path::from_path(self.folder.path()).unwrap().join("data")
     }
 
     /// The ports of the servers.
-    pub(crate) fn ports(&self) -> [u16; 3] {
+    pub fn ports(&self) -> [u16; 3] {
         [self.web.url.rsplit(':').next().unwrap().parse().unwrap(), self.git_port, self.registry_port]
     }
 
     /// The paths that the web server was asked for.
-    pub(crate) fn downloads(&self) -> Vec<String> {
+    pub fn downloads(&self) -> Vec<String> {
         self.web.asked()
     }
 
     /// Changes the table of each package, and writes the release.
-    pub(crate) fn change_packages(&mut self, change: impl Fn(&str, &mut toml::Table)) {
+    pub fn change_packages(&mut self, change: impl Fn(&str, &mut toml::Table)) {
         for (name, recipe) in self.release["packages"].as_table_mut().unwrap() {
             change(name, recipe.as_table_mut().unwrap());
         }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 /// The answer for a path.
 #[derive(Clone)]
-pub(crate) enum Answer {
+pub enum Answer {
     /// A file with its `ETag`.
     File(Vec<u8>, &'static str),
     /// The same, but the connection is closed once after so many bytes.
@@ -28,13 +28,13 @@ struct State {
 
 /// The server; it ends with the test's process.
 #[derive(Clone)]
-pub(crate) struct Server {
-    pub(crate) url: String,
+pub struct Server {
+    pub url: String,
     state: Arc<Mutex<State>>,
 }
 
 impl Server {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server =
             Self { url: format!("http://{}", listener.local_addr().unwrap()), state: Arc::default() };
@@ -49,13 +49,13 @@ impl Server {
     }
 
     /// Sets the answer for `path`, which begins with `/`, and returns its URL.
-    pub(crate) fn put(&self, path: &str, answer: Answer) -> String {
+    pub fn put(&self, path: &str, answer: Answer) -> String {
         self.state.lock().unwrap().answers.insert(path.to_owned(), answer);
         format!("{}{path}", self.url)
     }
 
     /// The requests so far: the path, and the range if one was requested.
-    pub(crate) fn asked(&self) -> Vec<String> {
+    pub fn asked(&self) -> Vec<String> {
         self.state.lock().unwrap().asked.clone()
     }
 

@@ -1,12 +1,10 @@
 //! Waiting for a condition: the only place where a test lets time pass.
 
-#![allow(dead_code, reason = "not every test uses all of it")]
-
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 /// The time limit for conditions that are normally met after a moment. Only failing tests reach it.
-pub(crate) const LIMIT: Duration = Duration::from_secs(120);
+pub const LIMIT: Duration = Duration::from_secs(120);
 
 /// Repeats `look` until it returns `Ok`, and returns that value. `Err` contains the observed state.
 ///
@@ -14,11 +12,7 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(120);
 /// The limit has passed. The message contains the condition and the last observed state.
 #[track_caller]
 #[allow(clippy::disallowed_methods, reason = "between two looks at a condition")]
-pub(crate) fn eventually<T, S: Debug>(
-    what: &str,
-    limit: Duration,
-    mut look: impl FnMut() -> Result<T, S>,
-) -> T {
+pub fn eventually<T, S: Debug>(what: &str, limit: Duration, mut look: impl FnMut() -> Result<T, S>) -> T {
     let (begin, mut pause) = (Instant::now(), Duration::from_millis(2));
     loop {
         let asked = Instant::now();
@@ -35,6 +29,6 @@ pub(crate) fn eventually<T, S: Debug>(
 }
 
 /// `Ok` if the condition is met, otherwise the observed state.
-pub(crate) fn so<S>(condition: bool, seen: S) -> Result<(), S> {
+pub fn so<S>(condition: bool, seen: S) -> Result<(), S> {
     if condition { Ok(()) } else { Err(seen) }
 }

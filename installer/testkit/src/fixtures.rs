@@ -1,11 +1,5 @@
 //! Common functions of the tests: from the text of an inventory to the desired state of its hosts.
 
-#![allow(
-    dead_code,
-    clippy::panic,
-    reason = "not every test uses all of it; a test may stop at the first surprise"
-)]
-
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
@@ -39,7 +33,7 @@ fn roles(data: &Data) -> Arc<Catalogue> {
 }
 
 /// Resolves an inventory, and returns the cluster with all mistakes.
-pub(crate) fn resolve(text: &str, data: &Data) -> (Cluster, Mistakes) {
+pub fn resolve(text: &str, data: &Data) -> (Cluster, Mistakes) {
     let base = PathBase { folder: "/operator".into(), home: Some("/home/operator".into()) };
     let Parsed { inventory, mut mistakes } = Parsed::new(&Source::new("inventory.toml", text), &base);
     mistakes.extend(check_release(&inventory, data));
@@ -49,7 +43,7 @@ pub(crate) fn resolve(text: &str, data: &Data) -> (Cluster, Mistakes) {
 }
 
 /// The desired states of all hosts in an inventory.
-pub(crate) fn rendered(text: &str, data: &Data) -> Result<Vec<DesiredHost>, Mistakes> {
+pub fn rendered(text: &str, data: &Data) -> Result<Vec<DesiredHost>, Mistakes> {
     let (cluster, mistakes) = resolve(text, data);
     if *data == BUILT_IN.0 {
         mistakes.or(())?;
@@ -61,7 +55,7 @@ pub(crate) fn rendered(text: &str, data: &Data) -> Result<Vec<DesiredHost>, Mist
 }
 
 /// A package set with everything that these hosts require.
-pub(crate) fn packages(desired: &[DesiredHost]) -> PackageSet {
+pub fn packages(desired: &[DesiredHost]) -> PackageSet {
     let package = |name: &str| {
         serde_json::json!({
             "nevra": format!("{name}-1-1.x86_64"),

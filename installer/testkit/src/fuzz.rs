@@ -70,7 +70,7 @@ const WORDS: &[&str] = &[
 ///
 /// # Panics
 /// `parse` panicked. The message contains the input.
-pub(crate) fn feed(what: &str, examples: &[&[u8]], mut parse: impl FnMut(&[u8])) {
+pub fn feed(what: &str, examples: &[&[u8]], mut parse: impl FnMut(&[u8])) {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<usize>().ok());
     let count = number("FUZZ_INPUTS").unwrap_or(INPUTS);
     let mut random = Random(number("FUZZ_SEED").unwrap_or(1) as u64);

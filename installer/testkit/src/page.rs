@@ -12,63 +12,56 @@
 //! output is the exit status, 0 by default. In the output `...` stands for any lines, `[..]` for any text in a line,
 //! and `1.5 s` for any time. Without an output only the status is checked.
 
-#![allow(
-    dead_code,
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "not every test uses all of it; a test may stop at the first surprise"
-)]
-
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
 /// The repository.
-pub(crate) fn root() -> PathBuf {
+pub fn root() -> PathBuf {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).canonicalize().unwrap()
 }
 
 /// A Markdown document.
 #[derive(Debug, Default)]
-pub(crate) struct Page {
+pub struct Page {
     /// Its path, relative to the repository.
-    pub(crate) path: PathBuf,
-    pub(crate) blocks: Vec<Block>,
+    pub path: PathBuf,
+    pub blocks: Vec<Block>,
     /// Line and address.
-    pub(crate) links: Vec<(usize, String)>,
+    pub links: Vec<(usize, String)>,
     /// The anchors that links can name after `#`.
-    pub(crate) anchors: Vec<String>,
+    pub anchors: Vec<String>,
     /// Whether a test generates it.
-    pub(crate) generated: bool,
+    pub generated: bool,
     /// Code within sentences, with its line.
-    pub(crate) words: Vec<(usize, String)>,
+    pub words: Vec<(usize, String)>,
 }
 
 /// A block of code.
 #[derive(Debug)]
-pub(crate) struct Block {
-    pub(crate) line: usize,
+pub struct Block {
+    pub line: usize,
     /// The text after the fence; empty for an indented block.
-    pub(crate) kind: String,
-    pub(crate) text: String,
+    pub kind: String,
+    pub text: String,
     /// The comment right before it.
-    pub(crate) marker: Option<String>,
+    pub marker: Option<String>,
 }
 
 /// A command that a block shows.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Shown {
+pub struct Shown {
     /// The command for `sh`.
-    pub(crate) command: String,
-    pub(crate) status: i32,
+    pub command: String,
+    pub status: i32,
     /// The expected output; `None` if the document does not show it.
-    pub(crate) output: Option<String>,
+    pub output: Option<String>,
 }
 
 impl Page {
     /// Reads a document of the repository.
-    pub(crate) fn read(path: &Path) -> Self {
+    pub fn read(path: &Path) -> Self {
         let text = fs_err::read_to_string(root().join(path)).unwrap();
         Self::parse(path, &text)
     }
@@ -124,7 +117,7 @@ impl Page {
 
 impl Block {
     /// The commands of a `console` block with their outputs.
-    pub(crate) fn shown(&self) -> Vec<Shown> {
+    pub fn shown(&self) -> Vec<Shown> {
         let mut shown: Vec<Shown> = Vec::new();
         let mut lines = self.text.lines().peekable();
         while let Some(line) = lines.next() {
@@ -155,7 +148,7 @@ impl Block {
 
 impl Shown {
     /// The same block for hosts in another network than the lab's default one.
-    pub(crate) fn in_network(&self, prefix: &str) -> Self {
+    pub fn in_network(&self, prefix: &str) -> Self {
         let there = |text: &str| text.replace("172.24.197.", &format!("{prefix}."));
         Self { command: there(&self.command), status: self.status, output: self.output.as_deref().map(there) }
     }
@@ -188,7 +181,7 @@ fn slug(title: &str) -> String {
 }
 
 /// Every document of the repository.
-pub(crate) fn pages() -> Vec<Page> {
+pub fn pages() -> Vec<Page> {
     let mut found: Vec<Page> = walkdir::WalkDir::new(root())
         .into_iter()
         .filter_entry(|entry| {
@@ -204,7 +197,7 @@ pub(crate) fn pages() -> Vec<Page> {
 }
 
 /// The documents in the order of the book.
-pub(crate) fn book() -> Vec<Page> {
+pub fn book() -> Vec<Page> {
     let summary = Page::read(Path::new("docs/SUMMARY.md"));
     let paths = summary.links.iter().map(|(_, link)| Path::new("docs").join(link));
     paths.map(|path| Page::read(&path)).collect()
@@ -212,7 +205,7 @@ pub(crate) fn book() -> Vec<Page> {
 
 /// Runs a command of a document in a folder, with the tool in the search path, and compares its output.
 #[track_caller]
-pub(crate) fn run(page: &Page, block: &Block, shown: &Shown, folder: &Path, tool: &Path) {
+pub fn run(page: &Page, block: &Block, shown: &Shown, folder: &Path, tool: &Path) {
     let path = format!("{}:{}", tool.display(), std::env::var("PATH").unwrap_or_default());
     let output = std::process::Command::new("sh")
         .args(["-c", &format!("exec 2>&1\n{}", shown.command)])

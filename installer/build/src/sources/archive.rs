@@ -73,10 +73,6 @@ impl<W: Write> Archive<W> {
 }
 
 #[cfg(test)]
-#[path = "../../../cli/tests/common/fuzz.rs"]
-pub(super) mod fuzz;
-
-#[cfg(test)]
 mod tests {
     use super::*;
 
@@ -85,7 +81,7 @@ mod tests {
     fn fuzz_archives() {
         let long = format!("top/{}/../../../etc/passwd\nfile\n", "a".repeat(200));
         let examples: [&[u8]; 2] = [b"top/bin/run\nfile\ntop/link\n../../etc\n", long.as_bytes()];
-        fuzz::feed("archives", &examples, |input| {
+        testkit::fuzz::feed("archives", &examples, |input| {
             let text = String::from_utf8_lossy(input);
             let mut archive = Archive::new(Vec::new(), 1);
             let mut added = 0;

@@ -187,7 +187,7 @@ fn relative(path: &Path) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
-    use super::super::archive::{Archive, Entry, fuzz};
+    use super::super::archive::{Archive, Entry};
     use super::*;
 
     /// An archive of files; a content that begins with `-> ` is the target of a link.
@@ -256,7 +256,7 @@ mod tests {
     #[test]
     fn fuzz_image_archives() {
         let example = image(&[("a/b", "old")], &[("a/.wh.c", ""), ("d", "-> a")]);
-        fuzz::feed("image archives", &[example.as_slice()], |input| {
+        testkit::fuzz::feed("image archives", &[example.as_slice()], |input| {
             assert!(extract(input, "/d/b").is_none_or(|file| file.len() < input.len()));
         });
     }

@@ -87,10 +87,6 @@ pub(super) fn same(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]
 }
 
 #[cfg(test)]
-#[path = "../../tests/common/fuzz.rs"]
-mod fuzz;
-
-#[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
@@ -175,7 +171,7 @@ mod tests {
             };
             actions.filter(is_change).map(alike).collect::<Vec<_>>()
         };
-        fuzz::feed("saved plans", &[&example], |input| {
+        testkit::fuzz::feed("saved plans", &[&example], |input| {
             if let Some((true, saved)) = fits(input) {
                 assert_eq!(changes(&saved.hosts[0]), changes(&plan));
             }

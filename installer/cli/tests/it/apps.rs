@@ -1,21 +1,14 @@
 //! The sample applications: their definitions for each containerizer and version of Marathon, and the probe.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-#[path = "common/eventually.rs"]
-mod eventually;
-
 use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
 use std::process::{Child, Command, Output};
 
 use config::resolve::Cluster;
 use data::Data;
-use eventually::{LIMIT, eventually};
 use serde_json::json;
 use services::apps::{AppDefinition, BadDefinition, Catalogue, Definitions, Samples, probe_command};
+use testkit::eventually::{LIMIT, eventually};
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
 
@@ -33,7 +26,7 @@ hosts = [
 }
 
 fn cluster(containerizers: &str) -> Cluster {
-    let (cluster, mistakes) = common::resolve(&inventory(containerizers), &Data::built_in());
+    let (cluster, mistakes) = testkit::fixtures::resolve(&inventory(containerizers), &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     cluster
 }
@@ -100,7 +93,7 @@ fn the_stars_open_the_ports_on_which_they_listen() {
 fn names_in_samples_are_those_of_mesos_dns() {
     let inventory =
         inventory(r#"["mesos"]"#) + "vars = { marathon_framework_name = \"Prod_Marathon 1._eu\" }";
-    let (cluster, _) = common::resolve(&inventory, &Data::built_in());
+    let (cluster, _) = testkit::fixtures::resolve(&inventory, &Data::built_in());
     let catalogue = Catalogue::load(&Data::built_in()).unwrap();
     let stars = catalogue.pick(&["stars-mesos".to_owned()], &cluster.containerizers).unwrap()[0];
     let rendered = Samples::new(&catalogue, &cluster, &"1.1.7".parse().unwrap()).render(stars).unwrap();

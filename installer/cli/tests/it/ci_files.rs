@@ -1,12 +1,5 @@
 //! The files below `docs/ci/` have the formats of their platforms, and contain valid commands of the tool.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test stops at the first surprise"
-)]
-
 use calico_mesos_install::commands::Cli;
 use clap::Parser as _;
 use data::Data;

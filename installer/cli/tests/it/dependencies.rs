@@ -1,7 +1,5 @@
 //! Checks of the dependencies that need no network: licences, origin, and a reason for each.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
 use std::collections::BTreeSet;
 
 use cargo_metadata::{Metadata, MetadataCommand};

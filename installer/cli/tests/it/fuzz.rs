@@ -8,11 +8,6 @@
     reason = "a test stops at the first surprise"
 )]
 
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-#[path = "common/fuzz.rs"]
-mod fuzz;
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -76,9 +71,10 @@ fn host() -> HostName {
 #[test]
 fn facts() {
     let data = Data::built_in();
-    let (cluster, _) = common::resolve(INVENTORY, &data);
-    let desired = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
-    let set = common::packages(&desired);
+    let (cluster, _) = testkit::fixtures::resolve(INVENTORY, &data);
+    let desired =
+        testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let set = testkit::fixtures::packages(&desired);
     let desired = desired.iter().find(|desired| desired.host == host()).unwrap();
     let (query, nonce) = (FactsQuery::about(desired), Nonce::new(1));
     let mut receipt = Receipt::new("t", host());
@@ -99,7 +95,7 @@ fn facts() {
         "0".repeat(64),
     );
     let mut read = 0;
-    fuzz::feed("facts", &[example.as_bytes()], |input| {
+    testkit::fuzz::feed("facts", &[example.as_bytes()], |input| {
         let Ok(mut facts) = facts::parse(&query, &nonce, &String::from_utf8_lossy(input)) else { return };
         read += 1;
         facts.measure_clock(facts.clock, facts.clock_end);
@@ -110,8 +106,8 @@ fn facts() {
 
 #[test]
 fn logs_of_hosts() {
-    let (cluster, _) = common::resolve(INVENTORY, &Data::built_in());
-    let desired = common::rendered(INVENTORY, &Data::built_in()).unwrap();
+    let (cluster, _) = testkit::fixtures::resolve(INVENTORY, &Data::built_in());
+    let desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
     let places = vec!["/var/log".parse().unwrap()];
     let query =
         facts::LogsQuery::new(&desired[0], &Facts::default(), places, std::time::Duration::ZERO, 1000);
@@ -119,7 +115,7 @@ fn logs_of_hosts() {
     let example = format!(
         "begin\t{nonce}\njournal\tkernel\t2\t=YQo=\nfile\t/var/log/a\t99\tpassword=x\nmissing\tb\nend\t{nonce}\t1\n"
     );
-    fuzz::feed("logs", &[example.as_bytes()], |input| {
+    testkit::fuzz::feed("logs", &[example.as_bytes()], |input| {
         for excerpt in query.parse(&nonce, &String::from_utf8_lossy(input)).unwrap_or_default().excerpts {
             assert!(excerpt.name.is_relative() && excerpt.name.iter().all(|part| part != ".."));
             redactor.redact(&excerpt.text);
@@ -154,8 +150,9 @@ fn conclude(
 #[test]
 fn answers() {
     let data = Data::built_in();
-    let (cluster, _) = common::resolve(INVENTORY, &data);
-    let desired = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let (cluster, _) = testkit::fixtures::resolve(INVENTORY, &data);
+    let desired =
+        testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let asked: Vec<_> = desired
         .iter()
         .map(|desired| {
@@ -175,7 +172,7 @@ fn answers() {
         format!("begin\t{nonce}\nanswer\t0\t=YQow\nend\t{nonce}\t1\n").into_bytes(),
     ];
     let examples: Vec<&[u8]> = examples.iter().map(Vec::as_slice).collect();
-    fuzz::feed("answers", &examples, |input| {
+    testkit::fuzz::feed("answers", &examples, |input| {
         let one = [Question::Script(String::new())];
         let _ = Question::answers(&String::from_utf8_lossy(input), &nonce, &one);
         let answer = Answer::Bytes(input.to_vec());
@@ -200,9 +197,10 @@ fn answers() {
 #[test]
 fn records_and_receipts() {
     let data = Data::built_in();
-    let (cluster, _) = common::resolve(INVENTORY, &data);
-    let desired = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
-    let set = common::packages(&desired);
+    let (cluster, _) = testkit::fixtures::resolve(INVENTORY, &data);
+    let desired =
+        testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let set = testkit::fixtures::packages(&desired);
     let host = desired.iter().find(|desired| desired.host == host()).unwrap();
     let mut receipt = Receipt::new("t", host.host.clone());
     receipt.files = host.files.iter().map(|(path, file)| (path.clone(), file.digest())).collect();
@@ -210,15 +208,20 @@ fn records_and_receipts() {
     let run = "2026-01-01T00-00-00Z";
     let record = StoredRecord::new(run, &cluster, &cluster.origin, host, Some(&set)).text;
     let units = host.units.iter().map(|unit| (unit.name.clone(), unit.clone())).collect();
-    fuzz::feed("records", &[record.as_bytes(), include_bytes!("stored/3458756/record.json")], |input| {
-        let stored = StoredRecord { run: run.to_owned(), text: String::from_utf8_lossy(input).into_owned() };
-        let records: Vec<_> = stored.read(host, &units, &cluster).into_iter().collect();
-        let histories = [(host.host.clone(), records)].into();
-        let runs = earlier_runs(&histories, |_, _| true);
-        let _ = Rollback::new(&histories, &runs, Some(run), None);
-    });
+    testkit::fuzz::feed(
+        "records",
+        &[record.as_bytes(), include_bytes!("../stored/3458756/record.json")],
+        |input| {
+            let stored =
+                StoredRecord { run: run.to_owned(), text: String::from_utf8_lossy(input).into_owned() };
+            let records: Vec<_> = stored.read(host, &units, &cluster).into_iter().collect();
+            let histories = [(host.host.clone(), records)].into();
+            let runs = earlier_runs(&histories, |_, _| true);
+            let _ = Rollback::new(&histories, &runs, Some(run), None);
+        },
+    );
     let receipt = receipt.to_text();
-    fuzz::feed("receipts", &[receipt.as_bytes()], |input| {
+    testkit::fuzz::feed("receipts", &[receipt.as_bytes()], |input| {
         let Ok(Some(receipt)) = Receipt::from_text(input) else { return };
         let facts = Facts { receipt: Some(receipt), ..Facts::of_bare_host() };
         plan::reset(host, &facts, &[]);
@@ -235,7 +238,7 @@ fn journals() {
 {"type":"host","name":"a1","outcome":"failed","changes":1,"error":"e"}
 {"type":"summary","command":"apply","hosts":{"changed":1,"unchanged":0,"failed":0,"unreachable":0,"skipped":0},"changes":1,"duration_ms":5}"#;
     let example = [begun, started, finished, rest].join("\n");
-    fuzz::feed("journals", &[example.as_bytes()], |input| {
+    testkit::fuzz::feed("journals", &[example.as_bytes()], |input| {
         if let Ok(run) = Run::read(&String::from_utf8_lossy(input)) {
             page(&run).unwrap();
         }
@@ -251,7 +254,7 @@ fn inventories() {
     let template = std::str::from_utf8(data.bytes("templates/inventory.toml").unwrap()).unwrap();
     let examples: Vec<&[u8]> =
         std::iter::once(INVENTORY).chain(tables(template)).map(str::as_bytes).collect();
-    fuzz::feed("inventories", &examples, |input| {
+    testkit::fuzz::feed("inventories", &examples, |input| {
         let source = Source::new("inventory.toml", &*String::from_utf8_lossy(input));
         let Parsed { inventory, mut mistakes } = Parsed::new(&source, &base);
         mistakes.extend(Resolved::new(&inventory, Arc::clone(&roles)).mistakes);
@@ -278,7 +281,7 @@ fn roles() {
     for stem in data.stems("roles", ".toml") {
         alone.remove(format!("roles/{stem}.toml").as_str().into());
     }
-    fuzz::feed("roles", &examples, |input| {
+    testkit::fuzz::feed("roles", &examples, |input| {
         alone.insert("roles/one.toml", String::from_utf8_lossy(input));
         if let Err(mistakes) = Catalogue::load(&alone) {
             mistakes.iter().for_each(|mistake| drop(mistake.to_string()));
@@ -288,10 +291,10 @@ fn roles() {
 
 #[test]
 fn manifests() {
-    let desired =
-        common::rendered(INVENTORY, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
-    let example = serde_json::to_vec(&common::packages(&desired).manifest).unwrap();
-    fuzz::feed("build.json", &[&example], |input| {
+    let desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in())
+        .unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let example = serde_json::to_vec(&testkit::fixtures::packages(&desired).manifest).unwrap();
+    testkit::fuzz::feed("build.json", &[&example], |input| {
         let Ok(manifest) = serde_json::from_slice::<Manifest>(input) else { return };
         manifest.identify();
     });
@@ -305,7 +308,7 @@ fn no_backup_makes_its_reader_panic() {
     let stored = Archive::open("tests/stored/backups/format-1.backup".into()).unwrap().manifest;
     let small = Manifest { parts: Vec::new(), ..stored };
     Writer::create(&file, small.created).unwrap().finish(&small).unwrap();
-    fuzz::feed("a backup", &[&fs_err::read(&file).unwrap()], |input| {
+    testkit::fuzz::feed("a backup", &[&fs_err::read(&file).unwrap()], |input| {
         fs_err::write(&file, input).unwrap();
         let _ = Archive::open(&file);
     });

@@ -1,12 +1,6 @@
 //! `init`, `validate` and `render` from the command line: exit statuses, both output streams, files.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-#[path = "offline_commands/files.rs"]
 mod files;
-#[path = "offline_commands/registries.rs"]
 mod registries;
 
 use std::path::Path;
@@ -43,14 +37,14 @@ fn what_init_prints_validates_whatever_it_is_asked_for() {
             let given = ["--masters", masters, "--agents", agents, "--containerizers", containerizers];
             let made = run(folder.path(), &[&["init"][..], &given].concat());
             assert_eq!(made.status.code(), Some(0));
-            let (cluster, mistakes) = common::resolve(&stdout(&made), &Data::built_in());
+            let (cluster, mistakes) = testkit::fixtures::resolve(&stdout(&made), &Data::built_in());
             assert!(mistakes.is_empty(), "{given:?}: {mistakes}");
             let hosts: usize = masters.parse::<usize>().unwrap() + agents.parse::<usize>().unwrap();
             assert_eq!(cluster.hosts.len(), hosts);
             assert_eq!(cluster.containerizers.len(), containerizers.split(',').count());
         }
     }
-    let (cluster, _) = common::resolve(
+    let (cluster, _) = testkit::fixtures::resolve(
         &stdout(&run(folder.path(), &["init", "--containerizers", "mesos"])),
         &Data::built_in(),
     );

@@ -1,11 +1,6 @@
 //! The HTML page of a past run: it shows the results, no text of a journal becomes markup, and in a real browser the
 //! failed host is visible at once and the page fits on a phone.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -43,8 +38,8 @@ fn journal() -> String {
 }
 
 fn journal_of(inventory: &str) -> String {
-    let (cluster, _) = common::resolve(inventory, &Data::built_in());
-    let mut desired = common::rendered(inventory, &Data::built_in()).unwrap();
+    let (cluster, _) = testkit::fixtures::resolve(inventory, &Data::built_in());
+    let mut desired = testkit::fixtures::rendered(inventory, &Data::built_in()).unwrap();
     desired.iter_mut().flat_map(|host| &mut host.packages).for_each(|package| package.provided = true);
     let begun: Timestamp = "2026-06-01T12:00:00Z".parse().unwrap();
     let mut lines = Vec::new();

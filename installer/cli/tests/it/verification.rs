@@ -1,12 +1,6 @@
 //! The findings of `verify` for given answers of services.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-#[path = "verification/ending.rs"]
 mod ending;
-#[path = "verification/tasks.rs"]
 mod tasks;
 
 use std::collections::BTreeMap;
@@ -66,7 +60,7 @@ fn label(question: &Question) -> String {
 
 impl World {
     fn of(inventory: &str) -> Self {
-        let (cluster, mistakes) = common::resolve(inventory, &Data::built_in());
+        let (cluster, mistakes) = testkit::fixtures::resolve(inventory, &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
         let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
         let desired = render::render(&cluster, &templates).unwrap_or_else(|mistakes| panic!("{mistakes}"));

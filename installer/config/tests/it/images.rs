@@ -1,7 +1,5 @@
 //! The scripts that provide images to Docker and tell their digests, with a stand-in that records its arguments.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
 use std::process::Command;
 
 use tempfile::TempDir;

@@ -1,10 +1,6 @@
 //! The mistakes in inventories with their messages. Each mistake has its own inventory, so that none hides another,
 //! and one inventory contains many, which must all be reported.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-mod common;
-
 use data::Data;
 
 const HEAD: &str = r#"[cluster]
@@ -31,7 +27,7 @@ fn host(name: &str, address: &str, roles: &str) -> String {
 }
 
 fn told(text: &str) -> String {
-    let (_, mistakes) = common::resolve(text, &Data::built_in());
+    let (_, mistakes) = testkit::fixtures::resolve(text, &Data::built_in());
     mistakes.to_string()
 }
 
@@ -345,7 +341,7 @@ fn each_mistake_has_place_cause_and_remedy() {
     let table = table();
     let told: String = table.iter().map(|(what, text)| format!("# {what}\n{}\n\n", told(text))).collect();
     for (what, text) in &table {
-        assert!(!common::resolve(text, &Data::built_in()).1.is_empty(), "{what}");
+        assert!(!testkit::fixtures::resolve(text, &Data::built_in()).1.is_empty(), "{what}");
     }
     insta::assert_snapshot!(told);
 }
@@ -381,7 +377,7 @@ fn every_mistake_is_told_on_one_screen_in_the_operators_words() {
     let table = table();
     assert!(table.len() >= 20);
     for (what, text) in table {
-        let (_, mistakes) = common::resolve(&text, &Data::built_in());
+        let (_, mistakes) = testkit::fixtures::resolve(&text, &Data::built_in());
         for mistake in mistakes.iter() {
             assert!(
                 mistake.help.as_ref().is_some_and(|help| !help.is_empty()),

@@ -1,9 +1,5 @@
 //! The rendered files for each kind of host and each selection of containerizers. Rendering is deterministic.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-mod common;
-
 use std::fmt::Write as _;
 use std::sync::Arc;
 
@@ -49,7 +45,7 @@ attributes = {{ rack = "a", weight = 3 }}
 }
 
 fn hosts(containerizers: &str, more: &str) -> Vec<DesiredHost> {
-    common::rendered(&inventory(containerizers, more), &Data::built_in())
+    testkit::fixtures::rendered(&inventory(containerizers, more), &Data::built_in())
         .unwrap_or_else(|mistakes| panic!("{mistakes}"))
 }
 
@@ -64,7 +60,10 @@ fn a_host_with_marathon_lb() {
         "[\"mesos\"]",
         "marathon_lb_groups = [\"external\", \"internal\"]\nmarathon_lb_options = [\"--haproxy-map\"]",
     );
-    let hosts = common::rendered(&text.replace("[vars]", &format!("{balancer}\n[vars]")), &Data::built_in());
+    let hosts = testkit::fixtures::rendered(
+        &text.replace("[vars]", &format!("{balancer}\n[vars]")),
+        &Data::built_in(),
+    );
     let hosts = hosts.unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let system: Vec<String> = host(&hosts, "lb-1").system.iter().map(ToString::to_string).collect();
     assert_eq!(
@@ -164,8 +163,10 @@ fn one_changed_variable_changes_the_files_that_name_it_and_no_others() {
 fn a_new_agent_changes_no_other_host() {
     let before = inventory(r#"["mesos", "docker"]"#, "");
     let after = before.replace("[[hosts]]\nname = \"both\"", "[[hosts]]\nname = \"agent-0\"\naddress = \"10.0.0.9\"\nroles = [\"agent\"]\n\n[[hosts]]\nname = \"both\"");
-    let (before, after) =
-        (common::rendered(&before, &Data::built_in()), common::rendered(&after, &Data::built_in()));
+    let (before, after) = (
+        testkit::fixtures::rendered(&before, &Data::built_in()),
+        testkit::fixtures::rendered(&after, &Data::built_in()),
+    );
     let (mut before, mut after) = (before.unwrap(), after.unwrap());
     after.retain(|host| host.host.as_str() != "agent-0");
     // The policy and the settings of the whole cluster are applied by the first host of a role, which may be another one now.
@@ -190,7 +191,7 @@ fn a_new_agent_changes_no_other_host() {
     }
     assert_eq!(before, after);
     let with_dns = |text: &str| {
-        common::rendered(&format!("{text}name_resolution = \"dns\"\n"), &Data::built_in()).unwrap()
+        testkit::fixtures::rendered(&format!("{text}name_resolution = \"dns\"\n"), &Data::built_in()).unwrap()
     };
     let before = with_dns(&inventory(r#"["mesos"]"#, ""));
     assert!(before.iter().all(|host| host.blocks.is_empty()), "and not even that where there is DNS");
@@ -205,7 +206,7 @@ fn secured(masters: usize, more: &str) -> Vec<DesiredHost> {
     } else {
         text
     };
-    let (mut cluster, mistakes) = common::resolve(&text, &Data::built_in());
+    let (mut cluster, mistakes) = testkit::fixtures::resolve(&text, &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     certify(&mut cluster);
     let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
@@ -313,7 +314,8 @@ fn a_certificate_allows_the_keys_of_the_hosts_roles() {
 #[test]
 fn passwords_of_existing_services_arrive_unchanged() {
     let more = "marathon_zk_protected = true\nmesos_zookeeper_user = \"site+mesos\"";
-    let (mut cluster, mistakes) = common::resolve(&inventory(r#"["mesos"]"#, more), &Data::built_in());
+    let (mut cluster, mistakes) =
+        testkit::fixtures::resolve(&inventory(r#"["mesos"]"#, more), &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     let password = r##"a"b\c$d%e'f`g#:"##;
     for name in
@@ -344,7 +346,8 @@ fn passwords_of_existing_services_arrive_unchanged() {
 fn marathon_protects_its_nodes_if_it_can() {
     for protected in [false, true] {
         let more = format!("marathon_zk_protected = {protected}");
-        let (mut cluster, mistakes) = common::resolve(&inventory(r#"["mesos"]"#, &more), &Data::built_in());
+        let (mut cluster, mistakes) =
+            testkit::fixtures::resolve(&inventory(r#"["mesos"]"#, &more), &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
         cluster.secrets.insert("mesos_zookeeper_secret".parse().unwrap(), "hunter2".to_owned().into());
         let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
@@ -406,7 +409,8 @@ name = "a-{1..3}"
 address = "10.0.0.{31..33}"
 roles = ["agent"]
 "#;
-    let hosts = common::rendered(text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let hosts =
+        testkit::fixtures::rendered(text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let content = |name: &str, path: &str| {
         host(&hosts, name)
             .files
@@ -478,7 +482,7 @@ fn hosts_of_one_kind_are_rendered_like_single_ones() {
     for tls in [false, true] {
         let mode = if tls { "generate" } else { "off" };
         let text = format!("{inventory}\ntls = {{ mode = \"{mode}\" }}\n");
-        let (mut cluster, mistakes) = common::resolve(&text, &data);
+        let (mut cluster, mistakes) = testkit::fixtures::resolve(&text, &data);
         assert!(mistakes.is_empty(), "{mistakes}");
         if tls {
             certify(&mut cluster);

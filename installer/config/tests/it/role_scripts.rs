@@ -1,20 +1,11 @@
 //! Scripts of the built-in roles, run as root on this machine in folders of their own: against other users of the host, and
 //! after runs that were interrupted.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-#[path = "role_scripts/answers.rs"]
 mod answers;
-#[path = "role_scripts/boot.rs"]
 mod boot;
-mod common;
-#[path = "role_scripts/distributions.rs"]
 mod distributions;
-#[path = "role_scripts/marathon.rs"]
 mod marathon;
-#[path = "role_scripts/programs.rs"]
 mod programs;
-#[path = "role_scripts/proxies.rs"]
 mod proxies;
 
 use std::fs::Permissions;
@@ -51,7 +42,8 @@ roles = ["agent"]
 
 /// The desired state of a host. `change` changes the cluster before, as the facts of hosts do.
 fn host(name: &str, vars: &str, change: impl FnOnce(&mut Cluster)) -> DesiredHost {
-    let (mut cluster, mistakes) = common::resolve(&format!("{INVENTORY}{vars}"), &Data::built_in());
+    let (mut cluster, mistakes) =
+        testkit::fixtures::resolve(&format!("{INVENTORY}{vars}"), &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     change(&mut cluster);
     let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
@@ -487,7 +479,7 @@ fn docker_gets_one_network_and_mesos_a_version_that_it_can_parse() {
     let agent = |flags: &str| {
         let text =
             format!("{INVENTORY}mesos_agent_flags = {{ {flags} }}").replace("[\"mesos\"]", "[\"docker\"]");
-        common::rendered(&text, &Data::built_in()).unwrap().pop().unwrap()
+        testkit::fixtures::rendered(&text, &Data::built_in()).unwrap().pop().unwrap()
     };
     let file = |host: &DesiredHost, path: &str| {
         host.files.get(&path.parse::<model::HostPath>().unwrap()).map(|file| file.content.trim().to_owned())

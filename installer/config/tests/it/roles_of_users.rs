@@ -1,9 +1,5 @@
 //! Roles and templates that users add: they take effect, and their mistakes are reported.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-mod common;
-#[path = "roles_of_users/role_files.rs"]
 mod role_files;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,10 +42,12 @@ fn told(role: &str, template: &str) -> String {
     let data = with(&[("roles/web.toml", &role), ("templates/web/conf", template)]);
     let mistakes = match Catalogue::load(&data) {
         Err(mistakes) => mistakes,
-        Ok(roles) => match Templates::load(&data, &roles).map(|_| common::rendered(INVENTORY, &data)) {
-            Err(mistakes) | Ok(Err(mistakes)) => mistakes,
-            Ok(Ok(_)) => return "no mistakes".to_owned(),
-        },
+        Ok(roles) => {
+            match Templates::load(&data, &roles).map(|_| testkit::fixtures::rendered(INVENTORY, &data)) {
+                Err(mistakes) | Ok(Err(mistakes)) => mistakes,
+                Ok(Ok(_)) => return "no mistakes".to_owned(),
+            }
+        }
     };
     mistakes.to_string().lines().map(without_place).collect::<Vec<_>>().join("\n")
 }
@@ -103,7 +101,7 @@ description = "Where it listens"
 "#;
     let template = "[# every master #][% for host in cluster.hosts %][% if \"mesos-master\" in host.roles %]proxy {{ host.address }}:{{ vars.mesos_master_port }} -> {{ vars.web_port }}\n[% endif %][% endfor %]";
     let data = with(&[("roles/web.toml", role), ("templates/web/conf", template)]);
-    let hosts = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let hosts = testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let (_, file) = hosts[0].files.iter().find(|(path, _)| path.as_str() == "/etc/web.conf").unwrap();
     assert_eq!(&*file.content, "proxy 10.0.0.1:5050 -> 80\n");
     assert!(file.secret);
@@ -238,7 +236,7 @@ fn stores() -> Data {
 #[test]
 fn a_component_of_several_hosts_is_a_file_and_no_rust() {
     let data = stores();
-    let hosts = common::rendered(STORES, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let hosts = testkit::fixtures::rendered(STORES, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let content = |host: usize, path: &str| {
         let mut files = hosts[host].files.iter();
         files.find(|(known, _)| known.as_str() == path).map(|(_, file)| file.content.to_string())
@@ -252,7 +250,7 @@ fn a_component_of_several_hosts_is_a_file_and_no_rust() {
     assert_eq!(folders, ["/etc/store/flags"]);
     assert!(hosts[0].system.iter().any(|setting| setting.to_string() == "port 7000/tcp for the cluster"));
 
-    let plan = plan(&hosts[0], &Facts::of_bare_host(), Some(&common::packages(&hosts))).unwrap();
+    let plan = plan(&hosts[0], &Facts::of_bare_host(), Some(&testkit::fixtures::packages(&hosts))).unwrap();
     let steps: Vec<String> = plan.steps.iter().map(|step| step.action.to_string()).collect();
     assert!(steps.iter().any(|step| step.contains("stored.service")), "{steps:?}");
 
@@ -267,7 +265,7 @@ fn mistakes_in_the_members_of_an_ensemble() {
     let told = |from: &str, to: &str| {
         let text = STORES.replace(from, to);
         assert_ne!(text, STORES);
-        common::rendered(&text, &stores()).unwrap_err().to_string()
+        testkit::fixtures::rendered(&text, &stores()).unwrap_err().to_string()
     };
     insta::assert_snapshot!(told("{1..3}", "{1..2}"), @"
     inventory.toml:10:10: there are 2 hosts with the role `store`, an even number
@@ -284,7 +282,7 @@ fn mistakes_in_the_members_of_an_ensemble() {
       help: did you mean `jail`?
     ");
     let six = STORES.replace("roles = [\"store\"]", "roles = [\"store\"]\nvars = { store_number = 0 }");
-    assert!(common::rendered(&six, &stores()).is_ok(), "0 is the place");
+    assert!(testkit::fixtures::rendered(&six, &stores()).is_ok(), "0 is the place");
 }
 
 #[test]
@@ -406,7 +404,7 @@ fn white_space_is_no_file() {
         ("roles/web.toml", &format!("description = \"A web server\"\n{FILE}")),
         ("templates/web/conf", "[% if cluster.name == \"another\" %]x[% endif %]\n"),
     ]);
-    let hosts = common::rendered(INVENTORY, &data).unwrap();
+    let hosts = testkit::fixtures::rendered(INVENTORY, &data).unwrap();
     assert!(hosts[0].files.keys().all(|path| path.as_str() != "/etc/web.conf"));
 }
 
@@ -453,9 +451,9 @@ fn what_a_role_takes_for_granted_and_proves_needs_no_rust() {
         with(&[("roles/web.toml", WEB), ("templates/web/version", "echo nginx; nginx -v # {{ host.name }}")]);
     let two =
         format!("{INVENTORY}\n[[hosts]]\nname = \"web-2\"\naddress = \"10.0.0.2\"\nroles = [\"web\"]\n");
-    let (cluster, mistakes) = common::resolve(&two, &data);
+    let (cluster, mistakes) = testkit::fixtures::resolve(&two, &data);
     assert!(mistakes.is_empty(), "{mistakes}");
-    let desired = common::rendered(&two, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let desired = testkit::fixtures::rendered(&two, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
 
     // The check is in the table, and its fact is gathered together with all others.
     let check = checks::all(&cluster.roles).into_iter().find(|check| check.name == "web-version").unwrap();

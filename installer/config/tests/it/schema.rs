@@ -1,7 +1,5 @@
 //! The schemas accept every file of this repository, and refuse the same files as `validate`.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 use std::path::Path;
 
 use config::roles::Catalogue;

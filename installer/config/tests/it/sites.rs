@@ -1,11 +1,6 @@
 //! Typical inventories: groups, hosts with another address for SSH, and external services.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod common;
-#[path = "sites/daemons.rs"]
 mod daemons;
-#[path = "sites/releases.rs"]
 mod releases;
 
 use std::collections::BTreeMap;
@@ -17,13 +12,14 @@ use facts::{Answer, Question};
 use services::verify;
 
 fn cluster(text: &str) -> Cluster {
-    let (cluster, mistakes) = common::resolve(text, &Data::built_in());
+    let (cluster, mistakes) = testkit::fixtures::resolve(text, &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     cluster
 }
 
 fn file(text: &str, host: &str, path: &str) -> Option<String> {
-    let desired = common::rendered(text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let desired =
+        testkit::fixtures::rendered(text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let host = desired.into_iter().find(|desired| desired.host.as_str() == host).unwrap();
     let path: model::HostPath = path.parse().unwrap();
     host.files.get(&path).map(|file| file.content.trim().to_owned())
@@ -81,7 +77,7 @@ fn maps_merge_key_by_key_from_cluster_to_group_to_host() {
     assert!(host("agent-3").attributes.is_empty());
     // Both groups set it: the later one takes precedence.
     let both = GROUPS.replace("groups = [\"gpu\"]", "groups = [\"gpu\", \"rack_b\"]");
-    let (cluster, _) = common::resolve(&both, &Data::built_in());
+    let (cluster, _) = testkit::fixtures::resolve(&both, &Data::built_in());
     let agent = cluster.host("agent-1").unwrap();
     assert_eq!((agent.attributes["rack"].as_str(), agent.attributes["kind"].as_str()), ("b", "gpu"));
     assert_eq!(agent.vars.get("mesos_agent_work_dir").unwrap(), "/b");
@@ -205,7 +201,8 @@ fn external_services_are_used_like_installed_ones() {
 fn members_of_external_services_are_asked_like_those_of_the_cluster() {
     let text = EXTERNAL.replace("agent-1", "agent-{1..3}").replace("10.0.0.11", "10.0.0.{11..13}");
     let cluster = cluster(&text);
-    let desired = common::rendered(&text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let desired =
+        testkit::fixtures::rendered(&text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let packages = BTreeMap::new();
     // The failed checks if the members say these words, with the names of the hosts that asked.
     let failed = |modes: [&str; 2], health: &str| -> Vec<String> {
@@ -277,7 +274,7 @@ fn programs_get_switches_and_proxies_as_they_read_them() {
 }
 
 fn mistakes(text: &str) -> String {
-    common::resolve(text, &Data::built_in()).1.to_string()
+    testkit::fixtures::resolve(text, &Data::built_in()).1.to_string()
 }
 
 const SMALL: &str = r#"
@@ -348,7 +345,7 @@ fn folders_of_zookeeper_can_be_elsewhere() {
         assert!(file(&text, "m2", path).is_some() && file(SMALL, "m2", path).is_none(), "{path}");
     }
     let text = SMALL.replace("[vars]", "[vars]\nzookeeper_data_dir = \"/etc/zookeeper/zoo.cfg\"");
-    let mistakes = common::rendered(&text, &Data::built_in()).unwrap_err().to_string();
+    let mistakes = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap_err().to_string();
     assert!(
         mistakes.starts_with("inventory.toml:") && mistakes.contains("write the path of a folder"),
         "{mistakes}"

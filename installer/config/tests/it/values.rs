@@ -3,15 +3,6 @@
 //! The readers are the real ones: systemd's parsers of unit files and of environment files, the shell, the packages' wrappers, and Java.
 //! Docker reads its environment file in the tests on booted hosts.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a test stops at the first surprise"
-)]
-
-mod common;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
@@ -89,7 +80,7 @@ fn rendered(vars: &str) -> Vec<DesiredHost> {
          {{ name = \"a\", address = \"10.0.0.2\", roles = [\"agent\", \"marathon-lb\"], groups = [\"g\"] }}]\n\
          packages = {{ provided = [\"docker\", \"marathon\", \"mesos\"] }}\n[groups.g]\n[vars]\n{vars}\n"
     );
-    common::rendered(&text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"))
+    testkit::fixtures::rendered(&text, &Data::built_in()).unwrap_or_else(|mistakes| panic!("{mistakes}"))
 }
 
 fn file(hosts: &[DesiredHost], path: &str) -> String {

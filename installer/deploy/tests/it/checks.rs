@@ -1,29 +1,12 @@
 //! The checks before a run. Each case breaks one fact of otherwise correct hosts.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    reason = "a test stops at the first surprise"
-)]
-
-#[path = "checks/certificates.rs"]
 mod certificates;
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-#[path = "checks/ensembles.rs"]
 mod ensembles;
-#[path = "checks/leaving.rs"]
 mod leaving;
-#[path = "checks/network.rs"]
 mod network;
-#[path = "checks/numbers.rs"]
 mod numbers;
-#[path = "checks/replacing.rs"]
 mod replacing;
-#[path = "checks/software.rs"]
 mod software;
-#[path = "checks/transaction.rs"]
 mod transaction;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,7 +61,7 @@ impl Bench {
     }
 
     fn with(inventory: &str) -> Self {
-        let (cluster, mistakes) = common::resolve(inventory, &Data::built_in());
+        let (cluster, mistakes) = testkit::fixtures::resolve(inventory, &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
         Self::of(cluster)
     }
@@ -88,7 +71,7 @@ impl Bench {
         let text = format!("{inventory}\ntls = {{ mode = \"generate\", dir = \"{folder}\" }}\n");
         let base = PathBase { folder: "/operator".into(), home: None };
         let inventory = Parsed::new(&Source::new("inventory.toml", &text), &base).inventory;
-        let (mut cluster, mistakes) = common::resolve(&text, &Data::built_in());
+        let (mut cluster, mistakes) = testkit::fixtures::resolve(&text, &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
         tls::load(&inventory, &mut cluster, tls::Access::Issue, jiff::Timestamp::now()).unwrap();
         cluster.drafts.save().unwrap();
@@ -475,7 +458,7 @@ fn requirements_of_roles_are_looked_at() {
 
 #[test]
 fn the_document_has_a_line_for_every_check() {
-    let document = include_str!("../../../docs/reference/checks.md");
+    let document = include_str!("../../../../docs/reference/checks.md");
     for check in checks::all(&Bench::new().cluster.roles) {
         let line = format!("| `{}` | {} | ", check.name, check.about);
         assert!(document.contains(&line), "docs/reference/checks.md lacks {line}");

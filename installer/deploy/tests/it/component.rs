@@ -1,12 +1,8 @@
 //! A new component needs no Rust code: its role file is enough to plan, check, install and verify it. The commands
-//! that contact no host are tested with the same role in `installer/cli/tests/offline_commands.rs`, the reference
-//! pages in `installer/cli/tests/reference/`.
+//! that contact no host are tested with the same role in `installer/cli/tests/it/offline_commands.rs`, the reference
+//! pages in `installer/cli/tests/it/reference/`.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test may stop at the first surprise")]
-
-mod bench;
-
-use bench::{Bench, common};
+use crate::bench::Bench;
 use camino::Utf8Path;
 use data::Data;
 use deploy::mission::Converge;
@@ -28,7 +24,7 @@ roles = ["store"]
 
 /// The findings of the component's own check in `verify`, when the members report these roles.
 fn leaders(bench: &Bench, data: &Data, roles: [&str; 3]) -> Vec<Finding> {
-    let desired = common::rendered(INVENTORY, data).unwrap();
+    let desired = testkit::fixtures::rendered(INVENTORY, data).unwrap();
     let hosts = desired.iter().zip(roles).map(|(desired, role)| {
         let host = bench.cluster.host(desired.host.as_str()).unwrap();
         let questions = verify::questions(&bench.cluster, host, desired);
@@ -52,7 +48,8 @@ fn leaders(bench: &Bench, data: &Data, roles: [&str; 3]) -> Vec<Finding> {
 fn a_component_is_planned_checked_installed_and_verified_from_its_role_file() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../config/tests/component");
     let data = Data::load(Some(Utf8Path::new(folder))).unwrap();
-    let desired = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let desired =
+        testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let bench = Bench::of(INVENTORY, &data);
     let apply = || bench.run(&desired, |_| Converge { repository: None });
 

@@ -1,12 +1,8 @@
 //! Tasks outlive every run: before a restart that would end them they are moved to other hosts.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::collections::BTreeMap;
 
-use bench::{Bench, all, packages, path, unit};
+use crate::bench::{Bench, all, packages, path, unit};
 use config::desired::{DesiredHost, FactKind, HostFact, Rolling, Tasks};
 use config::inventory::Drain;
 use deploy::event::Outcome;
@@ -49,7 +45,7 @@ fn files(contents: &[(u8, u8)]) -> Vec<DesiredHost> {
     with_tasks(all(&files, &[true, true, true]))
 }
 
-fn settled() -> (Bench, bench::Packages) {
+fn settled() -> (Bench, crate::bench::Packages) {
     let (bench, packages) = (Bench::new(), packages(&[(1, 0), (1, 0), (1, 0)]));
     assert!(bench.apply(&files(&[]), &packages).all_well());
     launch(&bench);
@@ -148,7 +144,7 @@ fn the_inventory_decides_whether_tasks_are_moved() {
     bench.cluster.rollout.drain = Drain::Always;
     launch(&bench);
     bench.forget_what_was_done();
-    let newer = bench::packages(&[(1, 0), (1, 0), (2, 0)]);
+    let newer = crate::bench::packages(&[(1, 0), (1, 0), (2, 0)]);
     bench.apply(&files(&[(2, 1)]), &newer);
     assert!(bench.hosts.all().all(|host| host.tasks.is_empty() && host.lost.len() == 1));
 }

@@ -1,10 +1,6 @@
 //! Changes that can cut off the operator: confirmed by a new connection, or undone by the host itself.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
-use bench::{Bench, three, unit};
+use crate::bench::{Bench, three, unit};
 use config::desired::DesiredHost;
 use deploy::event::Outcome;
 use model::HostPath;

@@ -1,16 +1,12 @@
 //! The hold on packages: its scripts on the configuration files that sites have, and its steps in runs.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::process::Command;
 
-use bench::{Bench, three};
+use crate::bench::{Bench, three};
 use config::shell::HOLD;
 
-const ON_DISK: &str = include_str!("../../planner/src/plan/actions/on_disk.sh");
-const SET: &str = include_str!("../../planner/src/plan/actions/hold.sh");
+const ON_DISK: &str = include_str!("../../../planner/src/plan/actions/on_disk.sh");
+const SET: &str = include_str!("../../../planner/src/plan/actions/hold.sh");
 
 #[test]
 fn the_hold_joins_the_sites_own_list_and_leaves_no_trace() {

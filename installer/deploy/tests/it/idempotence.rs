@@ -1,13 +1,9 @@
 //! The most important property of the tool: after a run there is nothing left to do, for
 //! any previous state of the hosts.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::collections::BTreeMap;
 
-use bench::{Bench, PACKAGES, all, file, packages, path, three, unit};
+use crate::bench::{Bench, PACKAGES, all, file, packages, path, three, unit};
 use config::inventory::Rollout;
 use config::receipt::Receipt;
 use deploy::event::{HostReport, Outcome};

@@ -1,14 +1,10 @@
 //! One of three hosts gives false answers. For every answer and every kind of run: nothing panics, the other hosts
 //! end as they would without it, and its errors are short.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::time::Duration;
 
+use crate::bench::{Bench, Done, Packages, packages, three};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use bench::{Bench, Done, Packages, packages, three};
 use config::desired::DesiredHost;
 use config::receipt::Receipt;
 use deploy::event::Outcome;

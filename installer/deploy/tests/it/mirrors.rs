@@ -1,8 +1,6 @@
 //! The script that fetches packages from mirrors, with a package manager that accepts anything. The real one is tested on booted
 //! hosts.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
@@ -10,9 +8,9 @@ use config::shell::with_functions;
 use model::Digest;
 
 const SCRIPT: &str = concat!(
-    include_str!("../../config/src/shell/hold.sh"),
-    include_str!("../src/host/arrived.sh"),
-    include_str!("../src/host/fetch.sh")
+    include_str!("../../../config/src/shell/hold.sh"),
+    include_str!("../../src/host/arrived.sh"),
+    include_str!("../../src/host/fetch.sh")
 );
 
 /// Does what the name of the mirror says. A slow one sets the clock forward instead of waiting.

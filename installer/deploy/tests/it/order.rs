@@ -1,13 +1,9 @@
 //! The order of restarts on several hosts, and the waits of a run after its last step.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bench::{Bench, Done, PACKAGES, Packages, desired, three, unit};
+use crate::bench::{Bench, Done, PACKAGES, Packages, desired, three, unit};
 use config::desired::{DesiredHost, FirstStart, ManagedUnit, Mirrors, Protocol, Setting};
 use deploy::event::Outcome;
 use deploy::host::{Cancel, Connect as _, HostError, await_healthy};
@@ -200,7 +196,7 @@ fn with_mirror() -> [DesiredHost; 3] {
 
 #[test]
 fn a_mirror_keeps_what_an_interrupted_first_run_has_sent() {
-    let (bench, packages) = (Bench::new(), bench::packages(&[(1, 0), (1, 0), (1, 0)]));
+    let (bench, packages) = (Bench::new(), crate::bench::packages(&[(1, 0), (1, 0), (1, 0)]));
     bench.hosts.host("a").steps_left = Some(2);
     assert!(!bench.apply(&with_mirror(), &packages).all_well());
     bench.hosts.host("a").steps_left = None;
@@ -210,7 +206,7 @@ fn a_mirror_keeps_what_an_interrupted_first_run_has_sent() {
 
 #[test]
 fn a_mirror_has_all_packages_and_serves_before_others_fetch_them() {
-    let (bench, packages) = (Bench::new(), bench::packages(&[(1, 0), (1, 0), (1, 0)]));
+    let (bench, packages) = (Bench::new(), crate::bench::packages(&[(1, 0), (1, 0), (1, 0)]));
     let hosts = with_mirror();
     let done = bench.apply(&hosts, &packages);
     assert!(done.all_well(), "{done:?}");
@@ -231,7 +227,7 @@ fn a_mirror_has_all_packages_and_serves_before_others_fetch_them() {
 
 #[test]
 fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
-    let (bench, packages) = (Bench::new(), bench::packages(&[(1, 0), (1, 0), (1, 0)]));
+    let (bench, packages) = (Bench::new(), crate::bench::packages(&[(1, 0), (1, 0), (1, 0)]));
     let with = |changed: &[(u8, u8)], users: &str| {
         let mut desired = three(changed);
         desired[0].units[0].settings = vec![Setting {
@@ -340,7 +336,7 @@ fn with_three_members() -> (Bench, Packages) {
 fn with_one_member(leaves_stopped: bool) -> [DesiredHost; 3] {
     let mut hosts = three(&[(0, 7), (1, 7)]);
     hosts[0].units[0].protocol = if leaves_stopped { Protocol::OwnLists } else { Protocol::SharedList };
-    hosts[0].files.get_mut(&bench::path(&0)).unwrap().waits_for_restart = leaves_stopped;
+    hosts[0].files.get_mut(&crate::bench::path(&0)).unwrap().waits_for_restart = leaves_stopped;
     let left: Vec<ManagedUnit> = vec![hosts[0].units[0].clone()];
     for host in &mut hosts[1..] {
         let (roles, wanted, files, units) = Default::default();
@@ -387,7 +383,7 @@ fn growing(old: &[&str], all: &[&str], told: bool) -> (Bench, Packages, Vec<Desi
     let cluster = "cluster = { name = \"demo\", release = \"lab\", containerizers = [\"mesos\"] }";
     let mut bench = Bench::with(&format!("{cluster}\nhosts = [{hosts}]\n"));
     bench.skip.insert("membership");
-    let packages = bench::packages(&[(1, 0), (1, 0), (1, 0)]);
+    let packages = crate::bench::packages(&[(1, 0), (1, 0), (1, 0)]);
     let member = |name: &str, list: u8, joins: &[&str]| {
         let mut host = desired(name, &BTreeMap::from([(0, list)]), &[true, false, false]);
         if told {
@@ -435,7 +431,7 @@ fn a_stopped_member_comes_back_before_the_others_get_a_larger_majority() {
     let grow = |stopped: &[&str], change: &dyn Fn(&Bench)| {
         let (bench, packages, mut hosts) = growing(&["a", "b", "c"], &["a", "b", "c", "d", "e"], true);
         for host in &mut hosts {
-            host.files.get_mut(&bench::path(&0)).unwrap().waits_for_restart = true;
+            host.files.get_mut(&crate::bench::path(&0)).unwrap().waits_for_restart = true;
         }
         for name in stopped {
             bench.hosts.host(name).units.get_mut(&unit(0)).unwrap().active = "inactive".to_owned();
@@ -549,7 +545,7 @@ fn units_that_need_no_other_host_start_in_the_order_of_the_plan() {
     for unit in hosts.iter_mut().flat_map(|host| &mut host.units) {
         (unit.needs, unit.quorum) = (Vec::new(), false);
     }
-    let done = Bench::new().apply(&hosts, &bench::packages(&[(1, 0); 3]));
+    let done = Bench::new().apply(&hosts, &crate::bench::packages(&[(1, 0); 3]));
     let started =
         done.begun.iter().filter_map(|step| step.strip_prefix("a: start ")?.strip_suffix(".service"));
     assert_eq!(started.collect::<Vec<_>>(), PACKAGES);
@@ -557,7 +553,7 @@ fn units_that_need_no_other_host_start_in_the_order_of_the_plan() {
 
 #[test]
 fn a_dry_run_refuses_a_cycle_as_the_run_does() {
-    let (bench, packages, mut hosts) = (Bench::new(), bench::packages(&[(1, 0); 3]), three(&[]));
+    let (bench, packages, mut hosts) = (Bench::new(), crate::bench::packages(&[(1, 0); 3]), three(&[]));
     hosts.iter_mut().for_each(|host| host.units[1].needs.push("net-modules".parse().unwrap()));
     let planned = bench.plan(&hosts, &Converge { repository: Some(&packages.repository) }).unwrap_err();
     assert!(planned.to_string().contains("wait for each other: set pool to `pool 0` on a"), "{planned}");
@@ -582,7 +578,8 @@ fn health_is_read_again_unless_no_service_can_have_noticed_the_change() {
     for (role, is_read_again) in [("notes", false), ("zookeeper", true)] {
         let (bench, packages) = Bench::settled();
         let mut desired = three(&[]);
-        let mut file = bench::desired("a", &[(0, 0)].into(), &[false; 3]).files.into_values().next().unwrap();
+        let mut file =
+            crate::bench::desired("a", &[(0, 0)].into(), &[false; 3]).files.into_values().next().unwrap();
         file.roles = vec![role.parse().unwrap()];
         desired[0].files.insert("/etc/note".parse().unwrap(), file);
         // The unit stops after the first facts.

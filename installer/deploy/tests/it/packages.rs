@@ -1,10 +1,6 @@
 //! The packages of a run are verified before hosts see anything of them.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
-use bench::{Bench, packages, three};
+use crate::bench::{Bench, packages, three};
 use deploy::run::RunError;
 use facts::Question;
 

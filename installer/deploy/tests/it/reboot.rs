@@ -1,12 +1,8 @@
 //! Reboots of hosts in memory, with the built-in roles: their order, and what refuses or stops them.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::time::Duration;
 
-use bench::{Bench, Done, common};
+use crate::bench::{Bench, Done};
 use config::desired::DesiredHost;
 use data::Data;
 use deploy::event::Outcome;
@@ -32,7 +28,7 @@ impl Site {
             ]"#
         );
         let (bench, desired) =
-            (Bench::with(&inventory), common::rendered(&inventory, &Data::built_in()).unwrap());
+            (Bench::with(&inventory), testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap());
         for host in &desired {
             bench.hosts.host(host.host.as_str()).host = MemoryHost::settled(host, "demo", host.address);
         }

@@ -1,10 +1,6 @@
 //! The records of a host affect that host only.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod bench;
-
-use bench::{Bench, Packages, packages, path, three};
+use crate::bench::{Bench, Packages, packages, path, three};
 use config::receipt::Receipt;
 use deploy::event::Outcome;
 use facts::history::StoredRecord;

@@ -1,13 +1,11 @@
 //! The script with which a restore moves existing data out of its way.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
 use std::path::Path;
 use std::process::Command;
 
 use config::shell::ENTER;
 
-const SCRIPT: &str = include_str!("../../planner/src/plan/actions/role_data.sh");
+const SCRIPT: &str = include_str!("../../../planner/src/plan/actions/role_data.sh");
 
 /// Moves the content of `data` below `aside`, on a disk with so much free space. Returns the script's complaint.
 fn set_aside(data: &Path, aside: &Path, free_kibibytes: u32) -> Result<(), String> {

@@ -1,14 +1,10 @@
 //! The settings of the operating system: host names, kernel, firewall, labels. Missing features are skipped.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use bench::{Bench, common};
+use crate::bench::Bench;
 use config::desired::{DesiredHost, DesiredPackage, SystemSetting};
 use data::Data;
 use deploy::host::memory::MemoryHost;
@@ -28,7 +24,7 @@ fn inventory(vars: &str) -> String {
 }
 
 fn desired(vars: &str) -> DesiredHost {
-    let rendered = common::rendered(&inventory(vars), &Data::built_in());
+    let rendered = testkit::fixtures::rendered(&inventory(vars), &Data::built_in());
     let hosts = rendered.unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let mut agent = hosts.into_iter().find(|host| host.host.as_str() == "a").unwrap();
     // Other tests check the packages.
@@ -245,8 +241,8 @@ fn set_on_this_machine(records: &str) -> String {
     }
     let path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
     let script = [
-        include_str!("../../config/src/shell/enter.sh"),
-        include_str!("../../planner/src/plan/actions/system.sh"),
+        include_str!("../../../config/src/shell/enter.sh"),
+        include_str!("../../../planner/src/plan/actions/system.sh"),
     ];
     let script = script.join("\n");
     let mut shell = Command::new("sh")

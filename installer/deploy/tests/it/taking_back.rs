@@ -1,12 +1,8 @@
 //! `reset` and `rollback`, with the real engine on hosts in memory.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
 use std::collections::BTreeMap;
 
-use bench::{Bench, PACKAGES, all, file, packages, path, three};
+use crate::bench::{Bench, PACKAGES, all, file, packages, path, three};
 use config::receipt::Receipt;
 use deploy::event::Outcome;
 use deploy::run::RunError;
@@ -375,7 +371,7 @@ fn a_rollback_does_not_take_tls_from_running_members() {
     bench.skip.insert("peer-tls");
     let mut desired = three(&[(0, 7)]);
     for host in &mut desired {
-        let file = host.files[&bench::path(&0)].clone();
+        let file = host.files[&crate::bench::path(&0)].clone();
         host.files.insert("/etc/zookeeper/tls/ca.pem".parse().unwrap(), file);
     }
     assert!(bench.apply(&desired, &set).all_well());

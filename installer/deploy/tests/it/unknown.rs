@@ -1,10 +1,6 @@
 //! What a host has not answered is no drift, and no reason for a change.
 
-#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
-
-mod bench;
-
-use bench::{Bench, Done, Packages, three, unit};
+use crate::bench::{Bench, Done, Packages, three, unit};
 use deploy::event::Outcome;
 use deploy::mission::Converge;
 

@@ -1,11 +1,6 @@
 //! The page of `explain` agrees with the plan: executed by bash, it writes the desired files, and takes
 //! the same steps in the same order.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
@@ -36,7 +31,7 @@ attributes = { rack = "it's\"a\"" }
 "#;
 
 fn planned(desired: Vec<DesiredHost>) -> Vec<(DesiredHost, HostPlan)> {
-    let (bare, set) = (Facts::of_bare_host(), common::packages(&desired));
+    let (bare, set) = (Facts::of_bare_host(), testkit::fixtures::packages(&desired));
     let plan = |host: &DesiredHost| plan(host, &bare, Some(&set)).unwrap();
     desired.into_iter().map(|host| (host.clone(), plan(&host))).collect()
 }
@@ -128,7 +123,7 @@ fn wanted(action: &Action) -> String {
 
 #[test]
 fn who_follows_the_page_does_what_the_plan_does() {
-    let desired = common::rendered(INVENTORY, &Data::built_in()).unwrap();
+    let desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
     let hosts = planned(desired);
     let explanation = explained(&hosts);
     let graph = explanation.graph();
@@ -155,7 +150,7 @@ fn who_follows_the_page_does_what_the_plan_does() {
 
 #[test]
 fn a_secret_is_not_on_the_page() {
-    let mut desired = common::rendered(INVENTORY, &Data::built_in()).unwrap();
+    let mut desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
     let path = "/etc/zookeeper/zoo.cfg".parse().unwrap();
     let file = desired[0].files.get_mut(&path).unwrap();
     file.secret = true;
@@ -167,7 +162,7 @@ fn a_secret_is_not_on_the_page() {
 
 #[test]
 fn others_are_waited_for_where_the_graph_does() {
-    let desired = common::rendered(INVENTORY, &Data::built_in()).unwrap();
+    let desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
     let page = page(desired);
     // Without the numbers, which depend on the other services of a master.
     let headings: Vec<&str> = page

@@ -35,7 +35,7 @@ impl Lab {
     /// Checks that an `apply` with nothing to do starts at most so many programs on a host, and none of the expensive ones.
     pub(crate) fn assert_starts_at_most(&self, host: &str, limit: usize) {
         let apply = self.command("apply", &["--yes", "--limit", host]);
-        let mut counter = Command::new(crate::page::root().join("bench/programs"));
+        let mut counter = Command::new(testkit::page::root().join("bench/programs"));
         counter
             .arg(self.on(host, "readlink /proc/self/ns/pid"))
             .arg(apply.get_program())

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
 const DOCKER_UNITS: [&str; 4] = ["docker", "calico", "calico-libnetwork", "mesos-slave"];

@@ -12,7 +12,7 @@ impl Lab {
         let mut tar = Command::new("tar");
         let mut tar = tar.args(["-C", folder.as_str(), "-ch", "."]).stdout(Stdio::piped()).spawn().unwrap();
         let script = format!("cd $(mktemp -d) && with-debian tar -x && {script}");
-        let mut ssh = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+        let mut ssh = Command::new(system::TOOL);
         ssh.args(["lab", "ssh", "--dir", self.dir().as_str(), host, "--", &script]);
         let output = ssh.stdin(tar.stdout.take().unwrap()).output().unwrap();
         tar.wait().unwrap();
@@ -50,8 +50,8 @@ impl Lab {
     pub(crate) fn install_by_hand(&self, host: &str, beginnings: &[&str]) {
         let folder = self.path("by-hand");
         fs_err::create_dir_all(&folder).unwrap();
-        let set = crate::packages::packages()
-            .join(crate::packages::release())
+        let set = system::packages::packages()
+            .join(system::packages::release())
             .join("debian12")
             .join(std::env::consts::ARCH);
         for rpm in set.read_dir_utf8().unwrap().map(Result::unwrap) {

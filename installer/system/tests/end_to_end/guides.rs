@@ -6,11 +6,11 @@ use std::process::{Command, Output};
 
 use camino::Utf8Path;
 
-use crate::packages::packages;
-use crate::page::{self, Block, Page, Shown};
-use crate::subnet::Subnet;
+use system::packages::packages;
+use system::subnet::Subnet;
+use testkit::page::{Block, Page, Shown};
 
-const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
+use system::TOOL;
 
 /// The folder in which the guides are followed. Its lab is deleted at the end of the test in any case.
 pub(crate) struct Desk {
@@ -52,7 +52,7 @@ impl Desk {
         shown
             .filter(|(_, shown)| !done.contains(shown))
             .map(|(block, shown)| {
-                page::run(page, block, &shown, self.root().as_std_path(), tool.as_std_path());
+                testkit::page::run(page, block, &shown, self.root().as_std_path(), tool.as_std_path());
                 shown
             })
             .collect()
@@ -75,7 +75,7 @@ fn the_guides_lead_where_they_say() {
     let desk = Desk::new();
     std::os::unix::fs::symlink(packages(), desk.root().join("dist")).unwrap();
     let mut count = 0;
-    for page in page::book() {
+    for page in testkit::page::book() {
         let done = desk.follow(&page, "lab", &[]);
         count += done.len();
         // The README shows the same installation, and goes on from there.

@@ -7,11 +7,11 @@ use std::process::{Child, ChildStdout, Command, Output, Stdio};
 use camino::{Utf8Path, Utf8PathBuf};
 use serde_json::Value;
 
-use crate::eventually::{LIMIT, eventually};
-use crate::packages::{packages, release, shared};
-use crate::subnet::Subnet;
+use system::packages::{packages, release, shared};
+use system::subnet::Subnet;
+use testkit::eventually::{LIMIT, eventually};
 
-const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
+use system::TOOL;
 
 /// For ssh in a lab's folder. A login costs more than most scripts of tests, so these share a connection to each host.
 const SSH_OPTIONS: [&str; 11] = [
@@ -108,7 +108,7 @@ impl Lab {
     /// A folder for `--data` with a copy of a built-in role, whose unit has another time limit.
     pub(crate) fn with_patience(&self, role: &str, old: &str, new: &str) -> Utf8PathBuf {
         let (data, file) = (self.path("data"), format!("roles/{role}.toml"));
-        let built_in = fs_err::read_to_string(crate::page::root().join(&file)).unwrap();
+        let built_in = fs_err::read_to_string(testkit::page::root().join(&file)).unwrap();
         let copy = built_in.replace(&format!("patience = {old:?}"), &format!("patience = {new:?}"));
         assert_ne!(copy, built_in);
         fs_err::create_dir_all(data.join("roles")).unwrap();

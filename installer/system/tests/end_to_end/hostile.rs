@@ -115,7 +115,7 @@ fn state(lab: &Lab, host: &str) -> String {
 /// Runs a command as a person does, and returns what it shows. Nothing in it acts on a terminal.
 #[track_caller]
 fn command(lab: &Lab, name: &str, arguments: &[&str], expected: &[i32]) -> String {
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+    let mut tool = Command::new(system::TOOL);
     let inventory = lab.path("inventory.toml");
     let output =
         tool.args(name.split(' ')).arg(inventory).args(arguments).stdin(Stdio::null()).output().unwrap();

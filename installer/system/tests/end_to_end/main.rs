@@ -21,8 +21,6 @@ mod credentials;
 mod docker;
 mod draining;
 mod ensemble;
-#[path = "../common/eventually.rs"]
-mod eventually;
 mod everything;
 mod external;
 mod firewall;
@@ -38,17 +36,11 @@ mod members;
 mod network;
 mod operations;
 mod own_role;
-#[path = "../common/packages.rs"]
-mod packages;
-#[path = "../common/page.rs"]
-mod page;
 mod policy;
 mod refusals;
 mod rights;
 mod signed;
 mod site_hosts;
-#[path = "../common/subnet.rs"]
-mod subnet;
 mod sudo;
 mod taking_back;
 mod tasks;

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
 

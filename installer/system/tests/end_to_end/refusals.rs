@@ -73,7 +73,7 @@ fn what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed() {
 
 /// Copies the packages to the test's own folder, and returns the folder with the `build.json`.
 fn copy_of_packages(lab: &Lab) -> Utf8PathBuf {
-    let from = crate::packages::packages();
+    let from = system::packages::packages();
     let status =
         std::process::Command::new("cp").args(["-r", from.as_str(), lab.path("dist").as_str()]).status();
     assert!(status.unwrap().success());

@@ -84,7 +84,7 @@ fn flip(rpm: &Utf8Path, place: usize) {
     fs_err::write(rpm, bytes).unwrap();
 }
 
-const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
+use system::TOOL;
 
 /// A program that is terminated at the end of the test.
 struct Server(Child);
@@ -100,7 +100,7 @@ impl Lab {
     /// A signed copy of the repository for the address `url`, with its public key and another one.
     pub(crate) fn signed_packages(&self, url: &str) -> (Utf8PathBuf, [Utf8PathBuf; 2]) {
         let dist = self.path("dist");
-        self.call("cp", &["-r", crate::packages::packages().as_str(), dist.as_str()]);
+        self.call("cp", &["-r", system::packages::packages().as_str(), dist.as_str()]);
         self.call("mkdir", &["-m", "0700", self.path("gnupg").as_str()]);
         let keys = ["packages", "other"].map(|key| {
             let file = self.path(&format!("{key}.asc"));

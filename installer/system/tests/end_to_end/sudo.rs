@@ -1,7 +1,7 @@
 //! Users that become root through sudo, with and without a password.
 
-use crate::eventually::{LIMIT, eventually};
 use crate::harness::{Lab, Run};
+use testkit::eventually::{LIMIT, eventually};
 
 const VARIABLE: &str = "CALICO_MESOS_INSTALL_BECOME_PASSWORD";
 

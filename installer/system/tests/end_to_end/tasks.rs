@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// The process of the sample `host`.
 const PROCESS: &str = "pgrep -xf 'sleep 360000'";

@@ -1,9 +1,9 @@
 //! Follows `docs/tutorial.md` in an empty folder, as a reader in the lab does: it boots its own hosts and builds its own packages.
 
 use crate::guides::Desk;
-use crate::page::Page;
+use testkit::page::Page;
 
-const MARKER: &str = "run by installer/cli/tests/end_to_end/tutorial.rs";
+const MARKER: &str = "run by installer/system/tests/end_to_end/tutorial.rs";
 
 #[test]
 fn the_tutorial_leads_from_bare_hosts_to_a_restored_backup() {

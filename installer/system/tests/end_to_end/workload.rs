@@ -5,8 +5,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::{Lab, text};
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// Makes `root.tar` of this machine's busybox. The programs of the stars only answer on their ports.
 const FILE_SYSTEM: &str = r#"set -e

@@ -1,33 +1,13 @@
 //! `build` as a user runs it: with real rpmbuild and createrepo_c.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test may stop at the first surprise"
-)]
-
-#[path = "build/backends.rs"]
 mod backends;
-#[path = "common/eventually.rs"]
-mod eventually;
-#[path = "build/inventory.rs"]
 mod inventory;
-#[path = "build/machine.rs"]
 mod machine;
-#[path = "build/own_package.rs"]
 mod own_package;
-#[path = "common/packages.rs"]
-mod packages;
-#[path = "build/result.rs"]
 mod result;
-#[path = "build/tool.rs"]
 mod tool;
-#[path = "build/trouble.rs"]
 mod trouble;
-#[path = "build/update.rs"]
 mod update;
-#[path = "build/workflow.rs"]
 mod workflow;
 
 use tool::{Data, Tool, rpm};
@@ -37,7 +17,8 @@ use tool::{Data, Tool, rpm};
 fn the_lab_release_end_to_end() {
     let tool = Tool::new();
     let out = tool.folder.join("dist");
-    let copied = tool::run("cp", &["-a", packages::of_the_lab().as_str(), out.as_str()], &tool.folder);
+    let copied =
+        tool::run("cp", &["-a", system::packages::of_the_lab().as_str(), out.as_str()], &tool.folder);
     assert_eq!(copied.status, 0, "{}", copied.stderr);
     let set = out.join("lab/debian12").join(std::env::consts::ARCH);
     let arch = std::env::consts::ARCH;
@@ -83,7 +64,7 @@ fn mixed_builds_are_refused(tool: &Tool, out: &camino::Utf8Path, set: &camino::U
         ),
     );
     let plan = |arguments: &[&str]| {
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+        let mut command = std::process::Command::new(system::TOOL);
         tool::finish(command.args(["plan", inventory.as_str()]).args(arguments))
     };
     assert_ne!(plan(&[]).status, 4);
@@ -213,7 +194,7 @@ fn two_builds_do_not_write_to_one_folder() {
 
 #[test]
 fn the_wrapper_of_marathon_turns_files_and_variables_into_options() {
-    let data = ::cluster::data::Data::built_in();
+    let data = data::Data::built_in();
     let text = data.text("specs/files/marathon.tera").unwrap().text().to_owned();
     let tool = Tool::new();
     let root = &tool.folder;
@@ -274,7 +255,7 @@ fn the_wrapper_of_marathon_turns_files_and_variables_into_options() {
 
 #[test]
 fn the_wrapper_of_marathon_takes_the_oldest_java_that_it_runs_on() {
-    let data = ::cluster::data::Data::built_in();
+    let data = data::Data::built_in();
     let text = data.text("specs/files/marathon.tera").unwrap().text().to_owned();
     let real = text.split_once("[% if").unwrap().0.to_owned() + text.split_once("[% else %]").unwrap().1;
     let tool = Tool::new();

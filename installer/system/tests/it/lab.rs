@@ -3,13 +3,6 @@
 //! The tests need root and the packages that `lab up` requires. Otherwise they fail with its message, which contains
 //! the command that installs missing packages. The first test that needs the base image builds it.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of tests; a surprise ends the test")]
-
-#[path = "common/eventually.rs"]
-mod eventually;
-#[path = "common/subnet.rs"]
-mod subnet;
-
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -18,10 +11,10 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use eventually::{LIMIT, eventually, so};
-use subnet::Subnet;
+use system::subnet::Subnet;
+use testkit::eventually::{LIMIT, eventually, so};
 
-const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
+use system::TOOL;
 
 /// Prints a value that changes with every boot. The kernel's boot id does not, because all
 /// hosts share this machine's kernel.

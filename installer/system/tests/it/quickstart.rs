@@ -3,21 +3,14 @@
 //! Placeholders cannot run, so the script gets a tool that plans in place of `apply`, and skips `verify` and `status`.
 //! The test of the guides runs those three on the same inventory.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-#[path = "common/subnet.rs"]
-mod subnet;
-#[path = "common/upstream.rs"]
-mod upstream;
-
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use subnet::Subnet;
-use upstream::Upstream;
+use system::subnet::Subnet;
+use system::upstream::Upstream;
 
-const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
+use system::TOOL;
 
 /// A checkout in which nothing has run yet. Its lab is deleted at the end of the test in any case.
 struct Checkout {

@@ -1,8 +1,6 @@
 //! The scripts that change a host, run as root on this machine in separate folders: against an unprivileged user,
 //! a full disk, a lost connection.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 use std::fs::Permissions;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
@@ -17,26 +15,28 @@ use model::{Digest, HostPath};
 use planner::plan::{ActionKind as _, Payload, Remote, Restart};
 use rustix::fs::FlockOperation;
 
-const ENTER: &str = include_str!("../../config/src/shell/enter.sh");
-const ON_DISK: &str = include_str!("../../planner/src/plan/actions/on_disk.sh");
-const FILES: &str = include_str!("../../planner/src/plan/actions/files.sh");
+const ENTER: &str = include_str!("../../../config/src/shell/enter.sh");
+const ON_DISK: &str = include_str!("../../../planner/src/plan/actions/on_disk.sh");
+const FILES: &str = include_str!("../../../planner/src/plan/actions/files.sh");
 const PACKAGES: &str = concat!(
-    include_str!("../../config/src/shell/hold.sh"),
-    include_str!("../../planner/src/plan/actions/packages.sh")
+    include_str!("../../../config/src/shell/hold.sh"),
+    include_str!("../../../planner/src/plan/actions/packages.sh")
 );
-const SYSTEM: &str = include_str!("../../planner/src/plan/actions/system.sh");
+const SYSTEM: &str = include_str!("../../../planner/src/plan/actions/system.sh");
 const TRIAL: &str =
-    concat!(include_str!("../../config/src/shell/hold.sh"), include_str!("../../facts/src/trial.sh"));
-const RECORDS: &str = include_str!("../../facts/src/records.sh");
-const FACTS: &str = include_str!("../../facts/src/system.sh");
-const ARM: &str = include_str!("../../planner/src/plan/actions/arm.sh");
-const UNDO: &str = include_str!("../../planner/src/plan/actions/undo.sh");
-const WORK: &str = include_str!("../src/host/work.sh");
-const LOCK: &str =
-    concat!(include_str!("../../planner/src/plan/actions/confirm.sh"), include_str!("../src/host/lock.sh"));
-const REJOIN: &str = include_str!("../src/host/rejoin.sh");
-const PRUNE: &str = include_str!("../src/host/prune.sh");
-const STORE: &str = include_str!("../src/host/store.sh");
+    concat!(include_str!("../../../config/src/shell/hold.sh"), include_str!("../../../facts/src/trial.sh"));
+const RECORDS: &str = include_str!("../../../facts/src/records.sh");
+const FACTS: &str = include_str!("../../../facts/src/system.sh");
+const ARM: &str = include_str!("../../../planner/src/plan/actions/arm.sh");
+const UNDO: &str = include_str!("../../../planner/src/plan/actions/undo.sh");
+const WORK: &str = include_str!("../../../deploy/src/host/work.sh");
+const LOCK: &str = concat!(
+    include_str!("../../../planner/src/plan/actions/confirm.sh"),
+    include_str!("../../../deploy/src/host/lock.sh")
+);
+const REJOIN: &str = include_str!("../../../deploy/src/host/rejoin.sh");
+const PRUNE: &str = include_str!("../../../deploy/src/host/prune.sh");
+const STORE: &str = include_str!("../../../deploy/src/host/store.sh");
 
 /// The unprivileged user.
 const NOBODY: u32 = 65534;

@@ -1,22 +1,12 @@
 //! `sources` from the command line, with a web server and git repositories on this machine.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test may stop at the first surprise"
-)]
-
-#[path = "sources/images.rs"]
 mod images;
-#[path = "sources/server.rs"]
-mod server;
 
 use std::process::Command;
 use std::time::Duration;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use server::{Answer, Server};
+use system::web_server::{Answer, Server};
 
 /// A folder with its own data files, store and lock.
 struct Place {
@@ -55,7 +45,7 @@ impl Place {
 
     fn run_with(&self, environment: &[(&str, &str)], verb: &str, more: &[&str]) -> Finished {
         let path = std::env::var("PATH").unwrap();
-        let output = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"))
+        let output = Command::new(system::TOOL)
             .current_dir(&self.folder)
             .env_clear()
             .envs(environment.iter().copied())

@@ -2,27 +2,16 @@
 //!
 //! Needs root and the packages of `scripts/debian-packages.txt`.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
-#[path = "vagrant/before_boot.rs"]
 mod before_boot;
-#[path = "vagrant/defaults.rs"]
 mod defaults;
-#[path = "vagrant/inside.rs"]
 mod inside;
-#[path = "common/packages.rs"]
-mod packages;
-#[path = "common/subnet.rs"]
-mod subnet;
-#[path = "common/upstream.rs"]
-mod upstream;
 
 use std::process::{Command, Output};
 
 use camino::{Utf8Path, Utf8PathBuf};
-use subnet::Subnet;
+use system::subnet::Subnet;
 
-const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");
+use system::TOOL;
 
 /// Runs Vagrant in the checkout's own folder, but with boxes, machines and packages elsewhere.
 struct Vagrant {
@@ -116,7 +105,7 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     let made = vagrant.program("./lxc-box").output().unwrap();
     assert!(made.status.success(), "lxc-box: {}", text(&made));
 
-    let dist = packages::packages();
+    let dist = system::packages::packages();
     let settings = [
         ("CLUSTER_SUBNET", subnet.prefix.as_str()),
         ("CLUSTER_AGENTS", "1"),

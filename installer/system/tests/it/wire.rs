@@ -2,20 +2,7 @@
 //! answers for many hosts that are as the inventory wants them, and a proxy counts. Commands stand for round trips: without
 //! latency, their number depends on how the scheduler divides messages.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test may stop at the first surprise"
-)]
 #![allow(missing_docs, unreachable_pub, dead_code, reason = "the server is shared with other tests")]
-
-#[path = "../../config/tests/common/mod.rs"]
-mod common;
-#[path = "../../cli/tests/common/eventually.rs"]
-mod eventually;
-#[path = "../../transport/tests/transport/server.rs"]
-mod server;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
@@ -32,7 +19,7 @@ use deploy::run::{Run, RunOptions};
 use facts::{FactsQuery, Nonce};
 use planner::memory::MemoryHost;
 use rustix::net::{AddressFamily, SocketType};
-use server::{Server, plain};
+use system::sshd::{Server, plain};
 use transport::ssh::{SshConnector, SshOptions, Target};
 
 /// Answers as the host whose address the connection comes from: the proxy keeps it. The command that takes the lock goes on.
@@ -112,11 +99,11 @@ fn cost_of(agents: usize, lock: Option<&str>) -> [usize; 4] {
          [[hosts]]\nname = \"agent-{{1..{agents}}}\"\naddress = \"10.0.0.{{2..{}}}\"\nroles = [\"agent\"]\n",
         agents + 1
     );
-    let (cluster, mistakes) = common::resolve(&inventory, &data);
+    let (cluster, mistakes) = testkit::fixtures::resolve(&inventory, &data);
     assert!(mistakes.is_empty(), "{mistakes}");
-    let desired = common::rendered(&inventory, &data).unwrap();
+    let desired = testkit::fixtures::rendered(&inventory, &data).unwrap();
 
-    let answers = server::Folder::new();
+    let answers = system::sshd::Folder::new();
     let answer = answers.write("answer", ANSWER);
     let commands = answers.write("commands", "");
     let server = Server::with(&format!("ForceCommand sh {answer}"));

@@ -1,8 +1,5 @@
 //! Tests that no file and no answer of a host makes this crate panic.
 
-#[path = "../../../cli/tests/common/fuzz.rs"]
-mod engine;
-
 use camino::Utf8PathBuf;
 
 use super::certificate::Certificate;
@@ -22,7 +19,7 @@ fn files() {
     let folder = tempfile::tempdir().unwrap();
     let path = Utf8PathBuf::from_path_buf(folder.path().join("file")).unwrap();
     let write = |input: &[u8]| fs_err::write(&path, input).unwrap();
-    engine::feed("ssh_config", &[CONFIG.as_bytes()], |input| {
+    testkit::fuzz::feed("ssh_config", &[CONFIG.as_bytes()], |input| {
         write(input);
         // A changed byte can make a command of anything.
         if String::from_utf8_lossy(input).to_lowercase().contains("exec") {
@@ -33,7 +30,7 @@ fn files() {
             let _ = config.lookup(&Asked { name, other, other_moves: true, user: None, port: None });
         }
     });
-    engine::feed("known_hosts", &[KNOWN.as_bytes()], |input| {
+    testkit::fuzz::feed("known_hosts", &[KNOWN.as_bytes()], |input| {
         write(input);
         let known = KnownHosts::default();
         if let Ok(host) = known.of(std::slice::from_ref(&path), ("host", 22), None) {
@@ -41,7 +38,7 @@ fn files() {
             host.check(input);
         }
     });
-    engine::feed(
+    testkit::fuzz::feed(
         "key files",
         &[KNOWN.as_bytes(), b"-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAA\n"],
         |input| {
@@ -60,7 +57,7 @@ fn certificates() {
     let signed = [part(&[part(b"ssh-ed25519"), part(&[9; 32])].concat()), part(&[1; 83])].concat();
     let certificate = [start, end, signed].concat();
     assert!(Certificate::parse(&certificate).is_some());
-    engine::feed("certificates", &[&certificate], |input| {
+    testkit::fuzz::feed("certificates", &[&certificate], |input| {
         if let Some(certificate) = Certificate::parse(input) {
             let _ = certificate.check_host("host");
         }
@@ -69,7 +66,7 @@ fn certificates() {
 
 #[test]
 fn answers_of_sudo() {
-    engine::feed("sudo", &[b"sudo: a password is required", b"0\n"], |input| {
+    testkit::fuzz::feed("sudo", &[b"sudo: a password is required", b"0\n"], |input| {
         let _ = sudo::judge(1, input, input, input.len() % 2 == 0);
     });
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use crate::{root, workspace};
+use crate::architecture::{root, workspace};
 
 const COMPONENTS: [&str; 6] = ["calico", "docker", "etcd", "marathon", "mesos", "zookeeper"];
 

@@ -1,10 +1,10 @@
-//! The dependencies between the crates: Cargo's metadata agree with `docs/architecture.md`.
+//! The dependencies between the crates: Cargo's metadata agree with `installer/README.md`.
 
 use std::collections::BTreeSet;
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand};
 
-use crate::{root, rows};
+use crate::architecture::root;
 
 /// The feature with the parts of a crate that only tests of other crates use.
 const DOUBLES: &str = "test-support";
@@ -14,24 +14,32 @@ fn metadata() -> Metadata {
     MetadataCommand::new().manifest_path(root().join("Cargo.toml")).other_options(options).exec().unwrap()
 }
 
+/// The folders of all crates in `installer/`.
+pub(super) fn folders() -> BTreeSet<String> {
+    let entries = fs_err::read_dir(root().join("installer")).unwrap().map(Result::unwrap);
+    let crates = entries.filter(|entry| entry.path().is_dir());
+    crates.map(|entry| entry.file_name().into_string().unwrap()).collect()
+}
+
 #[test]
-fn crates_use_those_that_the_architecture_shows() {
+fn the_list_of_crates_has_their_questions_and_each_uses_only_those_above_it() {
+    let list = fs_err::read_to_string(root().join("installer/README.md")).unwrap();
+    let rows = list.lines().filter_map(|line| line.strip_prefix("| [`")?.split_once('`'));
     let metadata = metadata();
-    let members: BTreeSet<&str> = metadata.packages.iter().map(|package| package.name.as_str()).collect();
-    let mut shown = BTreeSet::new();
-    for row in rows("crate | is") {
-        let name = row[0].trim_matches('`');
-        let package = metadata.packages.iter().find(|package| package.name == name);
-        let package =
-            package.unwrap_or_else(|| panic!("docs/architecture.md shows `{name}`, which is no crate"));
-        let normal = package.dependencies.iter().filter(|one| one.kind != DependencyKind::Development);
-        let uses = normal.map(|one| one.name.as_str()).filter(|one| members.contains(one)).collect();
-        let wanted: BTreeSet<&str> =
-            row[2].split(", ").map(|one| one.trim_matches('`')).filter(|one| *one != "–").collect();
-        assert_eq!(wanted, uses, "`{name}` in docs/architecture.md, and in its Cargo.toml");
-        shown.insert(package.name.as_str());
+    let mut above = BTreeSet::new();
+    for (folder, rest) in rows {
+        let library = fs_err::read_to_string(root().join(format!("installer/{folder}/src/lib.rs"))).unwrap();
+        let question = library.trim_start_matches("//! ").split_inclusive('?').next().unwrap();
+        assert!(rest.contains(question), "installer/README.md lacks the question of `{folder}`");
+        let mut packages = metadata.packages.iter();
+        let package = packages.find(|one| one.manifest_path.parent().unwrap().ends_with(folder)).unwrap();
+        for used in &package.dependencies {
+            let is_own = used.path.is_some() && used.kind != DependencyKind::Development;
+            assert!(!is_own || above.contains(&used.name), "`{folder}` uses `{}`", used.name);
+        }
+        above.insert(folder.to_owned());
     }
-    assert_eq!(shown, members, "docs/architecture.md, and the workspace");
+    assert_eq!(above, folders());
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! The dependencies between the modules of a crate: no cycles in any folder, and the order of `docs/architecture.md`.
+//! The dependencies between the modules of a crate: no cycles in any folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::source::Workspace;
-use crate::{parts, workspace};
+use crate::architecture::source::Workspace;
+use crate::architecture::workspace;
 
 /// For each folder: the dependencies between its modules, with their places.
 type Uses = BTreeMap<String, BTreeMap<String, BTreeMap<String, String>>>;
@@ -66,33 +66,6 @@ fn no_modules_of_a_folder_use_each_other() {
 }
 
 #[test]
-fn parts_use_only_those_above_them_in_the_architecture() {
-    let uses = uses(workspace());
-    let mut wrong = Vec::new();
-    for (crate_name, parts) in parts() {
-        let of = workspace().crates.iter().find(|one| one.name == crate_name).unwrap();
-        let has: BTreeSet<&String> = of.modules.keys().filter_map(|path| path.first()).collect();
-        for name in has.iter().filter(|name| !parts.contains(name)) {
-            wrong.push(format!("docs/architecture.md does not say what `{name}` of `{crate_name}` is"));
-        }
-        for (index, part) in parts.iter().enumerate() {
-            if !has.contains(part) {
-                wrong.push(format!(
-                    "docs/architecture.md speaks of `{part}`, which `{crate_name}` does not have"
-                ));
-            }
-            let used = uses.get(&crate_name).and_then(|siblings| siblings.get(part));
-            for (used, place) in used.into_iter().flatten() {
-                if !parts[..index].contains(used) {
-                    wrong.push(format!("{place}: `{part}` uses `{used}`, which is not above it"));
-                }
-            }
-        }
-    }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-}
-
-#[test]
 fn circles_are_found_through_imports_and_exports() {
     let circle = |files: &[(&str, &str)]| {
         let folder = tempfile::tempdir().unwrap();
@@ -101,21 +74,29 @@ fn circles_are_found_through_imports_and_exports() {
             fs_err::create_dir_all(file.parent().unwrap()).unwrap();
             fs_err::write(file, text).unwrap();
         }
-        let read = crate::source::Crate::read(folder.path(), "one", "lib.rs".as_ref());
+        let read = crate::architecture::source::Crate::read(folder.path(), "one", "lib.rs".as_ref());
         !circles(&Workspace { crates: vec![read] }).is_empty()
     };
     let lib = ("lib.rs", "mod a;\nmod b;\npub use b::Exported;");
-    assert!(circle(&[lib, ("a.rs", "use crate::{b::Thing};"), ("b.rs", "fn f() { super::a::g(); }")]));
-    assert!(circle(&[lib, ("a.rs", "use crate::Exported;"), ("b.rs", "fn f() { vec![crate::a::g()]; }")]));
+    assert!(circle(&[
+        lib,
+        ("a.rs", "use crate::architecture::{b::Thing};"),
+        ("b.rs", "fn f() { super::a::g(); }")
+    ]));
+    assert!(circle(&[
+        lib,
+        ("a.rs", "use crate::architecture::Exported;"),
+        ("b.rs", "fn f() { vec![crate::architecture::a::g()]; }")
+    ]));
     assert!(circle(&[
         lib,
         ("a.rs", "mod c;"),
         ("a/c.rs", "use super::super::b;"),
-        ("b.rs", "use crate::a;")
+        ("b.rs", "use crate::architecture::a;")
     ]));
     assert!(!circle(&[
         lib,
-        ("a.rs", "use crate::b::Thing;"),
-        ("b.rs", "#[cfg(test)] mod tests { use crate::a; }")
+        ("a.rs", "use crate::architecture::b::Thing;"),
+        ("b.rs", "#[cfg(test)] mod tests { use crate::architecture::a; }")
     ]));
 }

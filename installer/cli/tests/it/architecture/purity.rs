@@ -3,28 +3,39 @@
 
 use std::path::Path;
 
-use crate::source::{Crate, Module};
-use crate::workspace;
+use crate::architecture::source::{Crate, Module};
+use crate::architecture::workspace;
 
 /// The pure crates and modules, with everything below them.
-const PURE: &[&str] = &["model", "cluster", "transport::command"];
+const PURE: &[&str] = &[
+    "model",
+    "policy",
+    "data",
+    "config",
+    "repository",
+    "facts",
+    "services",
+    "planner",
+    "transport::command",
+];
 
 /// Files in these parts that do I/O nevertheless, at the edge of their part.
 const EDGES: &[(&str, &str)] = &[
-    ("cluster/src/archive/section.rs", "reads the file of a backup"),
-    ("cluster/src/archive/write.rs", "writes the file of a backup"),
-    ("cluster/src/data.rs", "reads roles, templates and specs from folders"),
-    ("cluster/src/drafts.rs", "saves generated secrets and certificates"),
-    ("cluster/src/inventory/load.rs", "reads the inventory and the files that it names"),
-    ("cluster/src/render/host/mod.rs", "renders thousands of hosts in parallel"),
-    ("cluster/src/repository/file.rs", "opens packages"),
-    ("cluster/src/repository/mod.rs", "reads what a build made, and its digests"),
-    ("cluster/src/repository/signature.rs", "runs gpg and rpm to verify signatures"),
-    ("cluster/src/secrets.rs", "reads the cluster's secrets"),
-    ("cluster/src/tls/provided.rs", "reads the operator's certificates"),
-    ("cluster/src/tls/issued.rs", "keeps the authority's keys"),
-    ("cluster/src/tls/pem.rs", "reads certificates and keys"),
-    ("cluster/src/tls/revoked.rs", "keeps copies of issued certificates"),
+    ("planner/src/archive/read.rs", "opens the file of a backup"),
+    ("planner/src/archive/section.rs", "reads the file of a backup"),
+    ("planner/src/archive/write.rs", "writes the file of a backup"),
+    ("data/src/lib.rs", "reads roles, templates and specs from folders"),
+    ("config/src/drafts.rs", "saves generated secrets and certificates"),
+    ("config/src/inventory/load.rs", "reads the inventory and the files that it names"),
+    ("config/src/render/host/mod.rs", "renders thousands of hosts in parallel"),
+    ("repository/src/file.rs", "opens packages"),
+    ("repository/src/lib.rs", "reads what a build made, and its digests"),
+    ("repository/src/signature.rs", "runs gpg and rpm to verify signatures"),
+    ("config/src/secrets.rs", "reads the cluster's secrets"),
+    ("config/src/tls/provided.rs", "reads the operator's certificates"),
+    ("config/src/tls/issued.rs", "keeps the authority's keys"),
+    ("config/src/tls/pem.rs", "reads certificates and keys"),
+    ("config/src/tls/revoked.rs", "keeps copies of issued certificates"),
 ];
 
 /// Paths with side effects.
@@ -46,10 +57,7 @@ const OUTSIDE: &[&str] = &[
     "std::io::stderr",
     "jiff::Timestamp::now",
     "jiff::Zoned::now",
-    "local::exchange",
-    "local::Lock",
-    "local::read_limited",
-    "local::replace",
+    "local",
     "rayon",
     "rustix",
     "ssh2",

@@ -6,7 +6,7 @@ use calico_mesos_install::commands::Cli;
 use clap::CommandFactory as _;
 use clap::error::ErrorKind;
 
-use super::page::{self, Block, Page, Shown};
+use testkit::page::{Block, Page, Shown};
 
 /// The name of the tool on a command line.
 const TOOL: &str = "calico-mesos-install";
@@ -90,13 +90,13 @@ fn mistake(words: &[String]) -> Option<String> {
     }
     let ours = ["scripts/", "vagrant/", "bench/", ".ci/", "./lxc-box"];
     let ours = ours.iter().any(|folder| program.starts_with(folder));
-    (ours && !page::root().join(program).exists()).then(|| format!("there is no {program}"))
+    (ours && !testkit::page::root().join(program).exists()).then(|| format!("there is no {program}"))
 }
 
 #[test]
 fn every_command_that_a_document_shows_is_one_of_the_tool() {
     let mut mistakes = Vec::new();
-    for page in page::pages() {
+    for page in testkit::page::pages() {
         for (line, text) in command_lines(&page) {
             let place = format!("{}:{line}: {text}", page.path.display());
             match simple_commands(&text) {
@@ -122,7 +122,7 @@ fn a_wrong_option_is_found_wherever_it_stands() {
 #[test]
 fn commands_are_shown_in_blocks_whose_run_is_settled() {
     let mut mistakes = Vec::new();
-    for page in page::pages().iter().filter(|page| !page.generated) {
+    for page in testkit::page::pages().iter().filter(|page| !page.generated) {
         for block in &page.blocks {
             let place = format!("{}:{}", page.path.display(), block.line);
             match block.kind.as_str() {
@@ -142,7 +142,7 @@ fn commands_are_shown_in_blocks_whose_run_is_settled() {
 fn unsettled(block: &Block) -> Option<String> {
     let marker = block.marker.as_deref()?;
     if let Some(test) = marker.strip_prefix("run by ") {
-        return (!page::root().join(test).exists()).then(|| format!("there is no {test}"));
+        return (!testkit::page::root().join(test).exists()).then(|| format!("there is no {test}"));
     }
     if let Some(why) = marker.strip_prefix("not run:") {
         return why.trim().is_empty().then(|| "say why".to_owned());
@@ -153,13 +153,13 @@ fn unsettled(block: &Block) -> Option<String> {
 #[test]
 fn commands_that_need_no_host_do_what_the_documents_show() {
     let tool = Path::new(env!("CARGO_BIN_EXE_calico-mesos-install")).parent().unwrap();
-    for page in page::pages() {
+    for page in testkit::page::pages() {
         let folder = tempfile::tempdir().unwrap();
         let init = std::process::Command::new(tool.join(TOOL)).arg("init").output().unwrap();
         fs_err::write(folder.path().join("inventory.toml"), init.stdout).unwrap();
         for block in page.blocks.iter().filter(|block| block.kind == "console" && block.marker.is_none()) {
             for shown in block.shown() {
-                page::run(&page, block, &shown, folder.path(), tool);
+                testkit::page::run(&page, block, &shown, folder.path(), tool);
             }
         }
     }
@@ -167,7 +167,7 @@ fn commands_that_need_no_host_do_what_the_documents_show() {
 
 #[test]
 fn inventories_that_documents_show_have_no_mistake() {
-    for page in page::pages() {
+    for page in testkit::page::pages() {
         for block in page.blocks.iter().filter(|block| block.kind == "toml") {
             let place = format!("{}:{}", page.path.display(), block.line);
             let parsed: Result<toml::Table, _> = block.text.parse();

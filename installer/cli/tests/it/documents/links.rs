@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::page::{self, Page};
+use testkit::page::Page;
 
 #[test]
 fn links_and_anchors_lead_somewhere() {
     let pages: BTreeMap<PathBuf, Page> =
-        page::pages().into_iter().map(|page| (page.path.clone(), page)).collect();
+        testkit::page::pages().into_iter().map(|page| (page.path.clone(), page)).collect();
     let mut broken = Vec::new();
     for page in pages.values() {
         for (line, link) in page.links.iter().filter(|(_, link)| !link.contains("://")) {
@@ -19,7 +19,7 @@ fn links_and_anchors_lead_somewhere() {
             };
             let found = match pages.get(&target) {
                 Some(page) => anchor.is_empty() || page.anchors.iter().any(|known| known == anchor),
-                None => anchor.is_empty() && page::root().join(&target).exists(),
+                None => anchor.is_empty() && testkit::page::root().join(&target).exists(),
             };
             if !found {
                 broken.push(format!("{}:{line}: {link}", page.path.display()));
@@ -45,8 +45,8 @@ fn normal(path: &Path) -> PathBuf {
 
 #[test]
 fn the_book_has_every_document() {
-    let has: BTreeSet<PathBuf> = page::book().into_iter().map(|page| page.path).collect();
-    let there = page::pages().into_iter().map(|page| page.path);
+    let has: BTreeSet<PathBuf> = testkit::page::book().into_iter().map(|page| page.path).collect();
+    let there = testkit::page::pages().into_iter().map(|page| page.path);
     let there = there.filter(|path| path.starts_with("docs") && !path.ends_with("SUMMARY.md"));
     let missing: Vec<PathBuf> = there.filter(|path| !has.contains(path)).collect();
     assert!(missing.is_empty(), "write them into docs/SUMMARY.md: {missing:?}");
@@ -56,7 +56,7 @@ fn the_book_has_every_document() {
 #[test]
 fn documents_of_the_book_link_to_each_other_only() {
     let mut out = Vec::new();
-    for page in page::book() {
+    for page in testkit::page::book() {
         for (line, link) in page.links.iter().filter(|(_, link)| !link.contains("://")) {
             let file = link.split('#').next().unwrap_or_default();
             if !normal(&page.path.parent().unwrap_or(Path::new("")).join(file)).starts_with("docs") {
@@ -72,7 +72,7 @@ fn documents_of_the_book_link_to_each_other_only() {
 fn what_messages_link_to_is_there() {
     let guide = Page::read(Path::new("docs/troubleshooting.md"));
     let mut links = BTreeSet::new();
-    for entry in walkdir::WalkDir::new(page::root().join("installer")) {
+    for entry in walkdir::WalkDir::new(testkit::page::root().join("installer")) {
         let path = entry.unwrap().into_path();
         let is_code = path.components().any(|part| part.as_os_str() == "src");
         if is_code && path.extension().is_some_and(|extension| extension == "rs") {

@@ -1,11 +1,7 @@
 //! The documents agree with the behaviour of the tool.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 mod commands;
 mod links;
-#[path = "../common/page.rs"]
-mod page;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -7,10 +7,10 @@ use model::diagnostic::commas;
 use policy::{Applied, DesiredPolicy, Group, Kind, Profile, Stored, import};
 use serde_json::{Value, json};
 
-use crate::{common, fuzz, inventory};
+use crate::policy::inventory;
 
 fn desired(lines: &str) -> DesiredPolicy {
-    let hosts = common::rendered(&inventory(lines), &Data::built_in()).unwrap();
+    let hosts = testkit::fixtures::rendered(&inventory(lines), &Data::built_in()).unwrap();
     let [policy] = hosts.into_iter().filter_map(|host| host.policy).collect::<Vec<_>>().try_into().unwrap();
     Arc::unwrap_or_clone(policy)
 }
@@ -107,7 +107,7 @@ fn no_answer_is_not_an_empty_policy() {
 #[test]
 fn fuzzed_answers_are_refused_or_give_valid_tables() {
     let desired = desired("netgroups.db = {}\nnetworks.shop.inbound = []");
-    fuzz::feed("stored policies", &[answer().as_bytes()], |bytes| {
+    testkit::fuzz::feed("stored policies", &[answer().as_bytes()], |bytes| {
         let Ok(stored) = Stored::parse(&String::from_utf8_lossy(bytes)) else { return };
         import(&stored, &Kind::ALL.into()).parse::<toml::Table>().unwrap();
         desired.change(&Applied::new(), Some(&stored)).effects(&stored.policy, &desired.site);

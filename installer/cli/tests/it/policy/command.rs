@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::inventory;
+use crate::policy::inventory;
 
 const POLICY: &str = r#"netgroups.web = {}
 netgroups.db.inbound = ["allow tcp from hosts {m1,<b>}", "allow tcp from netgroup web to ports 5432", "allow udp from ports 53"]

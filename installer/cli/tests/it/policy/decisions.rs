@@ -4,7 +4,7 @@ use policy::Service::{Ping, Tcp, Udp};
 use policy::Verdict::{Allowed, Denied, Depends};
 use policy::{Matrix, Ports};
 
-use crate::declared;
+use crate::policy::declared;
 
 const POLICY: &str = r#"
 netgroups.web = { tags = ["front"] }

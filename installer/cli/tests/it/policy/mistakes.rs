@@ -3,10 +3,10 @@
 use data::Data;
 use policy::{MOST_GROUPS, MOST_RULES, Rule, warnings};
 
-use crate::{common, declared, fuzz, inventory};
+use crate::policy::{declared, inventory};
 
 fn mistakes(text: &str) -> String {
-    common::resolve(text, &Data::built_in()).1.to_string()
+    testkit::fixtures::resolve(text, &Data::built_in()).1.to_string()
 }
 
 const SPELLINGS: [(&str, &str); 7] = [
@@ -34,7 +34,7 @@ fn case_blanks_and_order_do_not_matter() {
 
 #[test]
 fn fuzzed_rules_are_refused_or_survive_their_own_text() {
-    fuzz::feed("rules", &SPELLINGS.map(|(written, _)| written.as_bytes()), |bytes| {
+    testkit::fuzz::feed("rules", &SPELLINGS.map(|(written, _)| written.as_bytes()), |bytes| {
         if let Ok(rule) = String::from_utf8_lossy(bytes).parse::<Rule>() {
             assert_eq!(rule.to_string().parse(), Ok(rule));
         }

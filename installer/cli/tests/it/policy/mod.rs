@@ -9,11 +9,7 @@
 
 mod changes;
 mod command;
-#[path = "../../../config/tests/common/mod.rs"]
-mod common;
 mod decisions;
-#[path = "../common/fuzz.rs"]
-mod fuzz;
 mod mistakes;
 
 use std::sync::Arc;
@@ -35,7 +31,7 @@ fn inventory(lines: &str) -> String {
 
 #[track_caller]
 fn declared(lines: &str) -> Arc<Declared> {
-    let (cluster, mistakes) = common::resolve(&inventory(lines), &Data::built_in());
+    let (cluster, mistakes) = testkit::fixtures::resolve(&inventory(lines), &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     cluster.policy
 }

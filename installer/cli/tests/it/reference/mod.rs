@@ -1,8 +1,6 @@
 //! The pages in `docs/reference/` are generated from the tool's own types and data. A test fails if a page differs;
 //! one command updates all of them.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 mod commands;
 mod events;
 mod files;

@@ -15,7 +15,7 @@ use super::{REGENERATE, commands};
 
 type Lines = BTreeSet<String>;
 
-const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/reference/outside.txt");
+const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/reference/outside.txt");
 
 #[test]
 fn nothing_is_removed() {

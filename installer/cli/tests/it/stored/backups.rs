@@ -6,7 +6,7 @@ use flate2::{Compression, write::GzEncoder};
 use planner::archive::{Archive, ArchiveError, Manifest, Writer};
 use tar::{EntryType, Header};
 
-use crate::{Folder, assert_later, path};
+use crate::stored::{Folder, assert_later, path};
 
 fn stored() -> Archive {
     Archive::open(&path("backups", "format-1.backup")).unwrap()
@@ -112,7 +112,7 @@ fn a_later_backup_and_that_of_another_cluster_are_refused() {
     folder.back_up(&harmless()).unwrap();
     assert!(restore(4, "backup").contains("another cluster: of `lab`, and the inventory describes `other`"));
 
-    folder.write("backup.json", crate::LATER);
+    folder.write("backup.json", crate::stored::LATER);
     let mut later = tar::Builder::new(fs_err::File::create(folder.path("later")).unwrap());
     later.append_path_with_name(folder.path("backup.json"), "backup.json").unwrap();
     later.finish().unwrap();

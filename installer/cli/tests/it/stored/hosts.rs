@@ -16,15 +16,16 @@ use planner::checks::{self, Input, Subject};
 use planner::plan::{self, Action, HostPlan, PackageChange};
 use serde_json::{Value as Json, json};
 
-use super::{Folder, LATER, RELEASES, assert_later, common, json, path, text};
+use super::{Folder, LATER, RELEASES, assert_later, json, path, text};
 
 /// The cluster that the files are from, after a replacement in its inventory, and its first master.
 fn lab(from: &str, to: &str) -> (Cluster, DesiredHost) {
     let data = Data::load(Some(&path("3458756", "site/banner"))).unwrap();
     let inventory = text("3458756", "inventories/lab-tls.toml").replacen(from, to, 1);
-    let hosts = common::rendered(&inventory, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let hosts =
+        testkit::fixtures::rendered(&inventory, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let master = hosts.into_iter().find(|host| host.host.as_str() == "master-1").unwrap();
-    (common::resolve(&inventory, &data).0, master)
+    (testkit::fixtures::resolve(&inventory, &data).0, master)
 }
 
 fn receipt(release: &str) -> Receipt {
@@ -236,7 +237,7 @@ fn installed(receipt: Receipt) -> Facts {
 }
 
 fn planned(desired: &DesiredHost, facts: &Facts) -> HostPlan {
-    plan::plan(desired, facts, Some(&common::packages(std::slice::from_ref(desired)))).unwrap()
+    plan::plan(desired, facts, Some(&testkit::fixtures::packages(std::slice::from_ref(desired)))).unwrap()
 }
 
 #[test]

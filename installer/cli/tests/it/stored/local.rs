@@ -9,7 +9,7 @@ use model::diagnostic::Source;
 use repository::PackageSet;
 use serde_json::{Value as Json, json};
 
-use super::{Folder, LATER, RELEASES, assert_later, common, json, path, text};
+use super::{Folder, LATER, RELEASES, assert_later, json, path, text};
 
 #[test]
 fn journals_show_successful_runs_as_done() {
@@ -136,7 +136,7 @@ fn load(folder: &Folder, table: &str) -> Result<config::resolve::Cluster, String
     );
     let base = PathBase { folder: folder.path(""), home: None };
     let inventory = Parsed::new(&Source::new("inventory.toml", text.as_str()), &base).inventory;
-    let mut cluster = common::resolve(&text, &Data::built_in()).0;
+    let mut cluster = testkit::fixtures::resolve(&text, &Data::built_in()).0;
     tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now())
         .map_err(|error| error.to_string())?;
     secrets::load(&inventory, &mut cluster, Access::Issue).map_err(|error| error.to_string())?;

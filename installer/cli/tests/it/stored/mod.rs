@@ -1,10 +1,6 @@
 //! What earlier releases wrote opens whole, and what later ones write is refused as such. README.md describes the files.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops at the first surprise")]
-
 mod backups;
-#[path = "../../../config/tests/common/mod.rs"]
-mod common;
 mod hosts;
 mod local;
 mod restores;

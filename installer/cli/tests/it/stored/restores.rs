@@ -12,7 +12,7 @@ use planner::plan::{HostPlan, RoleData};
 use planner::restore::Restoration;
 use planner::rollout::{Graph, NodeId, Opens, PlannedHost};
 
-use crate::{common, path};
+use crate::stored::path;
 
 const INVENTORY: &str = r#"
 cluster = { name = "lab", release = "lab", containerizers = ["mesos", "docker"] }
@@ -22,7 +22,7 @@ hosts = [
 ]"#;
 
 fn inputs() -> (Cluster, Archive) {
-    let (cluster, mistakes) = common::resolve(INVENTORY, &Data::built_in());
+    let (cluster, mistakes) = testkit::fixtures::resolve(INVENTORY, &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     (cluster, Archive::open(&path("backups", "format-1.backup")).unwrap())
 }
@@ -50,7 +50,7 @@ fn a_restore_starts_nothing_that_gives_out_addresses_until_all_agents_have_ended
     let round = cluster.ensembles.clone().into_iter().chain(restoration.ensembles()).collect();
     let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
     let desired = render_round(&cluster, &round, &templates).unwrap();
-    let packages = common::packages(&desired);
+    let packages = testkit::fixtures::packages(&desired);
     let plans: Vec<HostPlan> =
         desired.iter().map(|host| restoration.plan(host, &new_host(), Some(&packages)).unwrap()).collect();
     let hosts = desired.iter().zip(&plans).map(|(desired, plan)| PlannedHost { desired, plan: Some(plan) });
@@ -104,7 +104,7 @@ fn a_former_master_without_roles_must_take_part_or_be_off() {
     let (_, archive) = inputs();
     let address = archive.manifest.parts.iter().flat_map(|part| &part.members).next().unwrap().ip();
     let old = format!("hosts = [{{ name = 'a', address = '{address}', roles = [] }},");
-    let cluster = common::resolve(&INVENTORY.replace("hosts = [", &old), &Data::built_in()).0;
+    let cluster = testkit::fixtures::resolve(&INVENTORY.replace("hosts = [", &old), &Data::built_in()).0;
     let restoration = Restoration::new(&cluster, &archive, "run");
     assert_eq!(restoration.former_members(&[].into()).len(), 3);
     assert_eq!(restoration.former_members(&[&cluster.host("a").unwrap().name].into()).len(), 0);
@@ -113,7 +113,7 @@ fn a_former_master_without_roles_must_take_part_or_be_off() {
 #[test]
 fn a_data_folder_at_the_top_level_is_set_aside() {
     let inventory = format!("vars.zookeeper_data_dir = '/zookeeper'\n{INVENTORY}");
-    let cluster = common::resolve(&inventory, &Data::built_in()).0;
+    let cluster = testkit::fixtures::resolve(&inventory, &Data::built_in()).0;
     let (master, role) = (cluster.host("new-1").unwrap(), cluster.roles.get("zookeeper").unwrap());
     assert_eq!(RoleData::new(&cluster, master, role).paths(), ["/zookeeper/version-2"]);
 }

@@ -196,7 +196,7 @@ fn versions_outside_of_the_table_are_a_mistake_only_if_they_have_to_be_built() {
     let release = data::Data::built_in().text("specs/releases/0.28.toml").unwrap();
     let release = release.text().replace("version = \"0.28.2\"", "version = \"1.11.0\"");
     folder.write("site/specs/releases/mine.toml", &release);
-    let inventory = include_str!("../../../../inventory.example.toml")
+    let inventory = include_str!("../../../../../inventory.example.toml")
         .replace("\"0.28\"", "\"mine\"")
         .replace("\n[vars]", "\n[vars]\nmesos_agent_flags = { new_flag = 1 }");
     let validate = |status, inventory: &str| {
@@ -220,7 +220,7 @@ fn versions_outside_of_the_table_are_a_mistake_only_if_they_have_to_be_built() {
 fn a_password_that_zookeeper_would_decode_differently_is_refused() {
     use std::os::unix::fs::PermissionsExt as _;
     let folder = Folder::new();
-    folder.write("inventory.toml", include_str!("../../../../inventory.example.toml"));
+    folder.write("inventory.toml", include_str!("../../../../../inventory.example.toml"));
     for (password, status) in [("a:$\"\\~!", 0), ("geheimnisträger", 2), ("a/b", 2), ("a@b", 2)] {
         folder.write("secrets.toml", &format!("mesos_zookeeper_secret = '{password}'\n"));
         fs_err::set_permissions(folder.path("secrets.toml"), std::fs::Permissions::from_mode(0o600)).unwrap();

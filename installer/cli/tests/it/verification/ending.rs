@@ -7,8 +7,6 @@ use config::desired::Probe;
 use data::Data;
 use deploy::event::Service;
 
-use super::common;
-
 #[test]
 fn status_counts_services_and_mentions_what_else_is_wrong() {
     let service = |healthy: &bool| Service {
@@ -45,8 +43,8 @@ fn web_interfaces_are_shown_as_others_reach_them() {
             { name = "a1", address = "10.0.0.11", roles = ["agent"] },
         ]
     "#;
-    let (cluster, _) = common::resolve(text, &Data::built_in());
-    let mut hosts = common::rendered(text, &Data::built_in()).unwrap();
+    let (cluster, _) = testkit::fixtures::resolve(text, &Data::built_in());
+    let mut hosts = testkit::fixtures::rendered(text, &Data::built_in()).unwrap();
     assert_eq!(
         show_addresses(&cluster, &hosts),
         "Mesos: http://10.0.0.1:5050\nMarathon: http://10.0.0.1:8081, http://10.0.0.2:8081\n"

@@ -15,8 +15,6 @@ use serde_json::{Value, json};
 use services::apps::api::Call;
 use services::apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
 
-use super::common;
-
 /// A cluster whose agents have routes and filters, with calico-node in Docker.
 fn cluster(agents: usize, containerizer: &str) -> Cluster {
     with_policy(agents, containerizer, "")
@@ -35,7 +33,7 @@ fn with_policy(agents: usize, containerizer: &str, tables: &str) -> Cluster {
     "#,
         10 + agents
     );
-    let (cluster, mistakes) = common::resolve(&text, &Data::built_in());
+    let (cluster, mistakes) = testkit::fixtures::resolve(&text, &Data::built_in());
     assert!(mistakes.is_empty(), "{mistakes}");
     cluster
 }

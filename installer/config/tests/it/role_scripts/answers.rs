@@ -9,7 +9,7 @@ use data::Data;
 use facts::{Facts, FactsQuery, Nonce};
 use serde_json::{Value, json};
 
-use crate::{Daemon, Place};
+use crate::role_scripts::{Daemon, Place};
 
 /// A part of a request, with the file that has its answer. All other requests are "not found".
 const PAGES: [(&str, &str); 14] = [
@@ -310,7 +310,10 @@ fn a_body_that_stalls_is_no_answer() {
 
 #[test]
 fn a_program_in_another_process_group_does_not_hold_up_the_gathering() {
-    let scripts = [include_str!("../../src/facts/records.sh"), include_str!("../../src/facts/questions.sh")];
+    let scripts = [
+        include_str!("../../../../facts/src/records.sh"),
+        include_str!("../../../../facts/src/questions.sh"),
+    ];
     // It answers only if it is waited for.
     let ask = r#"ask_all 100 < <(printf 'value\tq\t1\ttimeout 20 sh -c "sleep 15; echo late"; true\n')"#;
     let script = [scripts[0], scripts[1], ask].join("\n");
@@ -320,7 +323,10 @@ fn a_program_in_another_process_group_does_not_hold_up_the_gathering() {
 
 #[test]
 fn a_connection_that_ends_without_a_status_was_not_made() {
-    let scripts = [include_str!("../../src/facts/records.sh"), include_str!("../../src/facts/questions.sh")];
+    let scripts = [
+        include_str!("../../../../facts/src/records.sh"),
+        include_str!("../../../../facts/src/questions.sh"),
+    ];
     let killed_after_its_error = "ask() { echo 'No route to host'; kill -KILL $BASHPID; }";
     let ask = "ask_all 100 < <(printf 'connect\\tq\\t600\\t127.0.0.1\\t1\\n')";
     let script = [scripts[0], scripts[1], killed_after_its_error, ask].join("\n");

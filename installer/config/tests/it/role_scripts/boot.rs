@@ -1,6 +1,6 @@
 //! The facts about what undoes the tool's work at a boot, full file systems, and the size of packets.
 
-use crate::{Place, host};
+use crate::role_scripts::{Place, host};
 
 /// The script of an agent's fact; empty if it is not asked for.
 fn script(name: &str, vars: &str) -> String {

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use crate::host;
+use crate::role_scripts::host;
 
 /// In bash 4.2 a subshell cannot reset a signal that its parent ignores, unless it sets a handler first.
 const OLD_TRAP: &str = r#"trap() {
@@ -13,8 +13,10 @@ const OLD_TRAP: &str = r#"trap() {
 
 #[test]
 fn the_signal_of_a_time_limit_ends_a_question_in_bash_4_2() {
-    let scripts =
-        [include_str!("../../../facts/src/records.sh"), include_str!("../../../facts/src/questions.sh")];
+    let scripts = [
+        include_str!("../../../../facts/src/records.sh"),
+        include_str!("../../../../facts/src/questions.sh"),
+    ];
     let questions =
         ["script", "setting", "value"].map(|kind| format!("{kind}\tq\t600\tkill $BASHPID; echo survived\n"));
     let questions = questions.concat();

@@ -2,7 +2,7 @@
 
 use config::desired::Probe;
 
-use crate::{Place, follower, host, master};
+use crate::role_scripts::{Place, follower, host, master};
 
 #[test]
 fn marathon_may_be_registered_with_a_leaving_master() {

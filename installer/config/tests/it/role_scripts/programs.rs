@@ -15,7 +15,7 @@ use data::Data;
 use model::diagnostic::Source;
 use serde_json::Value;
 
-use crate::{Place, common, fact, host};
+use crate::role_scripts::{Place, fact, host};
 
 const INVENTORY: &str = r#"
 cluster = { name = "demo", release = "0.28", containerizers = ["mesos", "docker"] }
@@ -197,12 +197,13 @@ fn brought(host: &DesiredHost) -> BTreeSet<String> {
 /// The hosts of the inventory without and with TLS, which has scripts of its own.
 fn hosts() -> Vec<DesiredHost> {
     let (data, folder) = (Data::built_in(), tempfile::tempdir().unwrap());
-    let mut hosts = common::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let mut hosts =
+        testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let text =
         format!("{INVENTORY}tls = {{ mode = \"generate\", dir = \"{}/tls\" }}\n", folder.path().display());
     let base = PathBase { folder: "/operator".into(), home: None };
     let inventory = Parsed::new(&Source::new("inventory.toml", &text), &base).inventory;
-    let (mut cluster, mistakes) = common::resolve(&text, &data);
+    let (mut cluster, mistakes) = testkit::fixtures::resolve(&text, &data);
     assert!(mistakes.is_empty(), "{mistakes}");
     tls::load(&inventory, &mut cluster, tls::Access::Issue, jiff::Timestamp::now()).unwrap();
     let templates = Templates::load(&data, &cluster.roles).unwrap();

@@ -1,6 +1,6 @@
 //! Settings of daemons: their way into files, and the refusal of those with which a daemon would not start.
 
-use super::{SMALL, common, file, mistakes};
+use super::{SMALL, file, mistakes};
 use data::Data;
 
 /// Each row is refused with these words, at its own line.
@@ -394,7 +394,7 @@ fn settings_that_would_stop_a_daemon_are_refused() {
         ("mesos_agent_modules = { logger = \"/lib/logger.so\" }", "must have a `file`"),
         ("[external.etcd]\nendpoints = [\"http://etcd.example.org:2380\"]", "usually 2379"),
     ] {
-        let (_, mistakes) = common::resolve(&translated(vars), &Data::built_in());
+        let (_, mistakes) = testkit::fixtures::resolve(&translated(vars), &Data::built_in());
         assert!(mistakes.to_string().contains(said), "{vars}: {mistakes}");
     }
 }

@@ -1,6 +1,6 @@
 //! Roles see the versions of a release's packages, and never its name.
 
-use super::{SMALL, common};
+use super::SMALL;
 use data::Data;
 
 /// The built-in data with the release `copy`: another one, changed by `change`.
@@ -16,7 +16,7 @@ fn inventory(release: &str, vars: &str) -> String {
 }
 
 fn mistakes(data: &Data, release: &str, vars: &str) -> String {
-    common::resolve(&inventory(release, vars), data).1.to_string()
+    testkit::fixtures::resolve(&inventory(release, vars), data).1.to_string()
 }
 
 #[test]
@@ -44,7 +44,8 @@ fn a_copy_of_a_release_validates_as_the_original() {
 #[test]
 fn hosts_are_checked_for_what_a_package_does_not_do_without() {
     for (release, is_checked) in [("0.28", true), ("lab", false)] {
-        let hosts = common::rendered(&inventory("copy", ""), &with_copy(release, str::to_owned)).unwrap();
+        let hosts =
+            testkit::fixtures::rendered(&inventory("copy", ""), &with_copy(release, str::to_owned)).unwrap();
         for name in ["mesos_agent_control_groups", "calico_mesos_unpacks"] {
             let mut facts = hosts[3].facts.iter().filter(|fact| fact.name.as_str() == name);
             assert_eq!(facts.any(|fact| fact.script.contains("echo")), is_checked, "{release}: {name}");
@@ -79,8 +80,8 @@ fn entries_of_a_role_can_depend_on_a_version() {
         data.insert("roles/extra.toml", extra);
         data.insert("templates/web/conf", "{{ vars.extra_word }} {{ cluster.packages.mesos.version }}");
         let text = inventory("copy", "").replace("[\"agent\"]", "[\"web\"]");
-        let has_extra = common::resolve(&text, &data).0.hosts[3].has("extra");
-        let hosts = common::rendered(&text, &data).map_err(|mistakes| mistakes.to_string())?;
+        let has_extra = testkit::fixtures::resolve(&text, &data).0.hosts[3].has("extra");
+        let hosts = testkit::fixtures::rendered(&text, &data).map_err(|mistakes| mistakes.to_string())?;
         let file = hosts[3].files.get(&"/etc/old".parse::<model::HostPath>().unwrap());
         Ok::<_, String>((has_extra, file.map(|file| file.content.trim().to_owned())))
     };
@@ -101,7 +102,7 @@ fn a_role_can_still_name_releases() {
     data.insert("roles/web.toml", web);
     for (release, words) in [("0.28", Some("it is there in release `lab`")), ("lab", None), ("copy", None)] {
         let text = inventory(release, "web_settings = { new = \"a\" }").replace("[\"agent\"]", "[\"web\"]");
-        let said = common::resolve(&text, &data).1.to_string();
+        let said = testkit::fixtures::resolve(&text, &data).1.to_string();
         assert!(words.map_or(said.is_empty(), |words| said.contains(words)), "{release}: {said}");
     }
 }

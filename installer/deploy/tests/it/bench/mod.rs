@@ -1,15 +1,5 @@
 //! The real engine on hosts in memory.
 
-#![allow(
-    dead_code,
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "not every test uses all of it; a test may stop at the first surprise"
-)]
-
-#[path = "../../../config/tests/common/mod.rs"]
-pub(crate) mod common;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -121,7 +111,7 @@ impl Bench {
 
     /// The hosts of an inventory, with the roles in `data`.
     pub(crate) fn of(inventory: &str, data: &Data) -> Self {
-        let (cluster, mistakes) = common::resolve(inventory, data);
+        let (cluster, mistakes) = testkit::fixtures::resolve(inventory, data);
         assert!(mistakes.is_empty(), "{mistakes}");
         let hosts = MemoryHosts::new(cluster.hosts.iter().map(|host| host.name.clone()));
         for mut host in hosts.all() {

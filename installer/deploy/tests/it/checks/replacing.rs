@@ -11,7 +11,7 @@ use planner::checks;
 use planner::plan;
 use planner::rollout::{self, Opens, PlannedHost};
 
-use super::{Bench, INVENTORY, common};
+use super::{Bench, INVENTORY};
 
 /// The folder of an operator of three masters and two agents.
 struct Operator(tempfile::TempDir);
@@ -37,7 +37,7 @@ impl Operator {
         let text = format!("{hosts}access.secrets = 'secrets.toml'\n{tables}");
         let base = PathBase { folder: self.0.path().to_str().unwrap().into(), home: None };
         let inventory = Parsed::new(&Source::new("inventory.toml", &text), &base).inventory;
-        let mut cluster = common::resolve(&text, &Data::built_in()).0;
+        let mut cluster = testkit::fixtures::resolve(&text, &Data::built_in()).0;
         cluster.secrets_file.clone_from(&inventory.access.secrets);
         let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(24 * (20_000 + day));
         tls::load(&inventory, &mut cluster, tls::Access::Issue, now).unwrap();

@@ -23,8 +23,8 @@ use planner::checks;
 use planner::plan::{Action, HostPlan};
 use transport::TransportError;
 
-use crate::models::Place;
-use crate::world::{Course, place_of};
+use crate::simulator::models::Place;
+use crate::simulator::world::{Course, place_of};
 
 /// The checks that are about members.
 const CHECKS: [&str; 5] = ["membership", "left-members", "quorum", "spare-members", "remaining-hosts"];

@@ -2,7 +2,7 @@
 
 use planner::memory::MemoryHost;
 
-use crate::models::{Data, Ensemble, Model, Place, Process, file, majority};
+use crate::simulator::models::{Data, Ensemble, Model, Place, Process, file, majority};
 
 pub(crate) struct Etcd;
 

@@ -2,7 +2,7 @@
 
 use planner::memory::MemoryHost;
 
-use crate::models::{Data, Ensemble, Model, Place, Process, file};
+use crate::simulator::models::{Data, Ensemble, Model, Place, Process, file};
 
 pub(crate) struct Masters;
 

@@ -9,15 +9,6 @@
 //! at which the hosts take turns too. `SIMULATOR_ALL=1` tries all of them. `SIMULATOR_LOG=FOLDER` writes every run to
 //! files there, to compare two versions of the tool.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test stops at the first surprise"
-)]
-
-#[path = "../../../config/tests/common/mod.rs"]
-mod common;
 mod engine;
 mod etcd;
 mod masters;

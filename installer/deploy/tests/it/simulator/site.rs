@@ -12,10 +12,8 @@ use config::tls::{self, Access};
 use data::Data;
 use model::diagnostic::Source;
 
-use crate::common;
-
 /// A test of `init` compares this file with its output.
-const INIT: &str = include_str!("../../../../inventory.example.toml");
+const INIT: &str = include_str!("../../../../../inventory.example.toml");
 
 pub(crate) struct Site {
     folder: tempfile::TempDir,
@@ -54,7 +52,7 @@ impl Site {
             )
             .unwrap();
         }
-        let (mut cluster, mistakes) = common::resolve(&text, &Data::built_in());
+        let (mut cluster, mistakes) = testkit::fixtures::resolve(&text, &Data::built_in());
         assert!(mistakes.is_empty(), "{mistakes}");
         let folder = Utf8PathBuf::from_path_buf(self.folder.path().to_owned()).unwrap();
         let inventory =

@@ -1,9 +1,9 @@
 //! Whole masters, with agents that run tasks and with all files. Faults are not tried at each moment: such runs are too slow for
 //! that, and only the ensembles have models.
 
-use crate::engine::{Applied, Files, Inventory};
-use crate::site::Site;
-use crate::world::{Course, Fault, World};
+use crate::simulator::engine::{Applied, Files, Inventory};
+use crate::simulator::site::Site;
+use crate::simulator::world::{Course, Fault, World};
 
 const MASTER: &[&str] = &["master"];
 const AGENT: &[&str] = &["agent"];

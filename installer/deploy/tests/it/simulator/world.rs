@@ -8,10 +8,10 @@ use facts::{Answer, Facts, FactsQuery, SettingFacts, problems};
 use planner::memory::MemoryHost;
 use planner::plan::Action;
 
-use crate::etcd::Etcd;
-use crate::masters::Masters;
-use crate::models::{Data, Ensemble, HOSTS, Model, Place};
-use crate::zookeeper::ZooKeeper;
+use crate::simulator::etcd::Etcd;
+use crate::simulator::masters::Masters;
+use crate::simulator::models::{Data, Ensemble, HOSTS, Model, Place};
+use crate::simulator::zookeeper::ZooKeeper;
 
 const MODELS: [&dyn Model; 3] = [&ZooKeeper, &Etcd, &Masters];
 

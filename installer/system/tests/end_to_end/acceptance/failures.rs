@@ -1,9 +1,9 @@
 //! Hosts and services restart or fail while the tool is not running.
 
 use super::{keeping_tasks, replacing_tasks};
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::{Lab, text};
 use crate::workload::ask_marathon;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 

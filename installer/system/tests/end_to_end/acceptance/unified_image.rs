@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use crate::harness::Lab;
-use crate::page::{self, Block, Page, Shown};
+use testkit::page::{Block, Page, Shown};
 
 /// Makes `source.tar` of this machine's busybox. It takes the place of Docker Hub, which tests do not contact.
 const MAKE_IMAGE: &str = r#"
@@ -92,10 +92,10 @@ pub(super) fn a_task_runs_from_an_image_and_obeys_its_net_group() {
 
     let folder = lab.path("").into_std_path_buf();
     let mut make = Command::new("sh");
-    make.args(["-ec", MAKE_IMAGE, "sh"]).arg(page::root()).current_dir(&folder);
+    make.args(["-ec", MAKE_IMAGE, "sh"]).arg(testkit::page::root()).current_dir(&folder);
     assert!(make.status().unwrap().success());
     for shown in commands(&lab, archive) {
-        page::run(&page, archive, &shown, &folder, &folder);
+        testkit::page::run(&page, archive, &shown, &folder, &folder);
     }
 
     let start = commands(&lab, serve).remove(0);
@@ -129,7 +129,7 @@ pub(super) fn a_task_runs_from_an_image_and_obeys_its_net_group() {
     assert_eq!((allowed.status, denied.status), (0, 1));
     // The last connection shows that the denied one did not fail for lack of a server.
     for shown in [allowed, denied, allowed] {
-        page::run(&page, connect, shown, &folder, &folder);
+        testkit::page::run(&page, connect, shown, &folder, &folder);
     }
 
     drop(server);

@@ -3,9 +3,9 @@
 
 use serde_json::{Value, json};
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
 use crate::network::PRELUDE;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const NODE: &str = "/usr/local/libexec/calico-mesos-install/in-node";
 

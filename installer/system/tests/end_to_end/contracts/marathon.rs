@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const HOSTS: [&str; 2] = ["master-1", "agent-1"];
 const CREDENTIALS: &str = "/etc/calico-mesos-install/credentials/marathon";

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::eventually::{LIMIT, eventually};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually};
 
 /// Records the calls of the network module, and passes them on.
 const PLUGIN: &str = r#"mv /calico/calico_mesos /calico/plugin && cat >/calico/calico_mesos <<'END' && chmod 755 /calico/calico_mesos

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const HOSTS: [&str; 5] = ["master-1", "master-2", "master-3", "agent-1", "agent-2"];
 

@@ -5,14 +5,14 @@ use std::path::Path;
 use super::{by_hand, take_back};
 use crate::acceptance::samples::connection;
 use crate::harness::Lab;
-use crate::page::{self, Page};
+use testkit::page::Page;
 
-const MARKER: &str = "run by installer/cli/tests/end_to_end/policy/guides.rs";
+const MARKER: &str = "run by installer/system/tests/end_to_end/policy/guides.rs";
 
 /// Runs the commands of a page in the lab's folder, and calls `after` with each.
 fn follow(lab: &Lab, path: &str, mut after: impl FnMut(&str)) {
     let page = Page::read(path.as_ref());
-    let tool = Path::new(env!("CARGO_BIN_EXE_calico-mesos-install")).parent().unwrap();
+    let tool = Path::new(system::TOOL).parent().unwrap();
     let blocks = page.blocks.iter().filter(|block| block.kind == "console");
     for block in blocks.filter(|block| block.marker.as_deref().is_none_or(|marker| marker == MARKER)) {
         for mut shown in block.shown() {
@@ -20,7 +20,7 @@ fn follow(lab: &Lab, path: &str, mut after: impl FnMut(&str)) {
             shown.output = shown.output.filter(|_| block.marker.is_some());
             match shown.command.strip_prefix("ssh root@agent-2 ") {
                 Some(command) => drop(lab.on("agent-2", command)),
-                None => page::run(&page, block, &shown, lab.path("").as_std_path(), tool),
+                None => testkit::page::run(&page, block, &shown, lab.path("").as_std_path(), tool),
             }
             after(&shown.command);
         }
@@ -52,7 +52,7 @@ pub(crate) fn stars(lab: &Lab) {
     assert_eq!(looks, 2);
     let read = |path: &Path| fs_err::read_to_string(path).unwrap().parse::<toml::Table>().unwrap();
     let followed = read(lab.path("inventory.toml").as_std_path());
-    for (key, tables) in read(&page::root().join("docs/examples/stars.toml")) {
+    for (key, tables) in read(&testkit::page::root().join("docs/examples/stars.toml")) {
         assert_eq!(followed[&key], tables, "the example is the end of the guide");
     }
     take_back(lab);

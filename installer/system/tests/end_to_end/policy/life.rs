@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::probes::{Probe, connect, has_connected, with_probes};
 use super::{by_hand, declare, take_back};
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 const MADE_BY_HAND: &str = "
 for network in shop theirs; do docker network create --driver calico --ipam-driver calico $network; done

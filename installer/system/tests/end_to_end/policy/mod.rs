@@ -14,8 +14,8 @@ use config::roles::Catalogue;
 use data::Data;
 use model::diagnostic::Source;
 
-use crate::eventually::{LIMIT, eventually, so};
 use crate::harness::Lab;
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// Writes the lab's inventory with these tables, and returns it resolved.
 fn declare(lab: &Lab, tables: &str) -> Cluster {

@@ -11,8 +11,8 @@ use serde_json::Value;
 use services::apps::api::Call;
 use services::apps::tasks::{Access, AccessError, Probes, Running, Setup, Task};
 
-use crate::eventually::LIMIT;
 use crate::harness::Lab;
+use testkit::eventually::LIMIT;
 
 /// A probe's name, its agent and its groups.
 pub(super) type Probe = (&'static str, &'static str, &'static [&'static str]);

@@ -1,6 +1,6 @@
 //! The back ends mock and container, with stand-ins that use the rpmbuild of this machine.
 
-use crate::tool::{self, Data, Tool, rpm};
+use crate::build::tool::{self, Data, Tool, rpm};
 
 /// A program in a folder of its own, before everything else in the search path.
 fn fake(tool: &Tool, name: &str, script: &str) -> String {

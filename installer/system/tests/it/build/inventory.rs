@@ -1,6 +1,6 @@
 //! `--inventory`: only the packages and sources that a cluster uses.
 
-use crate::tool::{self, Data, Tool};
+use crate::build::tool::{self, Data, Tool};
 
 #[test]
 fn the_inventory_of_init_selects_what_its_hosts_install() {

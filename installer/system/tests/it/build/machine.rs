@@ -1,6 +1,6 @@
 //! `build --check`, and what a long build shows without a terminal.
 
-use crate::tool::{self, Data, Tool};
+use crate::build::tool::{self, Data, Tool};
 
 #[test]
 fn a_check_needs_no_lock_and_leaves_nothing() {
@@ -18,7 +18,7 @@ fn a_check_names_all_problems_with_the_remedies_of_this_machine() {
     let script = "mkdir disk bin && ln -s /bin/uname bin && mount -t tmpfs -o size=64m none disk && \
                   exec setarch i686 env PATH=\"$PWD/bin\" \"$0\" build --check --release 0.28 --distro el8 \
                   --backend container --out disk/dist --cache cache --source etcd=mistyped";
-    let arguments = ["--mount", "sh", "-c", script, env!("CARGO_BIN_EXE_calico-mesos-install")];
+    let arguments = ["--mount", "sh", "-c", script, system::TOOL];
     tool::run("unshare", &arguments, &tool.folder).ended(2).says(&[
         "this machine is i686",
         "apt-get install -y cpio createrepo-c git rpm rpm2cpio skopeo tar\n",
@@ -35,7 +35,7 @@ fn a_check_names_all_problems_with_the_remedies_of_this_machine() {
 #[test]
 fn a_build_refuses_another_architecture() {
     let (data, tool) = (Data::new(), Tool::new());
-    let program = env!("CARGO_BIN_EXE_calico-mesos-install");
+    let program = system::TOOL;
     let arguments = ["i686", program, "--data", data.folder.as_str(), "build", "--release", "tiny"];
     tool::run("setarch", &arguments, &tool.folder).ended(2).says(&["only x86-64 is supported"]);
     assert!(!tool.out().exists());

@@ -65,7 +65,7 @@ fn a_program_is_portable_only_with_the_symbols_of_glibc_2_17_and_no_other_librar
     assert_eq!(calling("clock_gettime"), (0, String::new()));
     let (status, said) = calling("__cxa_thread_atexit_impl");
     assert!(status == 1 && said.ends_with("it needs GLIBC_2.18\n"), "{said}");
-    let (status, said) = check(env!("CARGO_BIN_EXE_calico-mesos-install"));
+    let (status, said) = check(system::TOOL);
     assert!(status == 1 && said.contains(" libssl.so."), "{said}");
     assert_ne!(check("call.c").0, 0);
 }

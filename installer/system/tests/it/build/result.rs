@@ -5,7 +5,7 @@ use std::process::Command;
 use camino::Utf8Path;
 use serde_json::Value;
 
-use crate::tool::{self, Data, Tool, rpm};
+use crate::build::tool::{self, Data, Tool, rpm};
 
 fn json(path: &Utf8Path) -> Value {
     serde_json::from_str(&fs_err::read_to_string(path).unwrap()).unwrap()
@@ -48,7 +48,7 @@ fn another_user_in_another_folder_makes_the_same_packages() {
     everybody(&data.folder);
     assert_eq!(tool::run("chown", &["nobody", other.folder.as_str()], &other.folder).status, 0);
     let program = other.folder.join("tool");
-    fs_err::copy(env!("CARGO_BIN_EXE_calico-mesos-install"), &program).unwrap();
+    fs_err::copy(system::TOOL, &program).unwrap();
     let script = format!(
         "umask 077; HOME=/nonexistent exec {program} --data {} build --release tiny --out {} --cache {}",
         data.folder,

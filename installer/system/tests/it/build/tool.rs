@@ -180,7 +180,7 @@ impl Tool {
     }
 
     fn program(&self) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+        let mut command = Command::new(system::TOOL);
         if let Some(data) = &self.data {
             command.args(["--data", data.as_str()]);
             // rpmlint takes longer than the rest of a small build.

@@ -3,8 +3,8 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::eventually::{LIMIT, eventually, so};
-use crate::tool::{self, Data, Tool};
+use crate::build::tool::{self, Data, Tool};
+use testkit::eventually::{LIMIT, eventually, so};
 
 #[test]
 fn a_killed_build_leaves_the_repository_whole_and_nobody_at_work() {
@@ -48,7 +48,7 @@ fn a_disk_that_is_too_small_is_found_before_anything_is_built() {
     // The mount is visible only to this command and the tool.
     let script = format!(
         "mount -t tmpfs -o size=4m none {disk} && exec {} --data {} build --release tiny --out {disk}",
-        env!("CARGO_BIN_EXE_calico-mesos-install"),
+        system::TOOL,
         data.folder
     );
     let full = tool::run("unshare", &["--mount", "sh", "-c", &script], &tool.folder);
@@ -150,7 +150,7 @@ fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it()
                      roles = [\"one\", \"two\", \"three\"]\n";
     tool::write(&tool.folder.join("inventory.toml"), inventory);
     let arguments = ["--data", data.folder.as_str(), "plan", "inventory.toml"];
-    let plan = tool::run(env!("CARGO_BIN_EXE_calico-mesos-install"), &arguments, &tool.folder);
+    let plan = tool::run(system::TOOL, &arguments, &tool.folder);
     assert_eq!(plan.status, 2, "{}", plan.stderr);
     for said in ["`gone`, which role `one` as well as role `two` needs", "`top`, which role `three` needs"] {
         assert!(plan.stderr.contains(said), "{said}: {}", plan.stderr);

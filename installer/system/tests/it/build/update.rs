@@ -3,7 +3,7 @@
 use model::Digest;
 use serde_json::Value;
 
-use crate::tool::{self, Data, Tool};
+use crate::build::tool::{self, Data, Tool};
 
 #[test]
 fn packages_of_version_0_2_0_are_not_built_again() {

@@ -7,8 +7,8 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_yaml_ng::Value;
 
-use crate::eventually::{LIMIT, eventually, so};
-use crate::tool::{self, Data, Finished};
+use crate::build::tool::{self, Data, Finished};
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// A runner whose user's home is the folder of the data files. It needs nothing of the checkout.
 struct Runner {
@@ -20,7 +20,7 @@ struct Runner {
 impl Runner {
     fn new() -> Self {
         let data = Data::new();
-        let profile = include_str!("../../../../specs/distros/debian12.toml");
+        let profile = include_str!("../../../../../specs/distros/debian12.toml");
         let profile = profile.replace("docker.io/library/debian:12", "localhost/local:1");
         data.write("distros/debian12.toml", &profile.replace("apt-get", "true"));
         let unused = "[packages.unused]\nversion = \"1\"\nbuild_requires = [\"make\"]\n\
@@ -29,7 +29,7 @@ impl Runner {
         // The owner is that of protobuf's archive in Mesos.
         let prepare = "mkdir bin && cp \"$0\" bin && ln -s /bin/true bin/rpmlint && ln -s /bin/echo bin/gh && \
                        tar -C specs/lab --owner=:109965 --group=:5000 -cf specs/lab/base/bundled.tar top";
-        tool::run("sh", &["-c", prepare, env!("CARGO_BIN_EXE_calico-mesos-install")], &data.folder).ended(0);
+        tool::run("sh", &["-c", prepare, system::TOOL], &data.folder).ended(0);
         let mut unshare = Command::new("unshare");
         unshare.args(["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]);
         unshare.args(["sh", "-c", include_str!("rootless.sh")]).current_dir(&data.folder);
@@ -96,7 +96,7 @@ const BUILD: &str = "Build without signatures";
 
 /// The script of a step of the workflow.
 fn step(name: &str) -> String {
-    let file: Value = serde_yaml_ng::from_str(include_str!("../../../../docs/ci/github.yml")).unwrap();
+    let file: Value = serde_yaml_ng::from_str(include_str!("../../../../../docs/ci/github.yml")).unwrap();
     let mut steps =
         file["jobs"].as_mapping().unwrap().values().flat_map(|job| job["steps"].as_sequence().unwrap());
     let script = steps.find(|step| step["name"] == name).expect(name)["run"].as_str().unwrap();

@@ -6,7 +6,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use transport::ssh::SshOptions;
 
 use super::login::{Agent, explicit};
-use super::server::{Folder, Server, connect, key_pair, openssh, public, refusal, user};
+use system::sshd::{Folder, Server, connect, key_pair, openssh, public, refusal, user};
 
 /// An authority's key.
 fn authority(folder: &Folder, kind: &str) -> Utf8PathBuf {

@@ -7,7 +7,7 @@ use proptest::test_runner::{Config, TestRunner};
 use transport::ssh::SshOptions;
 use transport::{Command, Held};
 
-use super::server::{FOR_EVER, Server, connect, ends_at_once};
+use system::sshd::{FOR_EVER, Server, connect, ends_at_once};
 
 fn script(text: &str) -> Command {
     Command::script(text, Vec::<String>::new())
@@ -86,7 +86,7 @@ fn much_on_both_streams_at_once() {
 }
 
 /// Bytes without a repeating pattern, so that misplaced parts are noticed.
-pub fn noise(length: usize) -> Vec<u8> {
+pub(crate) fn noise(length: usize) -> Vec<u8> {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = || {
         state ^= state << 13;

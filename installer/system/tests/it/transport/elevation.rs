@@ -11,7 +11,7 @@ use transport::ssh::{Become, SshOptions};
 use transport::{Command as Remote, Held, Upload};
 
 use super::commands::noise;
-use super::server::{Folder, Server, connect, openssh, refusal, user};
+use system::sshd::{Folder, Server, connect, openssh, refusal, user};
 
 /// Its last word is in no other process of the machine.
 const PASSWORD: &str = "it's a $ignal-7f3a";

@@ -7,7 +7,7 @@ use camino::Utf8PathBuf;
 use transport::Connector;
 use transport::ssh::{SshConnector, SshOptions};
 
-use super::server::{Folder, Server, connect, key_pair, openssh, plain, public, refusal};
+use system::sshd::{Folder, Server, connect, key_pair, openssh, plain, public, refusal};
 
 fn with_known_hosts(server: &Server, text: &str) -> (SshOptions, Utf8PathBuf) {
     let file = server.folder.write("other hosts", text);

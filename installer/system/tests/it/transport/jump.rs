@@ -7,9 +7,9 @@ use transport::ssh::{SshConnector, SshOptions, Target};
 use transport::{Command, Connector, Session};
 
 use super::commands::noise;
-use super::eventually::{LIMIT, eventually, so};
 use super::proxy::Proxy;
-use super::server::{FOR_EVER, Folder, Server, connect, ends_at_once, plain, refusal, user};
+use system::sshd::{FOR_EVER, Folder, Server, connect, ends_at_once, plain, refusal, user};
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// A jump host with the hosts behind it, which are a single server with many names.
 struct Behind {

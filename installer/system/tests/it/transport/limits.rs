@@ -10,7 +10,7 @@ use transport::{Command, TransportError, Upload};
 
 use super::commands::noise;
 use super::proxy::Proxy;
-use super::server::{FOR_EVER, Server, closed_port, connect, ends_at_once, refusal};
+use system::sshd::{FOR_EVER, Server, closed_port, connect, ends_at_once, refusal};
 
 const SOON: Duration = Duration::from_millis(500);
 
@@ -259,11 +259,12 @@ fn a_host_takes_three_descriptors_and_the_end_of_them_is_told() {
         let ended = std::process::Command::new("sh")
             .args(["-c", r#"ulimit -Sn 24 && ulimit -Hn 64 && exec "$0" "$@""#])
             .arg(std::env::current_exe().unwrap())
-            .args(["--exact", "limits::a_host_takes_three_descriptors_and_the_end_of_them_is_told"])
+            .args(["--exact", std::thread::current().name().unwrap()])
             .env(OWN_PROCESS, "1")
             .output()
             .unwrap();
-        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stdout));
+        let report = String::from_utf8_lossy(&ended.stdout);
+        assert!(ended.status.success() && report.contains("1 passed"), "{report}");
         return;
     }
     let server = Server::start();

@@ -7,17 +7,17 @@ use camino::{Utf8Path, Utf8PathBuf};
 use transport::ssh::{SshOptions, Target};
 use transport::{Command as Remote, TransportError};
 
-use super::eventually::{LIMIT, eventually, so};
-use super::server::{Folder, Running, Server, connect, key_pair, public, refusal, user};
+use system::sshd::{Folder, Running, Server, connect, key_pair, public, refusal, user};
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// An agent that holds `keys`.
-pub struct Agent {
+pub(crate) struct Agent {
     pub socket: Utf8PathBuf,
     _process: Running,
 }
 
 impl Agent {
-    pub fn with(folder: &Folder, keys: &[&Utf8Path]) -> Self {
+    pub(crate) fn with(folder: &Folder, keys: &[&Utf8Path]) -> Self {
         let socket = folder.path.join("agent");
         let process = Command::new("ssh-agent")
             .args(["-D", "-a", socket.as_str()])
@@ -39,13 +39,13 @@ impl Agent {
     }
 }
 
-pub fn without_key(server: &Server) -> SshOptions {
+pub(crate) fn without_key(server: &Server) -> SshOptions {
     let mut options = server.options();
     options.targets.values_mut().for_each(|target| target.identity_file = None);
     options
 }
 
-pub fn explicit(server: &Server, key: &Utf8Path) -> SshOptions {
+pub(crate) fn explicit(server: &Server, key: &Utf8Path) -> SshOptions {
     let mut options = server.options();
     options.targets.values_mut().for_each(|target| target.identity_file = Some(key.to_owned()));
     options

@@ -24,14 +24,14 @@ struct Shared {
     passed: AtomicU64,
 }
 
-pub struct Proxy {
+pub(crate) struct Proxy {
     pub port: u16,
     shared: Arc<Shared>,
 }
 
 impl Proxy {
     /// Forwards to `port` on loopback, except for the first `drops` connections, which it closes at once.
-    pub fn to(port: u16, drops: usize) -> Self {
+    pub(crate) fn to(port: u16, drops: usize) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let proxy = Self { port: listener.local_addr().unwrap().port(), shared: Arc::default() };
         let shared = Arc::clone(&proxy.shared);
@@ -51,35 +51,35 @@ impl Proxy {
     }
 
     /// The bytes that went through so far, both ways.
-    pub fn passed(&self) -> u64 {
+    pub(crate) fn passed(&self) -> u64 {
         self.shared.passed.load(Ordering::Relaxed)
     }
 
     /// The bytes that clients have sent and that are held back here.
-    pub fn waiting(&self) -> u64 {
+    pub(crate) fn waiting(&self) -> u64 {
         let streams = self.shared.streams.lock().unwrap();
         streams.iter().map(|stream| rustix::io::ioctl_fionread(stream).unwrap()).sum()
     }
 
     /// Closes all current connections.
-    pub fn cut(&self) {
+    pub(crate) fn cut(&self) {
         for stream in self.shared.streams.lock().unwrap().drain(..) {
             stream.shutdown(Shutdown::Both).unwrap();
         }
     }
 
     /// Holds back all bytes from now on, without closing any connection.
-    pub fn freeze(&self) {
+    pub(crate) fn freeze(&self) {
         self.hold(Held::Everything);
     }
 
     /// Holds back the bytes of the clients from now on.
-    pub fn freeze_client(&self) {
+    pub(crate) fn freeze_client(&self) {
         self.hold(Held::Client);
     }
 
     /// Forwards everything again.
-    pub fn thaw(&self) {
+    pub(crate) fn thaw(&self) {
         self.hold(Held::Nothing);
     }
 

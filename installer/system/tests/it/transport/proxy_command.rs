@@ -3,7 +3,7 @@
 use transport::Command;
 use transport::ssh::SshOptions;
 
-use super::server::{Server, connect, refusal, user};
+use system::sshd::{Server, connect, refusal, user};
 
 fn with(server: &Server, command: &str) -> SshOptions {
     let config = server.folder.write("config", format!("Host host\n  ProxyCommand {command}\n"));

@@ -10,7 +10,7 @@ use sha2::{Digest as _, Sha256};
 use transport::ssh::SshOptions;
 
 use super::login::without_key;
-use super::server::{Folder, Server, connect};
+use system::sshd::{Folder, Server, connect};
 
 const KIND: &[u8] = b"sk-ssh-ed25519@openssh.com";
 

@@ -7,7 +7,7 @@ use model::HostPath;
 use transport::{Command, Session, Upload};
 
 use super::commands::noise;
-use super::server::Server;
+use system::sshd::Server;
 
 fn upload(
     session: &mut dyn Session,

@@ -2,8 +2,8 @@
 
 use tempfile::TempDir;
 
-use crate::upstream::Upstream;
-use crate::{TOOL, apart, text};
+use crate::vagrant::{TOOL, apart, text};
+use system::upstream::Upstream;
 
 /// Runs the triggers before `up` with VirtualBox, on a computer whose `uname` is in the arguments, and prints the machines.
 const UP: &str = r##"

@@ -7,7 +7,7 @@ use build::{Distro, Release};
 use data::Data;
 use ipnet::Ipv4Net;
 
-use crate::{TOOL, apart, text};
+use crate::vagrant::{TOOL, apart, text};
 
 /// The boxes with the `VERSION_ID` of their os-release and the version of control groups that they boot with. That is the
 /// distribution's default: `bootloader` in http/almalinux-N.vagrant-x86_64.ks of github.com/AlmaLinux/cloud-images adds no option
@@ -70,7 +70,8 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
 fn the_first_machine_installs_what_fetching_and_building_need() {
     let (data, folder) = (Data::built_in(), tempfile::tempdir().unwrap());
     let path = |name: &str| folder.path().join(name);
-    let script = include_str!("../../../../vagrant/guest-setup").replace("/etc/os-release", "./os-release");
+    let script =
+        include_str!("../../../../../vagrant/guest-setup").replace("/etc/os-release", "./os-release");
     for (version, manager, purposes) in
         [("7", "yum", "packages"), ("8.10", "dnf", "tool packages"), ("9.7", "dnf", "packages")]
     {

@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 use build::{Distro, Release};
 use data::Data;
 
-use crate::upstream::Upstream;
-use crate::{Vagrant, text};
+use crate::vagrant::{Vagrant, text};
+use system::upstream::Upstream;
 
 /// `CLUSTER_TOOL`. The program that it calls is that of the tool's own package.
 const BUILDING_TOOL: &str =
@@ -35,7 +35,7 @@ pub(crate) fn the_first_machine_builds(vagrant: &Vagrant, address: &str) {
         ssh
     };
 
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/vagrant/almalinux.sh");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/vagrant/almalinux.sh");
     run(Command::new("bash").arg(script).args(build_requirements()));
     run(Command::new("cp").args(["-r", upstream.data().as_str(), "root/etc/calico-mesos-install"]));
     run(Command::new("tar").args(["-cf", "root.tar", "--mode=a+rX", "-C", "root", "."]));

@@ -1,0 +1,17 @@
+//! From inventories and roles to the files of hosts, and the scripts among those files.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test stops at the first surprise"
+)]
+
+mod images;
+mod inventory_mistakes;
+mod render_trees;
+mod role_scripts;
+mod roles_of_users;
+mod schema;
+mod sites;
+mod values;

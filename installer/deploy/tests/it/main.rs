@@ -1,0 +1,27 @@
+//! The real engine on hosts in memory, and on models of their services.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test stops at the first surprise"
+)]
+
+mod bench;
+mod checks;
+mod component;
+mod draining;
+mod guard;
+mod hold;
+mod idempotence;
+mod lying;
+mod mirrors;
+mod order;
+mod packages;
+mod reboot;
+mod records;
+mod set_aside;
+mod simulator;
+mod system;
+mod taking_back;
+mod unknown;

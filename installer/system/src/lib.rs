@@ -1,0 +1,21 @@
+//! Does the tool work with root, real programs and booted hosts?
+//!
+//! The answers are in `tests/`, and this library has the servers and packages that they share. Plain `cargo test` leaves the crate
+//! out, and `scripts/test` runs it.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test stops at the first surprise"
+)]
+#![allow(missing_docs, reason = "only tests use this crate")]
+
+pub mod packages;
+pub mod sshd;
+pub mod subnet;
+pub mod upstream;
+pub mod web_server;
+
+/// The program under test. Cargo builds it only with its own package, so run these tests with `--workspace`.
+pub const TOOL: &str = concat!(env!("PROFILE_DIR"), "/calico-mesos-install");

@@ -1,0 +1,16 @@
+//! What do the tests of several crates share?
+//!
+//! Only tests depend on this crate. It needs neither root nor any program.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test stops at the first surprise"
+)]
+#![allow(missing_docs, reason = "only tests use this crate")]
+
+pub mod eventually;
+pub mod fixtures;
+pub mod fuzz;
+pub mod page;
