@@ -42,7 +42,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         show_unfinished(common, &prepared.cluster.name);
     }
     let saved = args.plan.as_deref().map(saved_plan::read).transpose()?;
-    let how = Change { command: "apply", yes: args.yes, saved, skip };
+    let how = Change { command: "apply", yes: args.yes, saved, skip, ..Change::default() };
     let mut is_first = false;
     let exit = change(common, &prepared, &how, |run| {
         is_first = !is_installed(run);

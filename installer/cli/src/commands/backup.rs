@@ -6,12 +6,12 @@ use std::time::Instant;
 use bytesize::ByteSize;
 use camino::{Utf8Path, Utf8PathBuf};
 
-use super::change::Terminal;
+use super::change::{Change, Terminal};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, load, lock_owner};
 use crate::line::Answer;
-use crate::report::{Paint as _, eprintln, json_line, println};
+use crate::report::{Changes, Paint as _, eprintln, json_line, println};
 use deploy::run::Run;
 use planner::archive::{Archive, Writer};
 
@@ -34,7 +34,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let holder = lock_owner();
     let mut run =
         Run::gather(prepared.options(&reporter, Some(&holder), BTreeSet::new()), &prepared.desired)?;
-    let operator = Terminal { prepared: &prepared, reporter: &reporter, yes: true, saved: None };
+    let how = Change::default();
+    let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
     let archive = run.back_up(writer, &operator)?;
     let reports = run.reports();
     drop(run);
@@ -46,7 +47,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Some(archive) => show(&args.out, archive),
         None => eprintln!("{} {} was not written", "error:".red().bold(), args.out),
     }
-    Ok(finish::finish("backup", reporter, &prepared, &reports, begun))
+    Ok(finish::finish("backup", reporter, &prepared, &reports, Changes::Made, begun))
 }
 
 fn show(file: &Utf8Path, archive: &Archive) {

@@ -7,7 +7,7 @@ use std::time::Instant;
 use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
 use super::{Common, Exit, Failure, finish, lock_owner};
-use crate::report::{Format, Paint as _, Reporter, eprint, print, show_findings, show_plan};
+use crate::report::{Changes, Format, Paint as _, Reporter, eprint, print, show_findings, show_plan};
 use deploy::event::Event;
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run};
@@ -15,11 +15,16 @@ use facts::finding::{Finding, Level};
 use planner::plan::HostPlan;
 
 /// The options of a command that changes hosts.
+#[derive(Default)]
 pub(super) struct Change<'a> {
     /// The command.
     pub(super) command: &'static str,
     /// Whether the confirmation is skipped.
     pub(super) yes: bool,
+    /// Whether the run ends after showing its plan.
+    pub(super) dry_run: bool,
+    /// Whether a refusal for lack of a terminal shows the plan, because the command `plan` shows another one.
+    pub(super) shows_own_plan: bool,
     /// The saved plan that the operator agreed to.
     pub(super) saved: Option<SavedPlan>,
     /// The names of skipped checks.
@@ -34,32 +39,67 @@ pub(super) fn change<M: Mission>(
     mission: impl FnOnce(&mut Run<'_>) -> Result<M, Failure>,
 ) -> Result<Exit, Failure> {
     let begun = Instant::now();
-    let reporter = prepared.reporter(common, how.command)?;
-    let holder = lock_owner();
-    let options = prepared.options(&reporter, Some(&holder), how.skip.clone());
+    let command = format!("{}{}", how.command, if how.dry_run { " --dry-run" } else { "" });
+    let reporter = prepared.reporter(common, &command)?;
+    let holder = (!how.dry_run).then(lock_owner);
+    let options = prepared.options(&reporter, holder.as_deref(), how.skip.clone());
     let mut run = Run::gather(options, &prepared.desired)?;
     let mission = mission(&mut run)?;
-    let operator = Terminal { prepared, reporter: &reporter, yes: how.yes, saved: how.saved.as_ref() };
-    run.complete(&mission, &operator)?;
-    let reports = run.reports();
+    let operator = Terminal { prepared, reporter: &reporter, how };
+    let changes = if how.dry_run {
+        operator.dry_run(&mut run, &mission)?;
+        Changes::Pending
+    } else {
+        run.complete(&mission, &operator)?;
+        Changes::Made
+    };
+    let mut reports = run.reports();
+    reports.retain(|report| !prepared.bystanders.contains(&report.name));
     // Closing the connections releases the hosts' locks.
     drop(run);
-    Ok(finish::finish(how.command, reporter, prepared, &reports, begun))
+    Ok(finish::finish(&command, reporter, prepared, &reports, changes, begun))
 }
 
 /// The operator, at a terminal or as a script.
 pub(super) struct Terminal<'a> {
     pub(super) prepared: &'a Prepared,
     pub(super) reporter: &'a Reporter,
-    /// Whether the confirmation is skipped.
-    pub(super) yes: bool,
-    /// The saved plan that the operator agreed to.
-    pub(super) saved: Option<&'a SavedPlan>,
+    pub(super) how: &'a Change<'a>,
 }
 
 impl Terminal<'_> {
+    /// Shows what a mission would change, and changes nothing.
+    pub(super) fn dry_run(&self, run: &mut Run<'_>, mission: &dyn Mission) -> Result<(), Failure> {
+        run.dry_run(mission, self)?;
+        self.show_drafts(&run.plans());
+        self.show(&run.plans());
+        Ok(())
+    }
+
+    /// Shows the plans of the hosts. With `--json`, they were sent as events.
+    fn show(&self, plans: &[&HostPlan]) {
+        if self.reporter.format() != Format::Json {
+            self.reporter.flush();
+            print!("{}", show_plan(plans, &|host| self.prepared.address_of(host)));
+        }
+    }
+
+    /// The refusal to change hosts without confirmation.
+    fn cannot_ask(&self, plans: &[&HostPlan]) -> Failure {
+        if !self.how.shows_own_plan {
+            return Failure::usage(
+                "changes need confirmation, and there is no terminal to ask on\n\
+                 Look at the plan with `calico-mesos-install plan`, then add `--yes`.",
+            );
+        }
+        self.show(plans);
+        Failure::usage(
+            "these steps need confirmation, and there is no terminal to ask on\nLook at the plan above, then add `--yes`.",
+        )
+    }
+
     /// Shows the part of the plan that is about this machine.
-    pub(super) fn show_drafts(&self, plans: &[&HostPlan]) {
+    fn show_drafts(&self, plans: &[&HostPlan]) {
         let lines = if plans.is_empty() { &[][..] } else { &self.prepared.cluster.drafts.lines };
         for line in lines {
             self.reporter.send(Event::Check(Finding::new("generated", None, Level::Passed, line)));
@@ -87,60 +127,23 @@ impl Operator for Terminal<'_> {
     }
 
     fn agree(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
-        if let Some(saved) = self.saved {
+        if let Some(saved) = &self.how.saved {
             saved_plan::same(saved, &self.prepared.inventory, plans)?;
         }
         let changes: usize = plans.iter().map(|plan| plan.changes()).sum();
         self.show_drafts(plans);
-        if changes == 0 || self.yes {
+        if changes == 0 || self.how.yes {
             return self.save_drafts(plans);
         }
         if self.reporter.format() == Format::Json || !std::io::stdin().is_terminal() {
-            return Err(Failure::usage(
-                "changes need confirmation, and there is no terminal to ask on\n\
-                 Look at the plan with `calico-mesos-install plan`, then add `--yes`.",
-            ));
+            return Err(self.cannot_ask(plans));
         }
-        self.reporter.flush();
-        print!("{}", show_plan(plans, &|host| self.prepared.address_of(host)));
+        self.show(plans);
         let hosts = plans.iter().filter(|plan| plan.changes() > 0).count();
         let question = format!("{changes} changes on {hosts} hosts. Continue?");
         match self.prepared.interrupts.free(|| super::ask(&question))? {
             true => self.save_drafts(plans),
             false => Err(Failure::new(Exit::Refused, "nothing was changed: the answer was not `y`")),
         }
-    }
-}
-
-/// The operator, who sees the plan even without a terminal: the command `plan` does not show it.
-pub(super) struct Asked<'a>(pub(super) Terminal<'a>);
-
-impl Asked<'_> {
-    /// Shows the plans.
-    pub(super) fn show(&self, plans: &[&HostPlan]) {
-        let Terminal { prepared, reporter, .. } = self.0;
-        if reporter.format() != Format::Json {
-            reporter.flush();
-            print!("{}", show_plan(plans, &|host| prepared.address_of(host)));
-        }
-    }
-}
-
-impl Operator for Asked<'_> {
-    type Refusal = Failure;
-
-    fn warned(&self, findings: &[Finding]) {
-        self.0.warned(findings);
-    }
-
-    fn agree(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
-        let can_ask = self.0.reporter.format() != Format::Json && std::io::stdin().is_terminal();
-        if self.0.yes || can_ask || plans.iter().all(|plan| plan.changes() == 0) {
-            return self.0.agree(plans);
-        }
-        self.show(plans);
-        Err(Failure::usage(
-            "these steps need confirmation, and there is no terminal to ask on\nLook at the plan above, then add `--yes`.",
-        ))
     }
 }

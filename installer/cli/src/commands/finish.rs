@@ -5,30 +5,31 @@ use std::time::Instant;
 use super::Exit;
 use super::hosts::Prepared;
 use crate::line::Summary;
-use crate::report::{Format, Reporter, print, show_hosts, show_summary};
+use crate::report::{Changes, Format, Reporter, count_hosts, print, show_hosts, show_summary_as};
 use deploy::event::{Event, HostReport, Outcome, Totals};
 use deploy::run::{HostRun, Run, outcome_of};
 
 /// Shows the results of a run and returns its exit status.
 pub(super) fn finish(
-    command: &'static str,
+    command: &str,
     reporter: Reporter,
     prepared: &Prepared,
     reports: &[HostReport],
+    changes: Changes,
     begun: Instant,
 ) -> Exit {
     for report in reports {
         reporter.send(Event::Host(report.clone()));
     }
     let totals = Totals::count(reports.iter().map(|report| report.outcome));
-    let changes = reports.iter().map(|report| report.changes).sum();
-    let summary = Summary::new(command, totals, changes, begun);
+    let count = reports.iter().map(|report| report.changes).sum();
+    let summary = Summary::new(command, totals, count, begun);
     reporter.record(&summary);
     let format = reporter.finish();
     if format != Format::Json {
-        print!("{}", show_hosts(reports, &|host| prepared.address_of(host)));
+        print!("{}", show_hosts(reports, changes, &|host| prepared.address_of(host)));
     }
-    show_summary(format, &summary);
+    show_summary_as(format, &summary, &count_hosts(totals, changes));
     exit(prepared, totals.all_well())
 }
 

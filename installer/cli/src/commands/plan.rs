@@ -4,13 +4,13 @@ use std::time::Instant;
 
 use camino::Utf8PathBuf;
 
-use super::change::Terminal;
+use super::change::{Change, Terminal};
 use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
 use super::{Common, Exit, Failure, finish, load, saved_plan};
-use crate::report::{Format, print, show_plan};
+use crate::report::Changes;
 use deploy::run::Run;
 
 /// Arguments of `plan`.
@@ -39,24 +39,18 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     args.mixed.check(&prepared)?;
     let reporter = prepared.reporter(common, "plan")?;
     let mut run = Run::gather(prepared.options(&reporter, None, skip), &prepared.desired)?;
-    let operator = Terminal { prepared: &prepared, reporter: &reporter, yes: false, saved: None };
-    run.prepare(&prepared.converge(), &operator)?;
-    run.announce();
-    operator.show_drafts(&run.plans());
+    let how = Change::default();
+    let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
+    operator.dry_run(&mut run, &prepared.converge())?;
     operator.save_drafts(&run.plans())?;
-    run.report_pending();
     let (plans, reports) = (run.plans(), run.reports());
     if let Some(file) = &args.out {
         saved_plan::write(file, &prepared.inventory, &plans, &reports)?;
     }
     let changes: usize = plans.iter().map(|plan| plan.changes()).sum();
-    if reporter.format() != Format::Json {
-        reporter.flush();
-        print!("{}", show_plan(&plans, &|host| prepared.address_of(host)));
-    }
     // The reporter ends once all senders of events are dropped, those of the run included.
     drop(run);
-    let exit = finish::finish("plan", reporter, &prepared, &reports, begun);
+    let exit = finish::finish("plan", reporter, &prepared, &reports, Changes::Pending, begun);
     Ok(match exit {
         Exit::Done if changes > 0 && args.detailed_exitcode => Exit::ChangesPending,
         exit => exit,

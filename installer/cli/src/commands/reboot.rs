@@ -1,14 +1,13 @@
 //! `reboot`: reboots hosts in turn, while the cluster keeps serving.
 
-use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
 
-use super::change::{Asked, Terminal};
+use super::change::{Change, change};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
-use super::{Common, Exit, Failure, finish, lock_owner};
+use super::{Common, Exit, Failure};
 use config::inventory::Drain;
 use deploy::mission::Reboot;
 use deploy::run::Run;
@@ -39,32 +38,19 @@ pub struct Args {
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    let begun = Instant::now();
+    // The other members of a quorum are locked too, so that no second run takes one of them down.
     let mut prepared = Prepared::load_with_quorums(common, &args.hosts)?;
     if args.no_drain {
         prepared.cluster.rollout.drain = Drain::Never;
     }
-    let command = if args.dry_run { "reboot --dry-run" } else { "reboot" };
-    let reporter = prepared.reporter(common, command)?;
-    // The other members of a quorum are locked too, so that no second run takes one of them down.
-    let holder = (!args.dry_run).then(lock_owner);
-    let mut run =
-        Run::gather(prepared.options(&reporter, holder.as_deref(), BTreeSet::new()), &prepared.desired)?;
-    let mission = mission(&prepared, &run, args);
-    let operator = Asked(Terminal { prepared: &prepared, reporter: &reporter, yes: args.yes, saved: None });
-    if args.dry_run {
-        run.prepare(&mission, &operator)?;
-        run.announce();
-        operator.show(&run.plans());
-        run.report_pending();
-    } else {
-        run.complete(&mission, &operator)?;
-    }
-    let mut reports = run.reports();
-    reports.retain(|report| !prepared.bystanders.contains(&report.name));
-    // Closing the connections releases the hosts' locks.
-    drop(run);
-    Ok(finish::finish(command, reporter, &prepared, &reports, begun))
+    let how = Change {
+        command: "reboot",
+        yes: args.yes,
+        dry_run: args.dry_run,
+        shows_own_plan: true,
+        ..Change::default()
+    };
+    change(common, &prepared, &how, |run| Ok(mission(&prepared, run, args)))
 }
 
 fn mission<'a>(prepared: &'a Prepared, run: &Run<'_>, args: &Args) -> Reboot<'a> {

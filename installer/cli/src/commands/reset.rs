@@ -1,7 +1,5 @@
 //! `reset`: removes everything that the tool installed, and nothing else.
 
-use std::collections::BTreeSet;
-
 use super::change::{Change, change};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
@@ -23,7 +21,7 @@ pub struct Args {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
-    let how = Change { command: "reset", yes: args.yes, saved: None, skip: BTreeSet::new() };
+    let how = Change { command: "reset", yes: args.yes, ..Change::default() };
     let cluster = &prepared.cluster;
     let data = cluster.hosts.iter().filter(|_| args.purge_data).flat_map(|host| cluster.data_folders(host));
     change(common, &prepared, &how, |_| Ok(Reset { purge: data.collect() }))

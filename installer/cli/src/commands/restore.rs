@@ -1,20 +1,18 @@
 //! `restore`: brings a cluster back with the data of a backup.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
 
 use camino::Utf8PathBuf;
 
-use super::change::{Asked, Terminal};
+use super::change::{Change, change};
 use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
-use super::{Common, Exit, Failure, finish, lock_owner};
+use super::{Common, Exit, Failure};
 use config::inventory::Selector;
 use config::resolve::Cluster;
 use deploy::mission::Restore;
-use deploy::run::Run;
 use model::HostName;
 use planner::archive::Archive;
 use planner::restore::Restoration;
@@ -43,7 +41,6 @@ pub struct Args {
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    let begun = Instant::now();
     let archive = Archive::open(&args.file)?;
     let mut prepared = Prepared::load(common, &args.hosts)?;
     let skip = args.checks.skipped(&prepared.cluster.roles)?;
@@ -57,24 +54,15 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if let Some(mismatch) = mission.restoration.mismatch() {
         return Err(Failure::new(Exit::Refused, format!("{} {mismatch}", args.file)));
     }
-
-    let (command, holder) =
-        if args.dry_run { ("restore --dry-run", None) } else { ("restore", Some(lock_owner())) };
-    let reporter = prepared.reporter(common, command)?;
-    let mut run = Run::gather(prepared.options(&reporter, holder.as_deref(), skip), &prepared.desired)?;
-    let operator = Asked(Terminal { prepared: &prepared, reporter: &reporter, yes: args.yes, saved: None });
-    if args.dry_run {
-        run.prepare_restore(&mission, &operator)?;
-        run.announce();
-        run.report_pending();
-        operator.0.show_drafts(&run.plans());
-        operator.show(&run.plans());
-    } else {
-        run.restore(&mission, &operator)?;
-    }
-    let reports = run.reports();
-    drop(run);
-    Ok(finish::finish(command, reporter, &prepared, &reports, begun))
+    let how = Change {
+        command: "restore",
+        yes: args.yes,
+        dry_run: args.dry_run,
+        shows_own_plan: true,
+        saved: None,
+        skip,
+    };
+    change(common, &prepared, &how, |_| Ok(mission))
 }
 
 impl Args {

@@ -1,6 +1,5 @@
 //! `rollback`: returns hosts to the packages and files of an earlier run.
 
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::change::{Change, change};
@@ -36,7 +35,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if args.list {
         return list(common, &prepared);
     }
-    let how = Change { command: "rollback", yes: args.yes, saved: None, skip: BTreeSet::new() };
+    let how = Change { command: "rollback", yes: args.yes, ..Change::default() };
     change(common, &prepared, &how, |run| mission(&prepared, run, args.to.as_deref()))
 }
 

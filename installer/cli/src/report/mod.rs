@@ -25,8 +25,8 @@ pub(crate) use screen::{
     tell,
 };
 pub use table::{
-    HostStatus, show_apps, show_checks, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_runs,
-    show_services, show_table,
+    Changes, HostStatus, show_apps, show_checks, show_earlier_runs, show_grid, show_hosts, show_paragraphs,
+    show_runs, show_services, show_table,
 };
 pub use transfers::Transfers;
 
@@ -37,7 +37,7 @@ use std::time::Duration;
 
 use crate::escape::escape_json;
 use crate::line::{Line, Summary};
-use deploy::event::{Event, Events, Message};
+use deploy::event::{Event, Events, Message, Totals};
 use model::diagnostic::{commas, elapsed};
 
 /// The longest time that a run is silent.
@@ -173,16 +173,19 @@ pub fn json_line<'a>(line: impl Into<Line<'a>>) {
 
 /// Shows the totals of a run.
 pub fn show_summary(format: Format, summary: &Summary) {
-    let t = summary.hosts;
+    show_summary_as(format, summary, &count_hosts(summary.hosts, Changes::Made));
+}
+
+/// The numbers of hosts by outcome, such as `1 changed, 2 unchanged`.
+pub fn count_hosts(t: Totals, changes: Changes) -> String {
     let parts = [
-        (t.changed, "changed"),
+        (t.changed, changes.outcome()),
         (t.unchanged, "unchanged"),
         (t.failed, "failed"),
         (t.unreachable, "unreachable"),
         (t.skipped, "skipped"),
     ];
-    let hosts = parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}"));
-    show_summary_as(format, summary, &commas(hosts));
+    commas(parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")))
 }
 
 /// Shows the end of a run, with `result` in place of the hosts' outcomes unless the format is JSON.

@@ -19,12 +19,31 @@ use services::apps::api::AppState;
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
 
+/// Whether a run has made its changes, or was a dry run.
+#[derive(Debug, Clone, Copy)]
+pub enum Changes {
+    /// The hosts have them.
+    Made,
+    /// The hosts lack them.
+    Pending,
+}
+
+impl Changes {
+    /// The outcome of a host with changes.
+    pub(super) fn outcome(self) -> &'static str {
+        match self {
+            Self::Made => "changed",
+            Self::Pending => "to change",
+        }
+    }
+}
+
 /// A table of hosts with their outcomes, followed by the full errors.
-pub fn show_hosts(reports: &[HostReport], address_of: AddressOf<'_>) -> String {
+pub fn show_hosts(reports: &[HostReport], changes: Changes, address_of: AddressOf<'_>) -> String {
     let mut table = table(["host", "outcome", "changes"]);
     let row = |report: &HostReport| {
         let outcome = match report.outcome {
-            Outcome::Changed => "changed".yellow(),
+            Outcome::Changed => changes.outcome().yellow(),
             Outcome::Unchanged => "unchanged".green(),
             Outcome::Failed => "failed".red(),
             Outcome::Unreachable => "unreachable".red(),

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use facts::Facts;
+use facts::finding::Finding;
 use model::HostName;
 use repository::{PackageSet, Repository, RepositoryError};
 
-use super::{Checked, Mission};
+use crate::run::{Members, Mission, Run, RunError};
 
 /// Brings hosts to the state that the inventory describes, with the packages of a repository.
 #[derive(Debug, Clone, Copy)]
@@ -21,7 +22,29 @@ impl Mission for Converge<'_> {
         Ok(packages.transpose()?.cloned())
     }
 
-    fn checked(&self) -> Checked {
-        Checked::All
+    fn members(&self) -> Members {
+        Members::Changed
+    }
+
+    fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
+        run.await_elections(self)?;
+        let mut problems = run.problems(&[])?;
+        if problems.iter().any(|problem| problem.name == "membership") && run.await_members(self)? {
+            problems = run.problems(&[])?;
+        }
+        problems.extend(run.later_plans()?);
+        Ok(problems)
+    }
+
+    fn leaves_hosts_out(&self) -> bool {
+        true
+    }
+
+    fn explains_updates(&self) -> bool {
+        true
+    }
+
+    fn can_be_taken_back(&self) -> bool {
+        true
     }
 }

@@ -9,13 +9,13 @@ use config::resolve::Cluster;
 use facts::finding::Finding;
 use facts::{Facts, leaders};
 use model::HostName;
-use planner::checks::{self, Input};
+use planner::checks;
 use planner::plan::reboot::{self, RebootOptions};
 use planner::plan::{HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
 
-use super::{Mission, Target};
+use crate::run::{Mission, Run, RunError, Target};
 
 /// Reboots hosts in turn. It applies nothing of the inventory.
 #[derive(Debug)]
@@ -66,8 +66,14 @@ impl Mission for Reboot<'_> {
         rollout::reboots(self.cluster, hosts, &self.leads)
     }
 
-    fn findings(&self, input: &Input<'_>) -> Vec<Finding> {
-        checks::before_reboots(input, self.own_boot.as_deref())
+    fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
+        run.refuse_foreign_hosts()?;
+        let own_boot = self.own_boot.as_deref();
+        let mut findings = checks::before_reboots(&run.input(), own_boot);
+        if findings.iter().any(Finding::fails) && run.await_running_members(self)? {
+            findings = checks::before_reboots(&run.input(), own_boot);
+        }
+        Ok(findings)
     }
 
     fn installs(&self) -> bool {

@@ -7,13 +7,14 @@ use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::receipt::Receipt;
 use facts::Facts;
+use facts::finding::{Finding, Level};
 use model::diagnostic::commas;
 use model::{HostName, HostPath};
 use planner::plan::{self, HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
 
-use super::{Mission, Target};
+use crate::run::{HostRun, Mission, Run, RunError, Target};
 
 /// Removes everything named in the receipts of earlier runs.
 #[derive(Debug, Clone, Default)]
@@ -34,6 +35,26 @@ impl Reset {
             .cloned()
             .partition(|folder| folder.relative().components().count() > 1)
     }
+
+    /// The warning that data folders of a host stay although the operator asked to delete them.
+    fn kept_data(&self, host: &HostRun<'_>) -> Option<Finding> {
+        let facts = host.facts()?;
+        let (data, top_level) = self.data(host.desired(), facts);
+        let kept = [
+            (
+                commas(plan::found_data(facts, &data)),
+                "it was there before the tool noted the folder as its own",
+            ),
+            (commas(top_level), "a folder at the top level may be shared with other software"),
+        ];
+        let kept = kept.into_iter().filter(|(folders, _)| !folders.is_empty());
+        let kept: Vec<String> =
+            kept.map(|(folders, why)| format!("data stays in {folders}: {why}")).collect();
+        (!kept.is_empty()).then(|| {
+            Finding::new("kept-data", Some(host.name()), Level::Warned, kept.join("; "))
+                .with_remedy("If it is this cluster's, delete it on the host after the run.")
+        })
+    }
 }
 
 impl Mission for Reset {
@@ -45,17 +66,9 @@ impl Mission for Reset {
         Ok(plan::reset(&target.desired, facts, &self.data(&target.desired, facts).0))
     }
 
-    fn kept_data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<String> {
-        let (data, top_level) = self.data(desired, facts);
-        let kept = [
-            (
-                commas(plan::found_data(facts, &data)),
-                "it was there before the tool noted the folder as its own",
-            ),
-            (commas(top_level), "a folder at the top level may be shared with other software"),
-        ];
-        let kept = kept.into_iter().filter(|(folders, _)| !folders.is_empty());
-        kept.map(|(folders, why)| format!("data stays in {folders}: {why}")).collect()
+    fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
+        run.refuse_foreign_hosts()?;
+        Ok(run.hosts.iter().filter_map(|host| self.kept_data(host)).collect())
     }
 
     fn ends_tasks(&self) -> bool {

@@ -1,17 +1,21 @@
 //! The mission of `restore`: hosts as the inventory describes them, with the data of a backup.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use config::inventory::Rollout;
-use facts::Facts;
+use config::resolve::ClusterHost;
+use facts::finding::Finding;
+use facts::{Answer, Facts, Question};
 use model::HostName;
 use planner::plan::{HostPlan, PlanError};
 use planner::restore::Restoration;
 use planner::rollout::{Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
 
-use super::{Converge, Mission, Target};
+use super::Converge;
+use crate::host::HostError;
+use crate::run::{HostRun, Members, Mission, Run, RunError, Target};
 
 /// Replaces the data of the cluster's services with that of a backup, and installs what hosts lack.
 #[derive(Debug)]
@@ -24,7 +28,53 @@ pub struct Restore<'a> {
     pub powered_off: BTreeSet<HostName>,
 }
 
+impl Restore<'_> {
+    /// The refusals because of hosts without a plan.
+    fn absent_hosts(&self, run: &Run<'_>) -> Vec<Finding> {
+        let in_run: BTreeMap<&HostName, &HostRun<'_>> =
+            run.hosts.iter().map(|host| (host.name(), host)).collect();
+        let refusal = |host: &ClusterHost| {
+            let why = match in_run.get(&host.name) {
+                Some(in_run) => in_run.report.as_ref()?.error.as_deref()?,
+                None if !self.powered_off.contains(&host.name) => "`--limit` leaves it out",
+                None if self.restoration.is_member(host) => "it is powered off",
+                None => return None,
+            };
+            self.restoration.absent(host, why)
+        };
+        run.input().cluster.hosts.iter().filter_map(refusal).collect()
+    }
+
+    /// Has a member try the ports of those members in the backup that this run does not reach.
+    fn running_former_members(&self, run: &mut Run<'_>) -> Vec<Finding> {
+        let planned = run.hosts.iter().filter(|host| host.steps().is_some());
+        let former = self.restoration.former_members(&planned.map(HostRun::name).collect());
+        let mut members = run.hosts.iter_mut().filter(|host| self.restoration.is_member(host.resolved));
+        let Some(host) = members.find(|host| host.connection.is_ok()) else { return Vec::new() };
+        let connect =
+            former.keys().map(|at| Question::Connect { address: at.ip().to_string(), port: at.port() });
+        let answers = host.answers_to(&connect.collect::<Vec<_>>());
+        let running =
+            former.into_iter().zip(answers).filter(|(_, answer)| matches!(answer, Answer::Bytes(_)));
+        running.map(|((address, role), _)| Restoration::still_runs(address, role)).collect()
+    }
+}
+
 impl Mission for Restore<'_> {
+    /// A host that answers takes part, even if the operator believes that it is off.
+    fn choose_hosts(&self, run: &mut Run<'_>) -> Result<(), RunError> {
+        run.refuse_any_locked()?;
+        run.hosts.retain(|host| {
+            let is_unreachable = host.connection.as_ref().is_err_and(HostError::is_unreachable);
+            !(is_unreachable && self.powered_off.contains(host.name()))
+        });
+        Ok(())
+    }
+
+    fn members(&self) -> Members {
+        Members::Replaced(self.restoration.ensembles())
+    }
+
     fn packages(&self, host: &HostName, facts: &Facts) -> Result<Option<Arc<PackageSet>>, RepositoryError> {
         self.converge.packages(host, facts)
     }
@@ -39,6 +89,32 @@ impl Mission for Restore<'_> {
 
     fn order(&self, hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
         self.restoration.order(hosts, rollout)
+    }
+
+    /// Unlike `apply`, it waits for no election: the services may be beyond repair.
+    fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
+        let restoration = &self.restoration;
+        let mut findings = Vec::new();
+        if !run.adopts() {
+            findings.extend(restoration.namesake(&run.all_facts()));
+        }
+        if !run.skips("membership") {
+            findings.extend(restoration.other_ensembles(&run.all_facts()));
+        }
+        if !run.skips("left-members") {
+            findings.extend(self.running_former_members(run));
+        }
+        for host in &mut run.hosts {
+            if let Ok(connected) = &mut host.connection {
+                restoration.excuse_silence(host.resolved, &mut connected.facts);
+            }
+        }
+        findings.extend(run.problems(&restoration.needless_checks().collect::<Vec<_>>())?);
+        findings.extend(self.absent_hosts(run));
+        if !findings.iter().any(Finding::fails) {
+            findings.extend(restoration.consequences());
+        }
+        Ok(findings)
     }
 
     /// No scheduler runs that could move them.

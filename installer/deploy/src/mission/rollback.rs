@@ -10,14 +10,16 @@ use std::sync::Arc;
 use config::desired::DesiredHost;
 use config::receipt::Origin;
 use facts::Facts;
-use facts::history::{EarlierState, RecordError, RunRecord, as_of};
+use facts::finding::Finding;
+use facts::history::{EarlierState, RecordError, as_of};
 use model::{Digest, HostName, RunName};
+use planner::checks;
 use planner::plan::{self, Action, HostPlan, PlanError};
 use repository::{BuiltPackage, Manifest, PackageSet, Repository, RepositoryError};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Checked, Mission, Target};
+use crate::run::{Histories, Mission, Run, RunError, Target};
 
 /// Returns hosts to their state after an earlier run. Hosts without a record of it are left unchanged.
 #[derive(Debug)]
@@ -65,9 +67,6 @@ pub enum NoTarget {
     )]
     None,
 }
-
-/// The records of hosts.
-pub type Histories = BTreeMap<HostName, Vec<RunRecord>>;
 
 /// All runs recorded on the hosts, oldest first, with the hosts and packages that they changed. `is_ours` is whether
 /// this machine started a run that changed a host.
@@ -208,8 +207,14 @@ impl Mission for Rollback {
         self.origins.get(host)
     }
 
-    fn checked(&self) -> Checked {
-        Checked::Lasting
+    /// Only what a rollback cannot undo is checked: the members of ensembles, and files that must last while they run.
+    fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
+        run.refuse_foreign_hosts()?;
+        let mut input = run.input();
+        let mut problems = checks::other_members(&input);
+        input.hosts.retain(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0));
+        problems.extend(checks::run_lasting(&input));
+        if problems.is_empty() { Ok(problems) } else { Err(RunError::Checks(problems)) }
     }
 
     fn takes_uploaded(&self) -> bool {

@@ -42,7 +42,7 @@ impl Run<'_> {
     }
 
     /// Sends all plans as events.
-    pub fn announce(&self) {
+    pub(super) fn announce(&self) {
         for plan in self.plans() {
             self.events().send(Event::Plan { plan: plan.clone() });
         }

@@ -1,13 +1,12 @@
 //! Runs the checks on all hosts before any change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use model::HostName;
 
-use super::{CannotPlan, HostRun, Operator, Run, RunError};
+use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
-use crate::mission::{Checked, Mission};
 use facts::finding::{Finding, Level};
 use facts::{FactsQuery, NewPackage, Question, problems};
 use planner::checks::{self, Input, Subject, Surroundings};
@@ -29,12 +28,35 @@ impl Run<'_> {
     /// # Errors
     /// A package differs from what was built, or no threads are available.
     pub fn findings(&mut self, ask: Ask) -> Result<Vec<Finding>, RunError> {
+        self.findings_without(ask, &[])
+    }
+
+    /// The problems and warnings that the checks find for the changing hosts, except the `needless` checks.
+    pub(crate) fn problems(&mut self, needless: &[&str]) -> Result<Vec<Finding>, RunError> {
+        let mut findings = self.findings_without(Ask::Changing, needless)?;
+        findings.retain(|finding| !finding.ok);
+        Ok(findings)
+    }
+
+    fn findings_without(&mut self, ask: Ask, needless: &[&str]) -> Result<Vec<Finding>, RunError> {
+        let skip: BTreeSet<&str> =
+            self.options.skip.iter().copied().chain(needless.iter().copied()).collect();
         self.hosts.iter_mut().for_each(|host| host.answers = None);
         self.look_up_listeners()?;
-        if checks::asks(&self.options.skip) {
+        if checks::asks(&skip) {
             self.ask(ask)?;
         }
-        Ok(checks::run(&self.input(), &self.options.skip).into_iter().chain(self.unknown()).collect())
+        Ok(checks::run(&self.input(), &skip).into_iter().chain(self.unknown()).collect())
+    }
+
+    /// Whether the operator has switched a check off.
+    pub(crate) fn skips(&self, check: &str) -> bool {
+        self.options.skip.contains(check)
+    }
+
+    /// Whether the operator takes over hosts of other clusters.
+    pub(crate) fn adopts(&self) -> bool {
+        self.options.adopt
     }
 
     /// The problems that the cluster has without any run.
@@ -42,39 +64,21 @@ impl Run<'_> {
         checks::run_standing(&self.input()).into_iter().chain(self.unknown()).collect()
     }
 
-    /// Refuses to continue if the cluster has a problem, and excludes hosts with problems. Shows these and warnings to the
-    /// operator.
-    ///
-    /// # Errors
-    /// A check failed, or no host remains.
-    pub(super) fn check_before_changes<O: Operator>(
-        &mut self,
-        mission: &dyn Mission,
-        operator: &O,
-    ) -> Result<(), RunError> {
+    /// Runs the mission's checks, shows their results, and refuses to continue if they fail.
+    pub(super) fn check(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
         self.report_orphans(operator);
-        if mission.checked() != Checked::All || self.options.cancel.is_cancelled() {
-            self.refuse_foreign_hosts()?;
-            self.report_kept_data(mission, operator);
-            if mission.checked() == Checked::Lasting {
-                let mut input = self.input();
-                let mut findings = checks::other_members(&input);
-                input.hosts.retain(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0));
-                findings.extend(checks::run_lasting(&input));
-                if !findings.is_empty() {
-                    return Err(RunError::Checks(findings));
-                }
-            }
+        if self.options.cancel.is_cancelled() {
             return Ok(());
         }
-        self.await_elections(mission)?;
-        let mut findings = self.findings(Ask::Changing)?;
-        let refuses_members = |finding: &Finding| !finding.ok && finding.name == "membership";
-        if findings.iter().any(refuses_members) && self.await_members(mission)? {
-            findings = self.findings(Ask::Changing)?;
+        let findings = mission.check(self)?;
+        match mission.leaves_hosts_out() {
+            true => self.leave_out(findings, operator),
+            false => self.all_or_nothing(findings, operator),
         }
-        findings.retain(|finding| !finding.ok);
-        findings.extend(self.later_plans()?);
+    }
+
+    /// Excludes the hosts with problems. Refuses to continue if the cluster has a problem, or no host remains.
+    fn leave_out(&mut self, findings: Vec<Finding>, operator: &impl Operator) -> Result<(), RunError> {
         for finding in &findings {
             self.options.events.send(Event::Check(finding.clone()));
         }
@@ -93,38 +97,10 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Refuses to continue if one of the mission's own checks fails, and shows their warnings.
-    pub(super) fn check_for_mission(
-        &mut self,
-        mission: &dyn Mission,
-        operator: &impl Operator,
-    ) -> Result<(), RunError> {
-        let mut findings = mission.findings(&self.input());
-        if findings.iter().any(Finding::fails) && self.await_running_members(mission)? {
-            findings = mission.findings(&self.input());
-        }
-        findings.iter().for_each(|finding| self.options.events.send(Event::Check(finding.clone())));
-        if findings.iter().any(Finding::fails) {
-            findings.retain(Finding::fails);
-            return Err(RunError::Whole(findings));
-        }
-        operator.warned(&findings);
-        Ok(())
-    }
-
     /// Reports commands of earlier runs that continued after the connection was lost.
     fn report_orphans(&mut self, operator: &impl Operator) {
         let remedy = "Nothing: this run's plan contains the remaining steps.";
         self.warn(operator, "earlier-run", remedy, |host| host.connection.as_mut().ok()?.orphan.take());
-    }
-
-    /// Reports the data that stays although the operator asked to delete it.
-    fn report_kept_data(&mut self, mission: &dyn Mission, operator: &impl Operator) {
-        let remedy = "If it is this cluster's, delete it on the host after the run.";
-        self.warn(operator, "kept-data", remedy, |host| {
-            let kept = mission.kept_data(host.desired(), host.facts()?);
-            (!kept.is_empty()).then(|| kept.join("; "))
-        });
     }
 
     /// Reports the hosts whose packages took the operator's connection although they have mirrors.
@@ -173,7 +149,7 @@ impl Run<'_> {
 
     /// Refuses to continue if only hosts remain that belong to another cluster or were installed under another name.
     /// Each of them has its report already.
-    fn refuse_foreign_hosts(&self) -> Result<(), RunError> {
+    pub(crate) fn refuse_foreign_hosts(&self) -> Result<(), RunError> {
         let foreign = |host: &HostRun<'_>| match &host.plan {
             Some(Err(CannotPlan::Plan(error @ PlanError::ForeignHost { .. }))) => {
                 Some(format!("{}: {error}", host.name()))
@@ -221,7 +197,7 @@ impl Run<'_> {
             let subject = host.subject().filter(|subject| subject.plan.map_or(ask == Ask::All, is_asked));
             host.questions = subject.map(|subject| surroundings.questions(&subject)).unwrap_or_default();
         })?;
-        // Package managers read the headers as root.
+        // Verify the packages first: dnf will parse their headers as root.
         self.verify_packages(false)?;
         for host in &mut self.hosts {
             let mut questions = std::mem::take(&mut host.questions);
@@ -241,7 +217,7 @@ impl Run<'_> {
     }
 
     /// The checks' input.
-    fn input(&self) -> Input<'_> {
+    pub(crate) fn input(&self) -> Input<'_> {
         let missing = self.hosts.iter().filter(|host| host.subject().is_none());
         Input {
             cluster: self.options.cluster,

@@ -8,11 +8,10 @@ use model::diagnostic::with_causes;
 use model::{Digest, RoleName};
 
 use super::host_run::{UNKNOWN_REMEDY, outcome_of, with_help};
-use super::{ConnectedHost, HostRun, Run, RunError};
+use super::{ConnectedHost, HostRun, Mission, Run, RunError, Target};
 use crate::event::{Event, Events, Outcome, Phase};
 use crate::execute::Executed;
 use crate::host::HostError;
-use crate::mission::{Mission, Target};
 use config::receipt::Receipt;
 use config::resolve::Cluster;
 use facts::history::{StoredRecord, digest_of_members};

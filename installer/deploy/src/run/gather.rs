@@ -7,16 +7,17 @@ use std::time::Duration;
 use model::{HostName, HostPath};
 use rayon::prelude::*;
 
-use super::{ConnectedHost, HostRun, Run, RunError, RunOptions, in_pool};
+use super::{ConnectedHost, HostRun, Members, Mission, Run, RunError, RunOptions, in_pool};
 use crate::event::{Event, Events, Phase};
-use crate::execute::Executed;
 use crate::host::{Host, HostError};
-use crate::mission::{Histories, Mission};
 use config::desired::DesiredHost;
 use config::resolve::{ClusterHost, FormerRoles};
 use facts::history::{RunRecord, Units};
 use facts::{Facts, FactsQuery};
 use planner::ensemble;
+
+/// The records of earlier runs, by host.
+pub type Histories = BTreeMap<HostName, Vec<RunRecord>>;
 
 /// Selects the facts to ask a host for.
 pub(super) type Query = fn(&DesiredHost) -> FactsQuery;
@@ -33,22 +34,10 @@ pub(super) fn gather<'a>(
     options.events.send(Event::Phase { phase: Phase::Facts, hosts: resolved_hosts.len() });
     in_pool(options.forks, resolved_hosts.len(), || {
         // One host per task, so that no host waits behind a slow one in the same chunk.
-        let hosts = resolved_hosts.par_iter().with_max_len(1).map(|(resolved, desired)| HostRun {
-            resolved,
-            connection: connect(desired, options),
-            plan: None,
-            questions: Vec::new(),
-            answers: None,
-            report: None,
-            inventory: Arc::clone(desired),
-            target: None,
-            executed: Executed::default(),
-            earlier: 0,
-            deferred: None,
-            unknown: Vec::new(),
-            stops_early: None,
-        });
-        hosts.collect()
+        let hosts = resolved_hosts.par_iter().with_max_len(1);
+        hosts
+            .map(|(resolved, desired)| HostRun::new(resolved, Arc::clone(desired), connect(desired, options)))
+            .collect()
     })
 }
 
@@ -121,7 +110,7 @@ fn receive(facts: &mut Facts, desired: &DesiredHost, events: &Events) {
 
 impl Run<'_> {
     /// The facts of all hosts that answered.
-    pub(super) fn all_facts(&self) -> BTreeMap<&HostName, &Facts> {
+    pub(crate) fn all_facts(&self) -> BTreeMap<&HostName, &Facts> {
         self.hosts.iter().filter_map(|host| Some((host.name(), host.facts()?))).collect()
     }
 
@@ -150,7 +139,7 @@ impl Run<'_> {
     }
 
     /// The same for a round that is given.
-    pub(super) fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
+    fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
         let cluster = self.options.cluster;
         let former = |host: &HostRun<'_>| {
             Some((host.name().clone(), host.resolved.former_roles(cluster, host.facts()?.receipt.as_ref()?)?))
@@ -180,6 +169,9 @@ impl Run<'_> {
     /// Gathers facts again from hosts whose target differs from the inventory, because facts only cover the desired
     /// state they were asked for.
     pub(super) fn gather_for_mission(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
+        if let Members::Replaced(ensembles) = mission.members() {
+            self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()).replacing(ensembles))?;
+        }
         let others = |host: &&HostRun<'_>| host.changed_target(mission).is_some();
         let others = self.hosts.iter().filter(others).count();
         if others == 0 {

@@ -7,10 +7,10 @@ use std::time::Duration;
 use model::diagnostic::{shortened, with_causes};
 use model::{HostName, RoleName, UnitName};
 
+use super::{Mission, Target};
 use crate::event::{Event, Events, HostReport, Outcome};
 use crate::execute::{Executed, HostTask, TaskState};
 use crate::host::{Host, HostError};
-use crate::mission::{Checked, Mission, Target};
 use config::desired::{DesiredHost, ManagedUnit};
 use config::receipt::Receipt;
 use config::resolve::{Cluster, ClusterHost};
@@ -97,7 +97,30 @@ impl ConnectedHost<'_> {
     }
 }
 
-impl HostRun<'_> {
+impl<'a> HostRun<'a> {
+    /// A host before planning.
+    pub(super) fn new(
+        resolved: &'a ClusterHost,
+        inventory: Arc<DesiredHost>,
+        connection: Result<ConnectedHost<'a>, HostError>,
+    ) -> Self {
+        Self {
+            resolved,
+            connection,
+            plan: None,
+            questions: Vec::new(),
+            answers: None,
+            report: None,
+            inventory,
+            target: None,
+            executed: Executed::default(),
+            earlier: 0,
+            deferred: None,
+            unknown: Vec::new(),
+            stops_early: None,
+        }
+    }
+
     /// The host's name.
     pub fn name(&self) -> &HostName {
         &self.resolved.name
@@ -260,7 +283,7 @@ impl HostRun<'_> {
                         return Err(PlanError::Unknown(unknown).into());
                     }
                     let mut plan = mission.plan(target, facts)?;
-                    if mission.checked() == Checked::All {
+                    if mission.explains_updates() {
                         plan = plan::with_update(plan, facts, &cluster.origin);
                     }
                     if !mission.ends_tasks() {
@@ -316,8 +339,7 @@ impl HostRun<'_> {
             (None, Some(receipt)) => receipt,
             (None, None) => Receipt::new(cluster, self.resolved.name.clone()),
         };
-        // An interrupted rollback is completed by the next one, not taken back.
-        let run = run.parse().ok().filter(|_| mission.checked() == Checked::All);
+        let run = run.parse().ok().filter(|_| mission.can_be_taken_back());
         Some(Receipt { unconfirmed: true, begun_by: intent.begun_by.or(run), ..intent })
     }
 
@@ -328,6 +350,12 @@ impl HostRun<'_> {
         let answers = connected.host.ask(&questions, pause)?;
         self.answers = Some(questions.into_iter().zip(answers).collect());
         Ok(())
+    }
+
+    /// The answers of a connected host to `questions`. One that fails to answer is excluded from the run.
+    pub(crate) fn answers_to(&mut self, questions: &[Question]) -> Vec<Answer> {
+        let Ok(connected) = &mut self.connection else { return Vec::new() };
+        connected.host.ask(questions, Duration::ZERO).map_err(|error| self.give_up(error)).unwrap_or_default()
     }
 
     /// Works with the connection, if there is one. After an error the host has none.

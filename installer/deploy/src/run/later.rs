@@ -23,7 +23,7 @@ impl Run<'_> {
     ///
     /// # Errors
     /// The hosts cannot be rendered with their later members.
-    pub(super) fn later_plans(&self) -> Result<Vec<Finding>, RunError> {
+    pub(crate) fn later_plans(&self) -> Result<Vec<Finding>, RunError> {
         let (cluster, mut found) = (self.options.cluster, Vec::new());
         let mut now: BTreeMap<HostName, Arc<DesiredHost>> =
             self.hosts.iter().map(|host| (host.name().clone(), Arc::clone(&host.inventory))).collect();

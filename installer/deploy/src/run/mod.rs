@@ -9,8 +9,8 @@ mod error;
 mod gather;
 mod host_run;
 mod later;
+mod mission;
 mod order;
-mod restore;
 mod unknown;
 mod verify;
 mod whole;
@@ -18,7 +18,9 @@ mod whole;
 pub use agree::{Operator, Stopped};
 pub use check::Ask;
 pub use error::RunError;
+pub use gather::Histories;
 pub use host_run::{CannotPlan, ConnectedHost, HostRun, outcome_of};
+pub use mission::{Members, Mission, Target};
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,7 +30,6 @@ use rayon::prelude::*;
 use crate::event::{Event, Events, HostReport, Outcome, Phase};
 use crate::execute::execute;
 use crate::host::{Cancel, Connect};
-use crate::mission::{Checked, Mission};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, Ensembles, FormerRoles};
 use model::diagnostic::Mistakes;
@@ -111,7 +112,10 @@ impl<'a> Run<'a> {
                 } else {
                     self.agree(operator)?;
                     // The members may have to restart before another one joins. One that lies could ask for that without end.
-                    self.rounds_left = 2 * self.round.waiting().len();
+                    self.rounds_left = match mission.members() {
+                        Members::Changed => 2 * self.round.waiting().len(),
+                        Members::Kept | Members::Replaced(_) => 0,
+                    };
                 }
                 self.execute(mission)?;
                 self.confirm(mission)?;
@@ -125,16 +129,24 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// The phases before the operator's consent. A dry run ends after them, so every refusal belongs here.
+    /// Goes through the phases that change nothing, and reports what [`Run::complete`] would change.
     ///
     /// # Errors
-    /// The plans must not be executed.
-    pub fn prepare(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
+    /// The run would be refused.
+    pub fn dry_run(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
+        self.prepare(mission, operator)?;
+        self.announce();
+        self.report_pending();
+        Ok(())
+    }
+
+    /// The phases before the operator's consent. A dry run ends after them, so every refusal belongs here.
+    fn prepare(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
+        mission.choose_hosts(self)?;
         self.gather_for_mission(mission)?;
         self.plan(mission);
         self.refuse_inputs()?;
-        self.check_before_changes(mission, operator)?;
-        self.check_for_mission(mission, operator)?;
+        self.check(mission, operator)?;
         self.verify_packages(mission.takes_uploaded())?;
         self.rehearse(mission)
     }
@@ -142,7 +154,7 @@ impl<'a> Run<'a> {
     /// Prepares the next plan if more members of an ensemble can join or leave now.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         let members_wait = !self.round.waiting().is_empty()
-            && mission.checked() == Checked::All
+            && mission.members() != Members::Kept
             && !self.options.cancel.is_cancelled();
         if !members_wait || self.hosts.iter().any(HostRun::is_incomplete) {
             return Ok(false);
@@ -177,7 +189,7 @@ impl<'a> Run<'a> {
         self.hosts.iter().for_each(|host| host.add_to(&mut peers, mission));
         self.hosts.iter_mut().for_each(|host| host.plan(mission, cluster, &peers, adopt));
         self.set_unknown_aside();
-        if mission.checked() == Checked::All {
+        if mission.members() == Members::Changed {
             self.defer_leaving();
         }
     }
@@ -242,7 +254,7 @@ impl<'a> Run<'a> {
     }
 
     /// Reports the pending changes, and the hosts that could not get all of theirs, for a run that ends after planning.
-    pub fn report_pending(&mut self) {
+    fn report_pending(&mut self) {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
             let changes = host.drift().and_then(Result::ok).map_or(0, HostPlan::changes);
             match host.stops_early.take() {

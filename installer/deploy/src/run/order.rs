@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use model::diagnostic::few;
 
-use super::{HostRun, Run, RunError};
+use super::{HostRun, Mission, Run, RunError};
 use crate::execute::{Rehearsal, rehearse};
-use crate::mission::Mission;
 use planner::rollout::{Graph, Node, PlannedHost};
 
 impl Run<'_> {

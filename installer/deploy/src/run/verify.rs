@@ -7,9 +7,8 @@ use std::time::{Duration, Instant};
 use model::diagnostic::{commas, with_causes};
 use model::{RoleName, UnitName};
 
-use super::{HostRun, Run, RunError};
+use super::{HostRun, Mission, Run, RunError};
 use crate::event::Event;
-use crate::mission::Mission;
 use config::desired::ManagedUnit;
 use facts::finding::Finding;
 use facts::{FactsQuery, problems};
@@ -74,7 +73,7 @@ impl Run<'_> {
 
     /// Waits for running members of ensembles: until the end of an election, nothing can be said about an ensemble. An
     /// ensemble with stopped members may need the run to recover.
-    pub(super) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
+    pub(crate) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
         self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))?;
         // Members that seem to have no majority would be restarted all at once.
@@ -155,12 +154,12 @@ impl Run<'_> {
     }
 
     /// Waits for members of quorums that may recover by themselves, even if the plan restarts them. Returns whether there were any.
-    pub(super) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
+    pub(crate) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         self.await_unhealthy(mission, RECOVERY, "a change of members needs it", is_up)
     }
 
     /// Waits briefly for the members of quorums that run and are unhealthy. Returns whether there were any.
-    pub(super) fn await_running_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
+    pub(crate) fn await_running_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_up)
     }
 

@@ -7,7 +7,7 @@ use facts::finding::Finding;
 
 impl Run<'_> {
     /// Refuses to continue if another run holds the lock of any host.
-    pub(super) fn refuse_any_locked(&self) -> Result<(), RunError> {
+    pub(crate) fn refuse_any_locked(&self) -> Result<(), RunError> {
         self.hosts.iter().try_for_each(|host| match &host.connection {
             Err(error @ HostError::Locked { .. }) => {
                 Err(RunError::Locked(format!("{}: {error}", host.name())))

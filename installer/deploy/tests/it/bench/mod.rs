@@ -210,8 +210,7 @@ impl Bench {
         let options = self.options(&self.hosts, "plan", &cancel, Events::channel().0);
         let desired: Vec<Arc<DesiredHost>> = desired.iter().cloned().map(Arc::new).collect();
         let mut run = Run::gather(options, &desired)?;
-        run.prepare(mission, &Agreeing { interrupts: None })?;
-        run.report_pending();
+        run.dry_run(mission, &Agreeing { interrupts: None })?;
         Ok(run.reports())
     }
 
