@@ -83,6 +83,7 @@ fn every_spec_of_every_release_on_every_distribution() {
 
 /// Every spec must be parsable by rpm with the macros that a build defines.
 #[test]
+#[ignore = "needs rpm"]
 fn rpm_can_parse_every_spec() {
     let data = Data::built_in();
     let folder = tempfile::tempdir().unwrap();
@@ -215,6 +216,7 @@ fn packages_provide_the_owners_of_their_files() {
 }
 
 #[test]
+#[ignore = "needs rpm"]
 fn an_update_of_the_distribution_does_not_replace_packages_with_its_own() {
     let data = Data::built_in();
     let release = Release::load(&data, "0.28").unwrap();
@@ -241,6 +243,7 @@ fn an_update_of_the_distribution_does_not_replace_packages_with_its_own() {
 
 /// rpm 6 has its own default format, and the macros of Enterprise Linux 7 repack jars unless `__jar_repack` is defined.
 #[test]
+#[ignore = "needs rpm"]
 fn packages_have_format_4_and_jars_stay_as_they_are() {
     for distro in profiles(&Data::built_in()) {
         let mut rpm = program::command("rpm");

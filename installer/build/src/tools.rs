@@ -168,6 +168,7 @@ mod tests {
     use data::Data;
 
     #[test]
+    #[ignore = "needs rpm"]
     fn all_that_is_missing_is_named_at_once() {
         let mut data = Data::built_in();
         let source = data.text("specs/distros/debian12.toml").unwrap();

@@ -108,6 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "needs root"]
     fn a_secret_that_others_can_reach_is_refused() {
         let base = tempfile::tempdir().unwrap();
         let folder = Utf8Path::from_path(base.path()).unwrap();

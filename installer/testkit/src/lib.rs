@@ -12,5 +12,6 @@
 
 pub mod eventually;
 pub mod fixtures;
+pub mod folder;
 pub mod fuzz;
 pub mod page;

@@ -191,6 +191,7 @@ impl Drop for Ends {
 
 /// The probe's command, run by the shell like in an executor, reports which peers it reaches.
 #[test]
+#[ignore = "needs python3"]
 fn a_probe_tells_whom_it_reaches() {
     let free = || std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = |listener: &std::net::TcpListener| listener.local_addr().unwrap().port();

@@ -96,6 +96,7 @@ fn gitlab() {
 }
 
 #[test]
+#[ignore = "needs jq"]
 fn the_comment_in_gitlab_has_every_distribution_even_one_that_failed_before_its_build() {
     let (file, folder) = (read("gitlab.yml"), tempfile::tempdir().unwrap());
     let run = |script: &Value, distro: &str, status: &str| {

@@ -241,6 +241,7 @@ document.title = JSON.stringify({
 </script></body>"#;
 
 #[test]
+#[ignore = "needs chromium"]
 fn a_browser_shows_the_failed_host_at_once_and_a_phone_shows_all_of_it() {
     let folder = tempfile::tempdir().unwrap();
     let html = page(&Run::read(&journal()).unwrap()).unwrap();

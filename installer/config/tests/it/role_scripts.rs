@@ -1,4 +1,4 @@
-//! Scripts of the built-in roles, run as root on this machine in folders of their own: against other users of the host, and
+//! Scripts of the built-in roles, run on this machine in folders of their own: against other users of the host, and
 //! after runs that were interrupted.
 
 mod answers;
@@ -60,8 +60,7 @@ struct Place(tempfile::TempDir);
 
 impl Place {
     fn new() -> Self {
-        let place = Self(tempfile::tempdir_in("/run").unwrap());
-        fs_err::set_permissions(place.path(""), Permissions::from_mode(0o755)).unwrap();
+        let place = Self(testkit::folder::for_scripts());
         fs_err::create_dir(place.path("bin")).unwrap();
         place.main_process(0);
         place
@@ -307,6 +306,7 @@ fn masters_and_agents_are_asked_for_the_credentials_they_run_with() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn new_servers_of_zookeeper_found_no_second_ensemble() {
     let place = Place::new();
     place.make("zookeeper");
@@ -334,6 +334,7 @@ fn new_servers_of_zookeeper_found_no_second_ensemble() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn root_makes_no_folder_through_a_link_of_zookeepers_user() {
     let place = Place::new();
     for folder in ["zookeeper", "kept", "elsewhere"] {
@@ -374,6 +375,7 @@ fn root_makes_no_folder_through_a_link_of_zookeepers_user() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_user_on_the_port_of_zookeeper_is_no_server() {
     let place = Place::new();
     place.make("zookeeper/version-2");

@@ -353,6 +353,7 @@ fn folders_of_zookeeper_can_be_elsewhere() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn root_makes_no_folder_inside_of_those_of_etcds_user() {
     let made = |vars: &str| {
         let text = SMALL.replace("[vars]", &format!("[vars]\n{vars}"));

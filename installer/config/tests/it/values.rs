@@ -128,6 +128,7 @@ fn words(line: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs systemd-analyze"]
 fn plain_texts_are_one_word_to_units_and_shells() {
     let kinds = [VarKind::Path, VarKind::Image, VarKind::Size, VarKind::Domain, VarKind::Addresses];
     let roles = roles();
@@ -149,6 +150,7 @@ fn plain_texts_are_one_word_to_units_and_shells() {
 }
 
 #[test]
+#[ignore = "needs systemd-analyze"]
 fn options_arrive_as_a_shell_would_pass_them() {
     for (name, path) in [
         ("docker_options", "/etc/systemd/system/docker.service.d/calico-mesos.conf"),
@@ -179,6 +181,7 @@ fn options_arrive_as_a_shell_would_pass_them() {
 }
 
 #[test]
+#[ignore = "needs systemd-analyze"]
 fn environments_arrive_in_units_files_and_shells() {
     let texts = accepted_by("docker_environment");
     let values: BTreeMap<String, &String> =
@@ -232,6 +235,7 @@ fn environments_arrive_in_units_files_and_shells() {
 }
 
 #[test]
+#[ignore = "needs java"]
 fn settings_arrive_in_properties() {
     let texts = accepted_by("mesos_master_flags");
     let texts: Vec<String> = texts.into_iter().filter(|text| !text.trim().is_empty()).collect();

@@ -20,6 +20,7 @@ mod order;
 mod packages;
 mod reboot;
 mod records;
+mod scripts;
 mod set_aside;
 mod simulator;
 mod system;

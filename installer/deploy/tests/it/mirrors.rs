@@ -48,6 +48,7 @@ fn arrives(mirrors: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn only_the_planned_file_is_taken_from_a_mirror() {
     assert!(!arrives("other endless"));
     assert!(arrives("other endless good"));
@@ -56,6 +57,7 @@ fn only_the_planned_file_is_taken_from_a_mirror() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn slow_mirrors_leave_time_for_the_upload() {
     assert!(arrives("slow slow good"));
     assert!(!arrives("slow slow slow good"));

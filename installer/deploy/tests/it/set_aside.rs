@@ -18,7 +18,7 @@ fn set_aside(data: &Path, aside: &Path, free_kibibytes: u32) -> Result<(), Strin
 
 #[test]
 fn data_needs_room_only_if_it_moves_to_another_file_system() {
-    let state = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let state = tempfile::tempdir_in("/var/tmp").unwrap();
     let aside = state.path().join("backup/before-restore");
     let with_data = |parent: &Path| {
         let data = tempfile::tempdir_in(parent).unwrap();

@@ -93,6 +93,7 @@ fn fault_of(result: Result<(), RepositoryError>) -> Option<Fault> {
 }
 
 #[test]
+#[ignore = "needs gpg"]
 fn only_what_one_of_the_keys_has_signed_is_accepted() {
     let signed = Signed::new();
     let (ours, other) = (signed.key("ours"), signed.key("other"));
@@ -132,6 +133,7 @@ fn only_what_one_of_the_keys_has_signed_is_accepted() {
 }
 
 #[test]
+#[ignore = "needs gpg"]
 fn what_a_key_demands_of_rpm_is_read_from_its_file() {
     let signed = Signed::new();
     let plain = signed.key("ours").remove(0);
@@ -147,6 +149,7 @@ fn what_a_key_demands_of_rpm_is_read_from_its_file() {
 }
 
 #[test]
+#[ignore = "needs gpg"]
 fn a_file_without_a_key_is_refused() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = Utf8Path::from_path(file.path()).unwrap().to_owned();

@@ -1,12 +1,14 @@
 //! The checks before a run: many problems at once are reported by one run, which changes nothing on the hosts.
 
 use crate::harness::{Lab, Run};
+use crate::refusals;
 
 const HOSTS: [&str; 3] = ["master-1", "agent-1", "agent-2"];
 
 #[test]
 fn everything_that_is_broken_is_said_at_once_and_no_host_is_changed() {
-    let lab = Lab::up("checks", 1, 2);
+    let mut lab = Lab::up("checks", 1, 2);
+    refusals::what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed(&mut lab);
     let run = lab.run("validate", &["--hosts"]).exit(0);
     assert!(run.events.iter().any(|event| event["type"] == "check" && event["ok"] == true), "{run}");
     assert_eq!(run.totals(), [0, 3, 0, 0, 0], "{run}");

@@ -5,13 +5,37 @@ use serde_json::Value;
 use crate::acceptance::{backup, expiry, failures};
 use crate::cluster::MASTER_UNITS;
 use crate::harness::{Lab, Run};
+use crate::operations::reboots;
 
 const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 
 #[test]
 fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
-    let mut lab = Lab::with_defaults("ensemble", 3, 1);
-    interrupt_once_etcd_is_healthy(&lab);
+    let mut lab = Lab::with_defaults("ensemble", 3, 2);
+    let all_hosts = lab.inventory["hosts"].as_array().unwrap().clone();
+    // Only the reboots need a second agent.
+    lab.remove_hosts(&["agent-2"]);
+    lab.take_steps(&[
+        ("an interrupted first apply", |lab| form_quorums(lab)),
+        ("restarts, one member at a time", restart_in_turn),
+        ("a restart of ZooKeeper's leader", failures::restart_zookeeper_leader),
+        ("all masters erased and restored", backup::restore_all_masters),
+        ("one master erased", backup::repair_one_master),
+        ("expired certificates", expiry::renew_expired_certificates),
+    ]);
+    lab.set_hosts(all_hosts);
+    lab.take_steps(&[
+        ("a second agent", |lab| {
+            lab.apply().exit(0);
+            lab.load_images();
+        }),
+        ("reboots of all hosts", reboots::an_application_answers_throughout),
+    ]);
+    reboots::a_quorum_is_kept_despite_a_limit(&lab);
+}
+
+fn form_quorums(lab: &Lab) {
+    interrupt_once_etcd_is_healthy(lab);
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [4, 0, 0, 0, 0], "{run}");
     assert_eq!(lab.etcd("master-3", "/v2/keys/early")["node"]["value"], "kept");
@@ -19,12 +43,15 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
         lab.assert_runs(master, &MASTER_UNITS, &["zookeeper", "etcd", "mesos"]);
     }
     assert_eq!(lab.registered_agents(3), ["agent-1"]);
-    assert_quorums(&lab);
-    let tasks = lab.launch_workload();
+    assert_quorums(lab);
+    lab.launch_workload();
     lab.assert_asking_changes_nothing(&["master-1", "agent-1"]);
     lab.assert_starts_at_most("master-1", 90);
     lab.assert_starts_at_most("agent-1", 75);
+}
 
+fn restart_in_turn(lab: &mut Lab) {
+    let tasks = lab.await_tasks(2);
     // What a full disk leaves.
     lab.on("master-2", "runuser -u zookeeper -- touch /var/lib/zookeeper/version-2/log.1ffffffff");
     let leader = MASTERS.into_iter().find(|master| lab.zookeeper_state(master) == "leader");
@@ -57,13 +84,9 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     for master in MASTERS {
         lab.on(master, "grep -qx autopurge.snapRetainCount=4 /etc/zookeeper/zoo.cfg");
     }
-    assert_quorums(&lab);
+    assert_quorums(lab);
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.await_tasks(2), tasks);
-    failures::restart_zookeeper_leader(&mut lab);
-    backup::restore_all_masters(&mut lab);
-    backup::repair_one_master(&mut lab);
-    expiry::renew_expired_certificates(&mut lab);
 }
 
 /// Kills the first run, writes a key, and stops the members one after another. None of them may count as empty.

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::harness::Lab;
+use crate::{locked_out, taking_back, trespass};
 
 /// The moments of a first run at which something is half done.
 type Moment = (&'static str, fn(&Value) -> bool);
@@ -56,10 +57,21 @@ fn a_killed_run_is_finished_by_the_next() {
 }
 
 #[test]
-fn ctrl_c_ends_the_running_steps_and_tells_what_is_left() {
+fn runs_meet_ctrl_c_other_runs_and_other_users() {
     let mut lab = Lab::up("interrupted", 1, 1);
     lab.set_roles("master-1", &["zookeeper"]);
     lab.set_roles("agent-1", &["etcd"]);
+    lab.set("vars", "zookeeper_log_dir", trespass::LOG_DIR);
+    lab.take_steps(&[
+        ("Ctrl-C", |lab| ctrl_c_ends_the_running_steps_and_tells_what_is_left(lab)),
+        ("two runs at once", of_two_runs_at_once_one_is_refused_and_told_by_whom),
+        ("a service's user", |lab| {
+            trespass::a_services_user_gains_nothing_from_the_folders_that_are_its_own(lab)
+        }),
+    ]);
+}
+
+fn ctrl_c_ends_the_running_steps_and_tells_what_is_left(lab: &Lab) {
     let mut run = lab.begin();
     assert!(run.until(|event| began(event, "packages")));
     run.interrupt();
@@ -77,11 +89,23 @@ fn ctrl_c_ends_the_running_steps_and_tells_what_is_left() {
     lab.run("verify", &[]).exit(0);
 }
 
-#[test]
-fn of_two_runs_at_once_one_is_refused_and_told_by_whom() {
-    let mut lab = Lab::up("locked", 1, 1);
-    lab.set_roles("master-1", &["zookeeper"]);
-    lab.set_roles("agent-1", &["etcd"]);
+/// A drop-in that delays the start of a unit until `/run/go-on` exists.
+const HELD_START: &str = r#"[Service]
+ExecStartPre=/bin/sh -c "until [ -e /run/go-on ]; do sleep 0.1; done""#;
+
+fn of_two_runs_at_once_one_is_refused_and_told_by_whom(lab: &mut Lab) {
+    lab.set("vars", "zookeeper_snapshots_kept", 4);
+    lab.set("vars", "etcd_snapshot_count", 20_000);
+    // The first run holds its locks while it waits for the restarts, and these wait for the test.
+    for (host, unit) in [("master-1", "zookeeper"), ("agent-1", "etcd")] {
+        let folder = format!("/run/systemd/system/{unit}.service.d");
+        lab.on(
+            host,
+            &format!(
+                "mkdir -p {folder} && echo '{HELD_START}' >{folder}/held.conf && systemctl daemon-reload"
+            ),
+        );
+    }
     let mut first = lab.begin();
     let mut reached = 0;
     assert!(first.until(|event| {
@@ -93,6 +117,9 @@ fn of_two_runs_at_once_one_is_refused_and_told_by_whom() {
     assert_eq!(second.started(), Vec::<String>::new());
     // Read-only commands take no lock.
     assert_ne!(lab.run("status", &[]).status, 5);
+    for host in ["master-1", "agent-1"] {
+        lab.on(host, "touch /run/go-on");
+    }
     let first = first.end().exit(0);
     assert_eq!(first.totals(), [2, 0, 0, 0, 0], "{first}");
     lab.apply().exit(0);
@@ -109,8 +136,15 @@ exec /usr/bin/getent.real "$@"
 END"#;
 
 #[test]
-fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it() {
+fn one_host_is_reset_locked_and_cut_off() {
     let mut lab = Lab::up("cut-off", 1, 0);
+    // The first two end with a reset, and so with a bare host in place of an empty plan.
+    taking_back::requirements_go_with_their_packages_unless_others_need_them(&mut lab);
+    locked_out::a_rule_that_locks_the_operator_out_is_undone_by_the_host(&mut lab);
+    a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it(&mut lab);
+}
+
+fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it(lab: &mut Lab) {
     lab.set_roles("master-1", &["zookeeper"]);
     lab.on("master-1", GATE);
     // Kills sshd with all its sessions. systemd then restarts it.
@@ -121,7 +155,7 @@ fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it() {
         lab.eventually_on("master-1", "the run waits for them again", "grep -qx flock /proc/[0-9]*/comm");
     };
     let first = lab.begin();
-    cut(&lab);
+    cut(lab);
     first.kill();
 
     let second = lab.begin();
@@ -139,7 +173,7 @@ fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it() {
     lab.run("reset", &["--yes"]).exit(0);
     lab.on("master-1", "rm /run/half-done /run/go-on");
     let run = lab.begin();
-    cut(&lab);
+    cut(lab);
     lab.on("master-1", "touch /run/go-on");
     let run = run.end().exit(0);
     assert_eq!(run.totals(), [1, 0, 0, 0, 0], "{run}");

@@ -2,6 +2,7 @@
 
 use crate::cluster::MASTER_UNITS;
 use crate::harness::Lab;
+use crate::{draining, tasks};
 
 const AGENT: &str = "mesos-slave.service";
 const ISOLATION: &str = "/etc/mesos-slave/isolation";
@@ -13,17 +14,21 @@ fn a_cluster_is_installed_left_alone_repaired_and_changed() {
     let mut lab = Lab::up("life", 1, 2);
     // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
     lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
-    first_apply(&lab);
-    second_apply(&lab);
-    a_user_without_rights_forges_nothing(&lab);
-    a_file_changed_by_hand(&lab);
-    a_package_a_unit_and_a_receipt_lost(&lab);
-    a_changed_variable(&mut lab);
-    a_flag_of_agents(&mut lab);
-    a_saved_plan(&mut lab);
-    a_link_and_lost_packages(&lab);
-    another_clusters_hosts(&mut lab);
-    lab.run("verify", &[]).exit(0);
+    lab.take_steps(&[
+        ("first apply", |lab| first_apply(lab)),
+        ("second apply", |lab| second_apply(lab)),
+        ("forged facts", |lab| a_user_without_rights_forges_nothing(lab)),
+        ("a file changed by hand", |lab| a_file_changed_by_hand(lab)),
+        ("a lost package, unit and receipt", |lab| a_package_a_unit_and_a_receipt_lost(lab)),
+        ("a changed variable", a_changed_variable),
+        ("a flag of agents", a_flag_of_agents),
+        ("a saved plan", a_saved_plan),
+        ("a link and lost packages", |lab| a_link_and_lost_packages(lab)),
+        ("another cluster's hosts", another_clusters_hosts),
+        ("verify", |lab| drop(lab.run("verify", &[]).exit(0))),
+        ("tasks", |lab| tasks::tasks_run_on_agents_until_they_are_removed(lab)),
+    ]);
+    draining::tasks_run_elsewhere_before_their_agent_gets_other_attributes(lab);
 }
 
 fn first_apply(lab: &Lab) {

@@ -12,29 +12,30 @@ const ROLE: &str = r#"
 /// What the change concerns, and what the host makes for a time to undo it.
 const STATE: &str = "cat /etc/ssh/sshd_config.d/login.conf; ls -R /etc/systemd/system /run/systemd/transient";
 
-#[test]
-fn a_rule_that_locks_the_operator_out_is_undone_by_the_host() {
-    let mut lab = Lab::up("locked-out", 1, 0);
-    let folder = lab.path("site");
+/// The lab has one bare host.
+pub(crate) fn a_rule_that_locks_the_operator_out_is_undone_by_the_host(lab: &mut Lab) {
+    let folder = lab.path("login");
     fs_err::create_dir_all(folder.join("templates/login")).unwrap();
     fs_err::write(folder.join("login.toml"), ROLE).unwrap();
     fs_err::write(folder.join("templates/login/sshd.conf"), "AllowUsers {{ vars.login_users }}\n").unwrap();
     lab.set_roles("master-1", &["login"]);
     lab.set("rollout", "confirm_within", "30s");
     let apply = |lab: &Lab| lab.run("apply", &["--yes", "--roles", folder.as_str()]);
-    assert_eq!(apply(&lab).exit(0).totals(), [1, 0, 0, 0, 0]);
+    assert_eq!(apply(lab).exit(0).totals(), [1, 0, 0, 0, 0]);
     let before = lab.on("master-1", STATE);
 
     lab.set("vars", "login_users", "bob");
-    let run = apply(&lab).exit(1);
+    let run = apply(lab).exit(1);
     let why = run.error("master-1");
     assert!(why.contains("so the host undid them after 30s and can be reached as before"), "{run}");
     assert!(why.contains("New connections failed: "), "{run}");
     assert_eq!(lab.on("master-1", STATE), before);
 
     lab.set("vars", "login_users", "root bob");
-    assert_eq!(apply(&lab).exit(0).totals(), [1, 0, 0, 0, 0]);
+    assert_eq!(apply(lab).exit(0).totals(), [1, 0, 0, 0, 0]);
 
     lab.run("reset", &["--yes", "--roles", folder.as_str()]).exit(0);
     lab.on("master-1", "systemctl is-enabled ssh.service && ! test -e /etc/ssh/sshd_config.d/login.conf");
+    lab.unset("rollout", "confirm_within");
+    lab.unset("vars", "login_users");
 }

@@ -41,6 +41,7 @@ mod refusals;
 mod rights;
 mod signed;
 mod site_hosts;
+mod steps;
 mod sudo;
 mod taking_back;
 mod tasks;

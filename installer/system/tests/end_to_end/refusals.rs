@@ -13,10 +13,9 @@ fn assert_unchanged(lab: &Lab, host: &str) {
     assert_eq!(lab.on(host, "ls -A /var/cache/calico-mesos-install 2>/dev/null || true"), "");
 }
 
-#[test]
-fn what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed() {
-    let mut lab = Lab::up("refusals", 1, 1);
-    let hosts = ["master-1", "agent-1"];
+/// The lab has one master and two agents, all bare, and they stay so.
+pub(crate) fn what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed(lab: &mut Lab) {
+    let hosts = ["master-1", "agent-1", "agent-2"];
 
     // The keys of the hosts are unknown.
     let known = lab.dir().join("known_hosts");
@@ -24,9 +23,9 @@ fn what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed() {
     fs_err::write(&unknown, "").unwrap();
     lab.set("ssh", "known_hosts", unknown.as_str());
     let run = lab.apply().exit(1);
-    assert_eq!(run.totals(), [0, 0, 0, 2, 0], "{run}");
+    assert_eq!(run.totals(), [0, 0, 0, 3, 0], "{run}");
     assert!(run.error("agent-1").contains("ssh-keyscan"), "{}", run.error("agent-1"));
-    hosts.iter().for_each(|host| assert_unchanged(&lab, host));
+    hosts.iter().for_each(|host| assert_unchanged(lab, host));
 
     // The known key differs from the host's.
     let address = lab.address(102);
@@ -43,14 +42,14 @@ fn what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed() {
     lab.set("ssh", "known_hosts", known.as_str());
 
     // One byte of a package differs.
-    let copy = copy_of_packages(&lab);
+    let copy = copy_of_packages(lab);
     lab.set("packages", "repo", lab.path("dist").as_str());
     let rpm = package(&copy, "net-modules-0");
     let file = fs_err::OpenOptions::new().write(true).open(&rpm).unwrap();
     file.file().write_all_at(b"?", 1000).unwrap();
     let run = lab.apply().exit(4);
     assert!(run.stderr.contains("net-modules") && run.stderr.contains("SHA-256"), "{run}");
-    hosts.iter().for_each(|host| assert_unchanged(&lab, host));
+    hosts.iter().for_each(|host| assert_unchanged(lab, host));
 
     // The file of a package is missing, and then its entry in the manifest, too.
     fs_err::remove_file(&rpm).unwrap();
@@ -64,11 +63,12 @@ fn what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed() {
     fs_err::write(&manifest, build.to_string()).unwrap();
     let run = lab.apply().exit(2);
     assert!(run.stderr.contains("calico-mesos-install build"), "{run}");
-    hosts.iter().for_each(|host| assert_unchanged(&lab, host));
+    hosts.iter().for_each(|host| assert_unchanged(lab, host));
 
     lab.set("packages", "repo", lab.path("nowhere").as_str());
     let run = lab.apply().exit(2);
     assert!(run.stderr.contains("calico-mesos-install build --release lab"), "{run}");
+    lab.set("packages", "repo", system::packages::packages().as_str());
 }
 
 /// Copies the packages to the test's own folder, and returns the folder with the `build.json`.

@@ -108,10 +108,8 @@ fn all_of_it_goes(lab: &Lab, before: &[String; 2]) {
     lab.on("master-1", "! test -e /var/lib/zookeeper && ! test -e /var/lib/etcd/default.etcd");
 }
 
-#[test]
-fn requirements_go_with_their_packages_unless_others_need_them() {
-    // Only packages are installed, so there is nothing to secure, and no agent.
-    let mut lab = Lab::up("requirements", 1, 0);
+/// The lab has one bare host.
+pub(crate) fn requirements_go_with_their_packages_unless_others_need_them(lab: &mut Lab) {
     for (name, requires) in [
         ("top", "ring-a, shared, earlier"),
         ("ring-a", "ring-b"),
@@ -148,4 +146,5 @@ fn requirements_go_with_their_packages_unless_others_need_them() {
     lab.run("reset", &["--roles", roles.as_str(), "--yes"]).exit(0);
     let left = lab.on("master-1", "rpm -qa --qf '%{NAME}\\n' | sort | xargs");
     assert_eq!(left, "below earlier lab-host-provides library mine shared");
+    lab.unset("packages", "provided");
 }

@@ -11,15 +11,11 @@ use testkit::eventually::{LIMIT, eventually, so};
 /// The process of the sample `host`.
 const PROCESS: &str = "pgrep -xf 'sleep 360000'";
 
-#[test]
-fn tasks_run_on_agents_until_they_are_removed_or_drained() {
-    // An agent without Docker, secrets or TLS. `rights` restarts and drains agents that have all three.
-    let lab = Lab::up("tasks", 1, 2);
-    lab.apply().exit(0);
-
-    let launched = apps(&lab, "launch", &["host", "group"]);
+/// The two agents have no Docker, secrets or TLS. `rights` restarts and drains agents that have all three.
+pub(crate) fn tasks_run_on_agents_until_they_are_removed(lab: &Lab) {
+    let launched = apps(lab, "launch", &["host", "group"]);
     assert!(launched.iter().all(|app| app["outcome"] == "running"), "{launched:?}");
-    let tasks = tasks(&lab);
+    let tasks = tasks(lab);
     assert_eq!(tasks.len(), 4, "{tasks:?}");
     let host = task(&tasks, "/samples/host");
     let agent = host["host"].as_str().unwrap();
@@ -34,8 +30,8 @@ fn tasks_run_on_agents_until_they_are_removed_or_drained() {
         );
         lab.eventually_on("master-1", "the name of the task", &script);
     }
-    a_task_has_a_network_of_its_own(&lab, task(&tasks, "/samples/group-first"));
-    a_connection_outlives_restarts(&lab, task(&tasks, "/samples/group-first"));
+    a_task_has_a_network_of_its_own(lab, task(&tasks, "/samples/group-first"));
+    a_connection_outlives_restarts(lab, task(&tasks, "/samples/group-first"));
 
     let before = lab.on(agent, PROCESS);
     for restart in ["systemctl restart mesos-slave", "systemctl kill -s KILL mesos-slave --kill-whom=main"] {
@@ -48,13 +44,13 @@ fn tasks_run_on_agents_until_they_are_removed_or_drained() {
         );
         assert_eq!(lab.on(agent, PROCESS), before, "after {restart}");
     }
-    assert_eq!(tasks_by_id(&lab), tasks.iter().map(|task| task["id"].to_string()).collect::<Vec<_>>());
+    assert_eq!(tasks_by_id(lab), tasks.iter().map(|task| task["id"].to_string()).collect::<Vec<_>>());
     lab.run("verify", &[]).exit(0);
 
-    apps(&lab, "remove", &["host", "group"]);
+    apps(lab, "remove", &["host", "group"]);
     lab.eventually_on(agent, "the end of the task", &format!("! {PROCESS}"));
     eventually("Marathon to know of no task", LIMIT, || {
-        let tasks = tasks_by_id(&lab);
+        let tasks = tasks_by_id(lab);
         so(tasks.is_empty(), tasks)
     });
     for agent in ["agent-1", "agent-2"] {
@@ -64,8 +60,7 @@ fn tasks_run_on_agents_until_they_are_removed_or_drained() {
             "[ -z \"$(grep -lsaz ^MESOS_TASK_ID= /proc/[0-9]*/environ)\" ]",
         );
     }
-    the_address_of_a_task_that_outlived_its_agent_is_released(&lab, own);
-    crate::draining::tasks_run_elsewhere_before_their_agent_gets_other_attributes(lab);
+    the_address_of_a_task_that_outlived_its_agent_is_released(lab, own);
 }
 
 fn the_address_of_a_task_that_outlived_its_agent_is_released(lab: &Lab, address: &str) {

@@ -6,12 +6,11 @@ use crate::harness::Lab;
 const SECRETS: &str =
     "stat -c '%n %a %U %G %s' /etc/shadow /root/kept /root/kept/data; sha256sum /etc/shadow";
 
-#[test]
-fn a_services_user_gains_nothing_from_the_folders_that_are_its_own() {
-    let mut lab = Lab::up("trespass", 1, 0);
-    lab.set_roles("master-1", &["zookeeper"]);
-    lab.set("vars", "zookeeper_log_dir", "/var/lib/zookeeper/log");
-    lab.apply().exit(0);
+/// A value for `zookeeper_log_dir` inside a folder that ZooKeeper's user owns.
+pub(crate) const LOG_DIR: &str = "/var/lib/zookeeper/log";
+
+/// The first master runs ZooKeeper, with [`LOG_DIR`].
+pub(crate) fn a_services_user_gains_nothing_from_the_folders_that_are_its_own(lab: &Lab) {
     lab.on("master-1", "mkdir -m 0700 /root/kept && echo mine >/root/kept/data");
     let before = lab.on("master-1", SECRETS);
 
@@ -25,7 +24,7 @@ fn a_services_user_gains_nothing_from_the_folders_that_are_its_own() {
     lab.apply().exit(0);
 
     // A folder that root makes before the start of the service, which its user can end.
-    let log = "/var/lib/zookeeper/log";
+    let log = LOG_DIR;
     lab.on(
         "master-1",
         &format!("{user} 'mv {log} {log}.kept; ln -s /root/kept {log}; pkill -u zookeeper java'"),

@@ -10,7 +10,6 @@
 mod build;
 mod lab;
 mod quickstart;
-mod scripts;
 mod sources;
 mod transport;
 mod vagrant;

@@ -158,6 +158,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs OpenSSH"]
     fn keys_are_read_in_all_formats_and_told_without_the_passphrase() {
         for (arguments, encrypted) in [
             (&["-t", "ed25519", "-N", ""][..], false),
@@ -184,6 +185,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs OpenSSH"]
     fn a_public_key_needs_an_agent() {
         let (_folder, file) = make(&["-t", "ed25519", "-N", ""]);
         let key = KeyFile::read(Utf8Path::new(&format!("{file}.pub"))).unwrap();

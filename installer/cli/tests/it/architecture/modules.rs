@@ -78,25 +78,17 @@ fn circles_are_found_through_imports_and_exports() {
         !circles(&Workspace { crates: vec![read] }).is_empty()
     };
     let lib = ("lib.rs", "mod a;\nmod b;\npub use b::Exported;");
-    assert!(circle(&[
-        lib,
-        ("a.rs", "use crate::architecture::{b::Thing};"),
-        ("b.rs", "fn f() { super::a::g(); }")
-    ]));
-    assert!(circle(&[
-        lib,
-        ("a.rs", "use crate::architecture::Exported;"),
-        ("b.rs", "fn f() { vec![crate::architecture::a::g()]; }")
-    ]));
+    assert!(circle(&[lib, ("a.rs", "use crate::{b::Thing};"), ("b.rs", "fn f() { super::a::g(); }")]));
+    assert!(circle(&[lib, ("a.rs", "use crate::Exported;"), ("b.rs", "fn f() { vec![crate::a::g()]; }")]));
     assert!(circle(&[
         lib,
         ("a.rs", "mod c;"),
         ("a/c.rs", "use super::super::b;"),
-        ("b.rs", "use crate::architecture::a;")
+        ("b.rs", "use crate::a;")
     ]));
     assert!(!circle(&[
         lib,
-        ("a.rs", "use crate::architecture::b::Thing;"),
-        ("b.rs", "#[cfg(test)] mod tests { use crate::architecture::a; }")
+        ("a.rs", "use crate::b::Thing;"),
+        ("b.rs", "#[cfg(test)] mod tests { use crate::a; }")
     ]));
 }

@@ -71,8 +71,8 @@ const OUTSIDE: &[&str] = &[
     "dbg!",
 ];
 
-/// Exceptions: constants of the compiler.
-const INSIDE: &[&str] = &["std::env::consts"];
+/// Exceptions: constants of the compiler, and types of errors.
+const INSIDE: &[&str] = &["std::env::consts", "local::Exposed", "local::program::ProgramError"];
 
 /// Methods of paths that access the disk.
 const LOOKS: &[&str] = &[
@@ -107,7 +107,9 @@ fn reaches(of: &Crate, path: &[String], module: &Module) -> Vec<(usize, String)>
         .iter()
         .map(|named| (named.line, workspace().absolute(of, path, &named.segments).join("::")));
     let is_outside = |path: &str| {
-        OUTSIDE.iter().any(|outside| is_within(path, outside))
+        // Alone, `local` is the name of a variable and not of the crate.
+        path != "local"
+            && OUTSIDE.iter().any(|outside| is_within(path, outside))
             && !INSIDE.iter().any(|inside| is_within(path, inside))
     };
     let looks = module.methods.iter().filter(|(_, method)| LOOKS.contains(&method.as_str())).cloned();

@@ -14,7 +14,7 @@ use config::schema;
 use data::Data;
 
 /// The command that updates all pages.
-const REGENERATE: &str = "UPDATE=1 cargo nextest run -E 'binary(reference)'";
+const REGENERATE: &str = "UPDATE=1 cargo test --test it reference::";
 
 /// The start of a page.
 fn head(title: &str, text: &str) -> String {

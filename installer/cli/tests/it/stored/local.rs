@@ -93,6 +93,7 @@ fn manifests_open_whole() {
 }
 
 #[test]
+#[ignore = "needs rpm"]
 fn a_later_manifest_is_neither_used_nor_replaced() {
     let (folder, set) = (Folder::new(), format!("dist/lab/debian12/{}", std::env::consts::ARCH));
     let file = format!("{set}/build.json");
@@ -119,6 +120,7 @@ fn locks_keep_their_digests() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_later_lab_is_left_alone() {
     let folder = Folder::new();
     folder.write("lab/lab.json", LATER);

@@ -170,6 +170,7 @@ fn script(name: &str, inputs: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn answers_are_read_in_any_order_and_damaged_ones_are_unknown() {
     let cases = [
         ("docker/version.fact", "", "20.10.24+dfsg1"),
@@ -228,6 +229,7 @@ fn no_damaged_answer_is_healthy() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_source_is_read_once_and_its_failure_reaches_all_who_ask() {
     let services = Services::new(Form::Failed, Vec::new());
     let counted = "counted() { echo >>/var/run/reads; printf 'a\\nb'; }\nonce counted && echo $shared";
@@ -252,6 +254,7 @@ fn a_strict_script_does_not_keep_a_source_from_the_others() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_member_that_does_not_list_the_others_is_unknown() {
     let services = Services::new(Form::Recorded, Vec::new());
     fs_err::remove_file(services.place.path("bin/etcdctl-list")).unwrap();
@@ -368,6 +371,7 @@ fn the_pool_is_read_with_its_options() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn an_image_has_its_digest_and_the_recorded_one() {
     let page = json!([
         {"RepoTags": ["r:5000/a:10"], "RepoDigests": ["r:5000/a@sha256:other"]},

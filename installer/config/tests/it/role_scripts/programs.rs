@@ -212,6 +212,7 @@ fn hosts() -> Vec<DesiredHost> {
 }
 
 #[test]
+#[ignore = "needs shfmt"]
 fn every_program_that_scripts_call_comes_with_a_package_or_is_checked() {
     let mut own = Calls::default();
     for folder in

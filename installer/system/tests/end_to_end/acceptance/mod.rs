@@ -16,8 +16,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
 use crate::harness::Lab;
-
-type Step = (&'static str, fn(&mut Lab));
+use crate::steps::Step;
 
 /// Each step begins with the cluster that the one before has left.
 const STEPS: &[Step] = &[

@@ -24,14 +24,6 @@ fn a_cluster_is_supplied_patched_and_diagnosed() {
     patching::reset_removes_the_hold(&mut lab);
 }
 
-#[test]
-fn three_masters_and_their_agents_reboot_in_turn() {
-    let mut lab = Lab::with_defaults("reboots", 3, 2);
-    lab.apply().exit(0);
-    reboots::an_application_answers_throughout(&mut lab);
-    reboots::a_quorum_is_kept_despite_a_limit(&lab);
-}
-
 impl Lab {
     /// Launches the applications of a file with this content.
     fn launch_file(&self, apps: &Value) -> Run {

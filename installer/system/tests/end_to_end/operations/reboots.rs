@@ -65,7 +65,7 @@ pub(crate) fn an_application_answers_throughout(lab: &mut Lab) {
     lab.await_tasks(others);
 }
 
-pub(super) fn a_quorum_is_kept_despite_a_limit(lab: &Lab) {
+pub(crate) fn a_quorum_is_kept_despite_a_limit(lab: &Lab) {
     lab.on("master-2", "systemctl stop etcd");
     lab.run("reboot", &["--yes", "--limit", "master-1"]).exit(4).assert_check(
         "quorum",

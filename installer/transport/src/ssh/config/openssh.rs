@@ -164,6 +164,7 @@ fn compare(text: &str, host: &str) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "needs OpenSSH"]
 fn a_corpus_of_configurations_is_understood_as_openssh_does() {
     let mut count = 0;
     let mut wrong = Vec::new();
@@ -233,6 +234,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "needs OpenSSH"]
     fn generated_configurations_are_understood_as_openssh_does(
         lines in prop::collection::vec(line(), 1..14),
         host in prop::sample::select(vec!["alpha", "beta.example.org", "10.0.0.5"]),

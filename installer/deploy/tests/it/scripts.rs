@@ -1,4 +1,4 @@
-//! The scripts that change a host, run as root on this machine in separate folders: against an unprivileged user,
+//! The scripts that change a host, run on this machine in separate folders: against an unprivileged user,
 //! a full disk, a lost connection.
 
 use std::fs::Permissions;
@@ -29,19 +29,19 @@ const RECORDS: &str = include_str!("../../../facts/src/records.sh");
 const FACTS: &str = include_str!("../../../facts/src/system.sh");
 const ARM: &str = include_str!("../../../planner/src/plan/actions/arm.sh");
 const UNDO: &str = include_str!("../../../planner/src/plan/actions/undo.sh");
-const WORK: &str = include_str!("../../../deploy/src/host/work.sh");
+const WORK: &str = include_str!("../../src/host/work.sh");
 const LOCK: &str = concat!(
     include_str!("../../../planner/src/plan/actions/confirm.sh"),
-    include_str!("../../../deploy/src/host/lock.sh")
+    include_str!("../../src/host/lock.sh")
 );
-const REJOIN: &str = include_str!("../../../deploy/src/host/rejoin.sh");
-const PRUNE: &str = include_str!("../../../deploy/src/host/prune.sh");
-const STORE: &str = include_str!("../../../deploy/src/host/store.sh");
+const REJOIN: &str = include_str!("../../src/host/rejoin.sh");
+const PRUNE: &str = include_str!("../../src/host/prune.sh");
+const STORE: &str = include_str!("../../src/host/store.sh");
 
 /// The unprivileged user.
 const NOBODY: u32 = 65534;
 
-/// A folder that only root can change, unlike `/tmp`, because the scripts treat folders of other users differently.
+/// A folder in place of the host's, and programs in place of the host's.
 struct Place {
     folder: tempfile::TempDir,
     mounts: Vec<Utf8PathBuf>,
@@ -49,14 +49,12 @@ struct Place {
 
 impl Place {
     fn new() -> Self {
-        let place = Self { folder: tempfile::tempdir_in("/run").unwrap(), mounts: Vec::new() };
+        let place = Self { folder: testkit::folder::for_scripts(), mounts: Vec::new() };
         for folder in ["state", "bin", "root"] {
             fs_err::create_dir(place.path(folder)).unwrap();
         }
         place.write("root/secret", "secret");
         std::fs::set_permissions(place.path("root/secret"), Permissions::from_mode(0o600)).unwrap();
-        // The unprivileged user needs access to the folders below.
-        std::fs::set_permissions(place.path(""), Permissions::from_mode(0o755)).unwrap();
         place
     }
 
@@ -166,6 +164,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn links_in_a_users_folder_lead_nowhere() {
     let place = Place::new();
     place.users_folder();
@@ -193,6 +192,7 @@ fn links_in_a_users_folder_lead_nowhere() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn links_of_roots_own_are_followed() {
     let place = Place::new();
     fs_err::create_dir(place.path("real")).unwrap();
@@ -205,6 +205,7 @@ fn links_of_roots_own_are_followed() {
 
 /// A run with several plans may find the same file changed by others again.
 #[test]
+#[ignore = "needs root"]
 fn what_a_run_replaces_twice_is_kept_twice() {
     let place = Place::new();
     fs_err::create_dir_all(place.path("etc/a/within")).unwrap();
@@ -216,6 +217,7 @@ fn what_a_run_replaces_twice_is_kept_twice() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_user_who_is_quicker_gains_nothing() {
     let place = Place::new();
     place.users_folder();
@@ -240,6 +242,7 @@ fn a_user_who_is_quicker_gains_nothing() {
 /// The same at the critical moment: the script calls a stand-in for `stat` between check
 /// and `cd`, which acts as the user.
 #[test]
+#[ignore = "needs root"]
 fn a_folder_that_becomes_a_link_meanwhile_is_not_entered() {
     let place = Place::new();
     place.users_folder();
@@ -252,6 +255,7 @@ fn a_folder_that_becomes_a_link_meanwhile_is_not_entered() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_file_system_of_the_users_own_is_written_without_following_links() {
     let mut place = Place::new();
     place.mount("user", "uid=65534,gid=65534,mode=755");
@@ -264,6 +268,7 @@ fn a_file_system_of_the_users_own_is_written_without_following_links() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_full_disk_leaves_files_as_they_were() {
     let mut place = Place::new();
     place.mount("etc", "size=16k,mode=755");
@@ -284,6 +289,7 @@ fn a_full_disk_leaves_files_as_they_were() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn files_are_on_the_disk_before_they_count() {
     let place = Place::new();
     let log = place.path("log");
@@ -327,6 +333,7 @@ fn a_receipt_is_on_the_disk_before_it_has_its_name() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn labels_stay_out_of_folders_that_others_can_write() {
     let place = Place::new();
     place.users_folder();
@@ -655,6 +662,7 @@ fn a_transaction_waits_a_minute_for_the_lock_of_rpm() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn configuration_that_a_new_build_lacks_stays() {
     let place = Place::new();
     for file in ["zk", "own"] {
