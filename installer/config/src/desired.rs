@@ -386,6 +386,9 @@ pub struct Setting {
     /// Whether the running service can undo it at any time.
     #[serde(default)]
     pub recurs: bool,
+    /// Whether the value is the fingerprint of a secret.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fingerprint: bool,
 }
 
 impl Setting {

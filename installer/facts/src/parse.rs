@@ -339,6 +339,7 @@ mod tests {
             write: "".into(),
             stored_by_unit: false,
             recurs: false,
+            fingerprint: false,
         }
     }
 

@@ -153,6 +153,9 @@ pub struct RoleSetting {
     /// the next run, and is no failure.
     #[serde(default)]
     pub recurs: bool,
+    /// Whether the value is the fingerprint of a secret. A plan says so, since it could be taken for the secret itself.
+    #[serde(default)]
+    pub fingerprint: bool,
 }
 
 impl RoleSetting {

@@ -16,7 +16,7 @@ mod inert;
 mod keys;
 mod packages;
 mod peers;
-mod policy;
+pub(crate) mod policy;
 mod preview;
 pub mod reboot;
 mod reset;

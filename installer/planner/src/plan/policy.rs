@@ -34,6 +34,19 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
     Some(Step::new(Action::SetPolicy(action), reason))
 }
 
+/// Describes a step that writes all groups by how the `present` policy differs from the desired one. Connections are listed only
+/// if that policy is known: compared with none at all, each allowed connection would seem to open.
+pub(crate) fn compare_with_present(action: &mut SetPolicy, desired: &DesiredHost, present: &Facts) {
+    let Some(desired) = &desired.policy else { return };
+    let stored = present.stored_policy().ok();
+    let change = desired.change(present.earlier_groups(), stored);
+    action.effects = stored.map(|stored| change.effects(&stored.policy, &desired.site)).unwrap_or_default();
+    action.diff = match stored {
+        Some(stored) => change.diff(stored) + &described(&action.effects),
+        None => change.diff(&Stored::default()),
+    };
+}
+
 fn described(effects: &[Effect]) -> String {
     if effects.is_empty() {
         return "connections: none opens or closes for a task in one group\n".to_owned();

@@ -1,6 +1,7 @@
 //! The steps of a later plan. Members may have to join an ensemble one after another, each with a plan of its own, and the
 //! operator agrees to the whole change before the first.
 
+use super::Set;
 use super::units::reads;
 use config::desired::{DesiredHost, ManagedFile, Setting};
 
@@ -15,10 +16,10 @@ pub fn preview(now: &DesiredHost, next: &DesiredHost) -> Vec<String> {
     let mut steps: Vec<String> = changed().map(|(path, _)| format!("{} {path}", verb(path))).collect();
     for unit in &next.units {
         let before = now.units.iter().find(|before| before.name == unit.name);
-        for Setting { name, wanted, .. } in &unit.settings {
+        for Setting { name, wanted, fingerprint, .. } in &unit.settings {
             let set = before.iter().flat_map(|before| &before.settings).find(|set| set.name == *name);
             let is_set = set.map_or(wanted.is_empty(), |set| set.wanted == *wanted);
-            steps.extend((!is_set).then(|| format!("set {name} to `{wanted}`")));
+            steps.extend((!is_set).then(|| format!("set {name} to {}", Set::shown(wanted, *fingerprint))));
         }
         if before.is_none() {
             steps.extend(["enable", "start"].map(|verb| format!("{verb} {}", unit.name)));

@@ -95,12 +95,12 @@ fn of_unit(
     let name = || unit.name.clone();
     let mut later = Vec::new();
     for setting in &unit.settings {
-        let Setting { name, wanted, write, stored_by_unit, .. } = setting;
+        let Setting { name, wanted, write, stored_by_unit, fingerprint, .. } = setting;
         let is_known = matches!(facts.settings.get(name), Some(SettingFacts::Value(_)));
         let reason = match facts.settings.get(name) {
             Some(SettingFacts::Value(value)) if value == wanted => continue,
             Some(SettingFacts::Value(value)) if value.is_empty() => "it is not set".to_owned(),
-            Some(SettingFacts::Value(value)) => format!("it is `{value}`"),
+            Some(SettingFacts::Value(value)) => format!("it is {}", Set::shown(value, *fingerprint)),
             Some(SettingFacts::Unreadable(_)) => {
                 format!("it cannot be read yet: {}", facts.why_unread(name).unwrap_or_default())
             }
@@ -110,7 +110,14 @@ fn of_unit(
         let before = before.filter(|before| *before != wanted).cloned();
         let script = Payload::new(setting.script(write).as_str());
         let (setting, to, write) = (name.clone(), wanted.clone(), script);
-        let set = Action::Set(Set { unit: unit.name.clone(), setting, before, to, write });
+        let set = Action::Set(Set {
+            unit: unit.name.clone(),
+            setting,
+            before,
+            to,
+            fingerprint: *fingerprint,
+            write,
+        });
         if *stored_by_unit && !is_known {
             later.push(Step::new(set, reason));
         } else {

@@ -27,7 +27,7 @@ impl Restoration<'_> {
     ) -> Result<HostPlan, PlanError> {
         let mut steps = self.own_steps(desired, facts);
         let mut of_apply = plan::plan(desired, &self.after_replacement(desired, facts), packages)?;
-        of_apply.steps.iter_mut().for_each(|step| self.correct_reason(desired, step));
+        of_apply.steps.iter_mut().for_each(|step| self.correct_reason(desired, facts, step));
         steps.extend(of_apply.steps);
         steps.sort_by_cached_key(|step| self.phase(desired, step));
         Ok(HostPlan { unhealthy: of_apply.unhealthy, ..HostPlan::new(desired.host.clone(), steps) })
@@ -120,7 +120,11 @@ impl Restoration<'_> {
     }
 
     /// Gives a step of `apply` the reason that it has in a restore.
-    fn correct_reason(&self, desired: &DesiredHost, step: &mut Step) {
+    fn correct_reason(&self, desired: &DesiredHost, facts: &Facts, step: &mut Step) {
+        if let Action::SetPolicy(action) = &mut step.action {
+            plan::policy::compare_with_present(action, desired, facts);
+            "the backup may have other rules".clone_into(&mut step.reason);
+        }
         let unit = desired.units.iter().find(|unit| Some(&unit.name) == step.action.starts_unit());
         let Some(unit) = unit.filter(|unit| self.concerned.contains(&unit.role)) else { return };
         match step.action {

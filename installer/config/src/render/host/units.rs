@@ -172,8 +172,16 @@ impl<'a> Work<'_, 'a> {
             return None;
         }
         let name: SettingName = setting.name.value.clone();
-        let RoleSetting { stored_by_unit, recurs, .. } = *setting;
-        Some(Setting { name, wanted, read: read.into(), write: write.into(), stored_by_unit, recurs })
+        let RoleSetting { stored_by_unit, recurs, fingerprint, .. } = *setting;
+        Some(Setting {
+            name,
+            wanted,
+            read: read.into(),
+            write: write.into(),
+            stored_by_unit,
+            recurs,
+            fingerprint,
+        })
     }
 
     fn health(&mut self, role: &'a Role, health: &'a RoleHealth) -> Option<HealthCheck> {

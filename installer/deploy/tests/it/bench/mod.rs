@@ -353,6 +353,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
                 write: "".into(),
                 stored_by_unit: false,
                 recurs: false,
+                fingerprint: false,
             })
             .into_iter()
             .collect(),

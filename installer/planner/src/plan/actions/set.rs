@@ -25,14 +25,28 @@ pub struct Set {
     pub before: Option<String>,
     /// The new value.
     pub to: String,
+    /// Whether the values are fingerprints of a secret.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fingerprint: bool,
     /// The script that applies it. Its first argument is the value of an earlier run, or empty.
     #[serde(skip)]
     pub write: Payload<str>,
 }
 
+impl Set {
+    /// The value of a setting as a plan shows it.
+    pub(crate) fn shown(value: &str, is_fingerprint: bool) -> String {
+        if is_fingerprint {
+            format!("the secret with the fingerprint `{value}`")
+        } else {
+            format!("`{value}`")
+        }
+    }
+}
+
 impl fmt::Display for Set {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "set {} to `{}`", self.setting, self.to)
+        write!(f, "set {} to {}", self.setting, Self::shown(&self.to, self.fingerprint))
     }
 }
 
@@ -54,9 +68,9 @@ impl ActionKind for Set {
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let Self { setting, to, .. } = self;
+        let Self { setting, to, fingerprint, .. } = self;
         let commands = format!("bash -s -- <<'SETTING'\n{}\nSETTING", self.write.get()?.trim_end());
-        Ok(ManualStep::new(format!("Set `{setting}` to `{to}`"), commands))
+        Ok(ManualStep::new(format!("Set `{setting}` to {}", Self::shown(to, *fingerprint)), commands))
     }
 
     #[cfg(feature = "test-support")]
