@@ -1,6 +1,11 @@
 //! Hosts in memory for tests. They answer all questions of a run, and actions change them like real hosts.
 
 mod answer;
+mod data;
+mod profiles;
+
+pub use data::MemoryData;
+pub use profiles::MemoryProfiles;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -57,6 +62,10 @@ pub struct MemoryHost {
     pub cache: BTreeMap<String, u64>,
     /// The settings stored in services.
     pub settings: BTreeMap<SettingName, String>,
+    /// The data of its roles.
+    pub data: MemoryData,
+    /// The network policy, if this host applies it for the cluster.
+    pub profiles: MemoryProfiles,
     /// The values of the facts that roles define.
     pub values: BTreeMap<FactName, String>,
     /// The facts whose scripts do not end in time.
@@ -222,6 +231,7 @@ impl MemoryHost {
             os_version: "1".to_owned(),
             os_name: "Memory 1".to_owned(),
             pending: self.pending.clone(),
+            is_restoring: self.data.is_restoring,
             uptime: UPTIME,
             memory: 8 << 30,
             free: BTreeMap::from([("/".to_owned(), 1 << 40)]),
@@ -262,7 +272,7 @@ impl MemoryHost {
     }
 
     /// The answers to questions: known names resolve, every port is reachable, every package is available; services
-    /// only answer their health checks.
+    /// only answer their health checks, and the question for the policy.
     pub fn ask(&self, questions: &[Question]) -> Vec<Answer> {
         let answer = |question: &Question| match question {
             Question::Resolve(name) => match self.names.get(name.as_str()) {
@@ -273,7 +283,9 @@ impl MemoryHost {
             Question::Install(_) => Answer::Bytes(b"Operation aborted.\n".to_vec()),
             Question::Line { send, .. } | Question::Script(send) => match self.lines.get(send.as_str()) {
                 Some(line) => Answer::Bytes(format!("{line}\n").into_bytes()),
-                None => Answer::Nothing,
+                None => {
+                    self.profiles.read(send).map_or(Answer::Nothing, |text| Answer::Bytes(text.into_bytes()))
+                }
             },
             Question::Http(_) | Question::Datagram { .. } => Answer::Nothing,
         };

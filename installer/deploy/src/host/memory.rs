@@ -18,7 +18,31 @@ use transport::TransportError;
 
 /// Hosts in memory by their names.
 #[derive(Debug, Default)]
-pub struct MemoryHosts(BTreeMap<HostName, Mutex<Machine>>);
+pub struct MemoryHosts {
+    machines: BTreeMap<HostName, Mutex<Machine>>,
+    life: Mutex<Life>,
+}
+
+/// Whether the tool is killed in the middle of a run.
+#[derive(Debug, Default, PartialEq, Eq)]
+enum Life {
+    #[default]
+    Endless,
+    /// It is killed after this many further steps, receipts and records on all hosts together.
+    Left(usize),
+    Killed,
+}
+
+impl Life {
+    fn spend(&mut self) -> Result<(), HostError> {
+        *self = match *self {
+            Self::Endless => Self::Endless,
+            Self::Left(0) | Self::Killed => Self::Killed,
+            Self::Left(steps) => Self::Left(steps - 1),
+        };
+        if *self == Self::Killed { Err(HostError::Interrupted) } else { Ok(()) }
+    }
+}
 
 /// A host in memory, with its behaviour towards a run.
 #[derive(Debug, Clone, Default)]
@@ -72,7 +96,15 @@ impl MemoryHosts {
             let machine = Machine { host: MemoryHost::new(name.as_str()), ..Machine::default() };
             (name, Mutex::new(machine))
         };
-        Self(names.into_iter().map(machine).collect())
+        Self { machines: names.into_iter().map(machine).collect(), life: Mutex::default() }
+    }
+
+    /// Calls `run`, of which nothing reaches any host after `steps` steps, as if the tool were killed. Writing a receipt or a record
+    /// counts as a step. Returns whether the run had more steps.
+    pub fn kill_after(&self, steps: usize, run: impl FnOnce()) -> bool {
+        *held(&self.life) = Life::Left(steps);
+        run();
+        std::mem::take(&mut *held(&self.life)) == Life::Killed
     }
 
     /// A host.
@@ -80,35 +112,36 @@ impl MemoryHosts {
     /// # Panics
     /// There is no host with the name.
     pub fn host(&self, name: &str) -> MutexGuard<'_, Machine> {
-        held(&self.0[name])
+        held(&self.machines[name])
     }
 
     /// All hosts, by name.
     pub fn all(&self) -> impl Iterator<Item = MutexGuard<'_, Machine>> {
-        self.0.values().map(held)
+        self.machines.values().map(held)
     }
 }
 
 /// Ignores poisoning: the panic was reported in its own thread.
-fn held(machine: &Mutex<Machine>) -> MutexGuard<'_, Machine> {
-    machine.lock().unwrap_or_else(PoisonError::into_inner)
+fn held<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Connect for MemoryHosts {
     fn connect(&self, host: &HostName) -> Result<Box<dyn Host + '_>, HostError> {
-        let machine = &self.0[host];
+        let machine = &self.machines[host];
         let mut known = held(machine);
         if known.unreachable {
             return Err(TransportError::unreachable("nobody answers").into());
         }
         known.connections += 1;
-        Ok(Box::new(MemorySession { machine, holds: false }))
+        Ok(Box::new(MemorySession { machine, life: &self.life, holds: false }))
     }
 }
 
 /// A session with a host in memory.
 struct MemorySession<'a> {
     machine: &'a Mutex<Machine>,
+    life: &'a Mutex<Life>,
     /// Whether it holds the host's lock, which ends with the session.
     holds: bool,
 }
@@ -164,6 +197,7 @@ impl Host for MemorySession<'_> {
     ) -> Result<(), StepFailed> {
         let mut machine = held(self.machine);
         for (done, action) in actions.iter().enumerate() {
+            held(self.life).spend().map_err(|error| StepFailed { done, error })?;
             match &mut machine.steps_left {
                 Some(0) => return Err(StepFailed { done, error: HostError::Interrupted }),
                 Some(left) => *left -= 1,
@@ -198,6 +232,7 @@ impl Host for MemorySession<'_> {
     }
 
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError> {
+        held(self.life).spend()?;
         let mut machine = held(self.machine);
         machine.receipt = Some(receipt.clone());
         machine.damaged_receipt = false;
@@ -205,6 +240,7 @@ impl Host for MemorySession<'_> {
     }
 
     fn remember(&mut self, record: &StoredRecord) -> Result<(), HostError> {
+        held(self.life).spend()?;
         held(self.machine).records.push(record.clone());
         Ok(())
     }

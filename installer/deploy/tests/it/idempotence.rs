@@ -100,11 +100,6 @@ fn would_downgrade(report: &HostReport) -> bool {
     report.error.as_deref().is_some_and(|error| error.starts_with("downgrade: "))
 }
 
-/// The states of all hosts.
-fn states(bench: &Bench) -> Vec<MemoryHost> {
-    bench.hosts.all().map(|host| host.host.clone()).collect()
-}
-
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
@@ -130,17 +125,17 @@ proptest! {
             let desired = all(&files, &wanted);
             for cut in cuts {
                 bench.hosts.all().for_each(|mut host| host.steps_left = Some(cut));
-                let before = states(&bench);
+                let before = bench.states();
                 match bench.try_apply(&desired, &packages) {
-                    Err(RunError::Checks(_)) => prop_assert_eq!(&states(&bench), &before),
+                    Err(RunError::Checks(_)) => prop_assert_eq!(&bench.states(), &before),
                     other => drop(other.unwrap()),
                 }
                 bench.hosts.all().for_each(|mut host| host.steps_left = None);
             }
-            let before = states(&bench);
+            let before = bench.states();
             let done = match bench.try_apply(&desired, &packages) {
                 Err(RunError::Checks(failed)) => {
-                    prop_assert_eq!(&states(&bench), &before);
+                    prop_assert_eq!(&bench.states(), &before);
                     let expected = ["downgrade", "remaining-hosts"];
                     prop_assert!(failed.iter().all(|finding| expected.contains(&&*finding.name)), "{failed:?}");
                     None
@@ -431,12 +426,12 @@ fn hosts_that_are_not_who_they_must_be_are_left_out_and_the_others_are_changed()
         let name = host.hostname.parse().unwrap();
         host.receipt = Some(Receipt::new("other", name));
     });
-    let before = states(&bench);
+    let before = bench.states();
     let refused = bench.try_apply(&three(&[]), &packages).unwrap_err();
     let RunError::Checks(failed) = &refused else { panic!("{refused}") };
     let names: Vec<&str> = failed.iter().map(|finding| finding.name.as_str()).collect();
     assert_eq!(names, ["ownership", "ownership", "ownership", "remaining-hosts"]);
-    assert_eq!(states(&bench), before);
+    assert_eq!(bench.states(), before);
 }
 
 #[test]
@@ -444,8 +439,8 @@ fn packages_that_are_not_what_was_built_are_refused_before_anything_is_changed()
     let (bench, packages) = (Bench::new(), packages(&[(1, 0), (1, 0), (1, 0)]));
     let set = &packages.repository.sets()[0];
     fs_err::write(set.folder.join("mesos.rpm"), "another").unwrap();
-    let before = states(&bench);
+    let before = bench.states();
     let refused = bench.try_apply(&three(&[]), &packages).unwrap_err();
     assert!(matches!(refused, RunError::Packages(_)), "{refused}");
-    assert_eq!(states(&bench), before);
+    assert_eq!(bench.states(), before);
 }

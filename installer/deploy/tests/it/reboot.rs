@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use crate::bench::{Bench, Done};
 use config::desired::DesiredHost;
-use data::Data;
 use deploy::event::Outcome;
-use deploy::host::memory::MemoryHost;
 use deploy::mission::Reboot;
 use deploy::run::RunError;
 use planner::plan::reboot::RebootOptions;
@@ -27,11 +25,7 @@ impl Site {
                 {{ name = "a{{1..4}}", address = "10.0.1.{{1..4}}", roles = ["agent"] }},
             ]"#
         );
-        let (bench, desired) =
-            (Bench::with(&inventory), testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap());
-        for host in &desired {
-            bench.hosts.host(host.host.as_str()).host = MemoryHost::settled(host, "demo", host.address);
-        }
+        let (bench, desired) = Bench::installed(&inventory);
         Self { bench, desired }
     }
 
@@ -121,4 +115,25 @@ fn the_plan_of_a_single_master_names_the_outage() {
     let reason = |masters| Site::new(masters, 1).reboot("m1").unwrap().plans[0].steps[1].reason.clone();
     assert!(reason(1).contains("an outage of zookeeper, etcd, mesos-master"), "{}", reason(1));
     assert_eq!(reason(3), "in its turn");
+}
+
+#[test]
+fn a_killed_reboot_is_completed_by_the_next_and_ends_no_task() {
+    let mut site = Site::new(3, 2);
+    site.bench.forks = 1;
+    site.bench.hosts.host("a2").tasks = vec!["web.1".to_owned()];
+    let before = site.bench.states();
+    let steps = site.bench.kill_at_every_step(
+        || site.reboot("").unwrap(),
+        || {
+            for (host, before) in site.bench.hosts.all().zip(&before) {
+                assert!(host.lost.is_empty(), "{} has ended {:?}", host.hostname, host.lost);
+                assert!(
+                    host.files == before.files && host.receipt == before.receipt && host.records.is_empty()
+                );
+            }
+        },
+    );
+    assert!(steps > 3 * before.len(), "each host is patched, reboots and is waited for: {steps}");
+    assert!(site.bench.hosts.all().all(|host| host.boots == 1));
 }

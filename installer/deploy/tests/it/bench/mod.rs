@@ -1,5 +1,8 @@
 //! The real engine on hosts in memory.
 
+mod installed;
+mod killed;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -16,9 +19,10 @@ use deploy::event::{Event, Events, HostReport, Message};
 use deploy::host::memory::{MemoryFile, MemoryHosts};
 use deploy::host::{Cancel, Connect};
 use deploy::mission::{Converge, Mission, Reset, Rollback, earlier_runs};
-use deploy::run::{Operator, Run, RunError, RunOptions, Stopped};
+use deploy::run::{Operator, Render, Run, RunError, RunOptions, Stopped};
 use facts::finding::Finding;
 use model::{Digest, HostPath, UnitName};
+use planner::archive::{Archive, Writer};
 use planner::plan::HostPlan;
 use repository::Repository;
 
@@ -51,6 +55,10 @@ pub(crate) struct Bench {
     pub(crate) cluster: Cluster,
     pub(crate) hosts: MemoryHosts,
     runs: AtomicUsize,
+    /// Renders the hosts with other members. By default they stay as the test has made them.
+    render: Box<Render>,
+    /// The number of hosts that are worked on at once. With one, each run takes its steps in the same order.
+    pub(crate) forks: usize,
     /// The skipped checks.
     pub(crate) skip: BTreeSet<&'static str>,
     /// Whether runs are interrupted before their first step.
@@ -117,7 +125,15 @@ impl Bench {
         for mut host in hosts.all() {
             host.names = cluster.hosts.iter().map(|host| (host.name.clone(), host.address)).collect();
         }
-        Self { cluster, hosts, runs: AtomicUsize::new(0), skip: BTreeSet::new(), is_interrupted: false }
+        Self {
+            cluster,
+            hosts,
+            runs: AtomicUsize::new(0),
+            render: Box::new(|_, _| Ok(Vec::new())),
+            forks: 3,
+            skip: BTreeSet::new(),
+            is_interrupted: false,
+        }
     }
 
     /// Three hosts after a successful first run.
@@ -188,11 +204,11 @@ impl Bench {
     ) -> RunOptions<'a> {
         RunOptions {
             cluster: &self.cluster,
-            render: &|_, _| Ok(Vec::new()),
+            render: &*self.render,
             connect,
             name,
             lock: Some("a test"),
-            forks: 3,
+            forks: self.forks,
             adopt: false,
             skip: self.skip.clone(),
             cancel,
@@ -212,6 +228,18 @@ impl Bench {
         let mut run = Run::gather(options, &desired)?;
         run.dry_run(mission, &Agreeing { interrupts: None })?;
         Ok(run.reports())
+    }
+
+    /// Saves the data of the hosts. The file is deleted, and stays open.
+    pub(crate) fn back_up(&self, desired: &[DesiredHost]) -> Archive {
+        let folder = tempfile::tempdir().unwrap();
+        let file = Utf8PathBuf::from_path_buf(folder.path().join("backup")).unwrap();
+        let writer = Writer::create(&file, jiff::Timestamp::UNIX_EPOCH).unwrap();
+        let cancel = Cancel::default();
+        let options = self.options(&self.hosts, "backup", &cancel, Events::channel().0);
+        let desired: Vec<Arc<DesiredHost>> = desired.iter().cloned().map(Arc::new).collect();
+        let mut run = Run::gather(options, &desired).unwrap();
+        run.back_up(writer, &Agreeing { interrupts: None }).unwrap().unwrap()
     }
 
     /// The drift of each host, as `status` shows it.

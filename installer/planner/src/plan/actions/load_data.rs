@@ -49,7 +49,7 @@ impl ActionKind for LoadData {
     }
 
     #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(())
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        host.data.load(&self.role)
     }
 }

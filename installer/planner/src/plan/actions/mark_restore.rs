@@ -46,7 +46,8 @@ impl ActionKind for MarkRestore {
     }
 
     #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        host.data.is_restoring = self.unfinished;
         Ok(())
     }
 }

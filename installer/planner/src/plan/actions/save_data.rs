@@ -64,7 +64,7 @@ impl ActionKind for SaveData {
     }
 
     #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(())
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(self.sink.get()?.append(&host.data.pack(&self.role)?)?)
     }
 }

@@ -61,7 +61,7 @@ impl ActionKind for SendData {
     }
 
     #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(())
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        Ok(host.data.unpack(&self.role, self.content.get()?.clone())?)
     }
 }

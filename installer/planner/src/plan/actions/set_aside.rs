@@ -48,7 +48,8 @@ impl ActionKind for SetAside {
     }
 
     #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        host.data.set_aside(&self.role, &self.folder);
         Ok(())
     }
 }

@@ -61,10 +61,8 @@ impl ActionKind for SetPolicy {
         Ok(ManualStep::new("Set the network policy".to_owned(), self.script.get()?.trim_end().to_owned()))
     }
 
-    /// The policy is stored in a service, not on the host.
     #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.script.get()?;
-        Ok(())
+    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
+        host.profiles.write(self.script.get()?)
     }
 }

@@ -1,0 +1,48 @@
+//! Hosts in memory on which the built-in roles are installed.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use config::desired::DesiredHost;
+use config::render::{Templates, render_round};
+use data::Data;
+use deploy::host::memory::MemoryHost;
+use model::HostPath;
+
+use super::Bench;
+
+impl Bench {
+    /// The hosts of an inventory as `apply` leaves them, and their desired states.
+    pub(crate) fn installed(inventory: &str) -> (Self, Vec<DesiredHost>) {
+        let mut bench = Self::with(inventory);
+        let templates = Templates::load(&Data::built_in(), &bench.cluster.roles).unwrap();
+        // Hundreds of runs render the same few lists of members.
+        let known: Mutex<BTreeMap<String, Vec<Arc<DesiredHost>>>> = Mutex::default();
+        bench.render = Box::new(move |cluster, round| {
+            let render = || render_round(cluster, round, &templates).unwrap().into_iter().map(lean).collect();
+            Ok(known.lock().unwrap().entry(format!("{round:?}")).or_insert_with(render).clone())
+        });
+        let desired = (bench.render)(&bench.cluster, &bench.cluster.ensembles).unwrap();
+        for host in &desired {
+            bench.hosts.host(host.host.as_str()).host =
+                MemoryHost::settled(host, &bench.cluster.name, host.address);
+        }
+        (bench, desired.into_iter().map(Arc::unwrap_or_clone).collect())
+    }
+}
+
+/// A host without packages, and with only the files of ZooKeeper and etcd. Hundreds of runs are faster without the rest.
+fn lean(mut host: DesiredHost) -> Arc<DesiredHost> {
+    let is_kept =
+        |path: &HostPath| ["/zoo.cfg", "/myid", "/etcd.conf"].iter().any(|end| path.as_str().ends_with(end));
+    host.files.retain(|path, _| is_kept(path));
+    for unit in &mut host.units {
+        unit.reads.retain(is_kept);
+        unit.packages.clear();
+    }
+    host.packages.clear();
+    host.blocks.clear();
+    host.system.clear();
+    host.flag_folders.clear();
+    Arc::new(host)
+}

@@ -1,0 +1,60 @@
+//! The data of roles on a host in memory, and what `backup` and `restore` do with it.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use model::RoleName;
+
+use super::MemoryError;
+
+/// The data of the roles on a host. A text stands for all files of a role.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct MemoryData {
+    /// What the services use.
+    pub in_use: BTreeMap<RoleName, String>,
+    /// What restores have set aside, by folder and role.
+    pub aside: BTreeMap<(String, RoleName), String>,
+    /// The unpacked parts of a backup that are not loaded yet.
+    pub unpacked: BTreeMap<RoleName, String>,
+    /// Whether the host has the mark of an unfinished restore.
+    pub is_restoring: bool,
+}
+
+impl MemoryData {
+    /// The data of a role as a part of a backup.
+    pub(crate) fn pack(&self, role: &RoleName) -> io::Result<Vec<u8>> {
+        let text = self.in_use.get(role).map_or("", String::as_str);
+        let mut header = tar::Header::new_gnu();
+        header.set_size(text.len() as u64);
+        header.set_mode(0o600);
+        let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+        archive.append_data(&mut header, "data", text.as_bytes())?;
+        archive.into_inner()?.finish()
+    }
+
+    pub(crate) fn unpack(&mut self, role: &RoleName, part: impl Read) -> io::Result<()> {
+        let mut text = String::new();
+        for entry in tar::Archive::new(GzDecoder::new(part)).entries()? {
+            entry?.read_to_string(&mut text)?;
+        }
+        self.unpacked.insert(role.clone(), text);
+        Ok(())
+    }
+
+    /// Like `mv`, it overwrites what the folder has of the role.
+    pub(crate) fn set_aside(&mut self, role: &RoleName, folder: &str) {
+        if let Some(text) = self.in_use.remove(role) {
+            self.aside.insert((folder.to_owned(), role.clone()), text);
+        }
+    }
+
+    /// Like `cp`, it overwrites the data in use.
+    pub(crate) fn load(&mut self, role: &RoleName) -> Result<(), MemoryError> {
+        let text = self.unpacked.remove(role).ok_or("no part was unpacked")?;
+        self.in_use.insert(role.clone(), text);
+        Ok(())
+    }
+}
