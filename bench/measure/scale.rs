@@ -39,7 +39,7 @@ fn main() -> Result<(), Failure> {
 
 fn load(path: &Utf8Path) -> Result<(Cluster, Vec<DesiredHost>), Failure> {
     let data = Data::built_in();
-    let Parsed { inventory, mistakes } = inventory::load(path, None)?;
+    let Parsed { inventory, mistakes } = inventory::read(path, None)?;
     let refused = |mistakes: Mistakes| Failure::from(mistakes.to_string());
     mistakes.or(()).map_err(refused)?;
     let roles = Arc::new(Catalogue::load(&data).map_err(refused)?);

@@ -18,6 +18,8 @@ use model::Digest;
 pub struct Drafts {
     /// The files in the order of writing, in groups with the file that locks them.
     pub(crate) files: Vec<(Utf8PathBuf, Vec<Draft>)>,
+    /// More such groups, which only record what is known. A folder that is read-only works without them.
+    pub(crate) optional: Vec<(Utf8PathBuf, Vec<Draft>)>,
     /// The files that are begun from nothing, as for a new cluster.
     pub begun: Vec<Utf8PathBuf>,
     /// The generated secrets and authorities, as lines of the plan.
@@ -74,19 +76,29 @@ impl Drafts {
     /// # Errors
     /// A file cannot be written, or has changed since it was read: concurrent runs must not use different secrets.
     pub fn save(&self) -> Result<(), SaveError> {
-        for (lock, files) in self.files.iter().filter(|(_, files)| !files.is_empty()) {
-            let paths = [lock].into_iter().chain(files.iter().map(|file| &file.path));
-            let folders: BTreeSet<&Utf8Path> = paths.filter_map(|path| path.parent()).collect();
-            for folder in folders.into_iter().filter(|folder| !folder.as_str().is_empty()) {
-                std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-            }
-            let _held = Lock::wait(lock)?;
-            if let Some(file) = files.iter().find(|file| Draft::over(&file.path, None).before != file.before)
-            {
-                return Err(SaveError::Changed(file.path.clone()));
-            }
-            files.iter().try_for_each(Draft::write)?;
-        }
+        self.files.iter().try_for_each(|(lock, files)| save(lock, files))?;
+        self.optional.iter().for_each(|(lock, files)| drop(save(lock, files)));
         Ok(())
     }
+
+    /// Whether the run has made a secret, a key or a certificate.
+    pub fn has_new(&self) -> bool {
+        self.files.iter().any(|(_, files)| !files.is_empty())
+    }
+}
+
+fn save(lock: &Utf8PathBuf, files: &[Draft]) -> Result<(), SaveError> {
+    if files.is_empty() {
+        return Ok(());
+    }
+    let paths = [lock].into_iter().chain(files.iter().map(|file| &file.path));
+    let folders: BTreeSet<&Utf8Path> = paths.filter_map(|path| path.parent()).collect();
+    for folder in folders.into_iter().filter(|folder| !folder.as_str().is_empty()) {
+        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    }
+    let _held = Lock::wait(lock)?;
+    if let Some(file) = files.iter().find(|file| Draft::over(&file.path, None).before != file.before) {
+        return Err(SaveError::Changed(file.path.clone()));
+    }
+    Ok(files.iter().try_for_each(Draft::write)?)
 }

@@ -6,6 +6,8 @@
 pub mod desired;
 pub mod drafts;
 pub mod inventory;
+pub mod owners;
+mod placeholder;
 pub mod receipt;
 pub mod render;
 pub mod resolve;

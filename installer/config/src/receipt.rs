@@ -39,6 +39,11 @@ impl Origin {
         Self { version: "0.1.0".to_owned(), inputs: None }
     }
 
+    /// Whether its version is a later one than the other's.
+    pub fn is_later_than(&self, other: &Self) -> bool {
+        self.version.parse::<Version>().ok() > other.version.parse::<Version>().ok()
+    }
+
     /// Whether the version is one, and can be shown.
     pub fn is_regular(&self) -> bool {
         self.version.len() <= 40 && self.version.parse::<Version>().is_ok()
@@ -144,6 +149,11 @@ impl Receipt {
             unconfirmed: false,
             begun_by: None,
         }
+    }
+
+    /// A file in which a run has given the host the certificate of an authority.
+    pub fn authority(&self) -> Option<&HostPath> {
+        self.files.keys().find(|path| path.as_str().ends_with("/tls/ca.pem"))
     }
 
     /// Whether a run has written the file, or was about to.

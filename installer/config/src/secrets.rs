@@ -1,28 +1,29 @@
 //! The values of secret variables, from the file of `[access] secrets` on the operator's machine.
 //!
-//! Like certificates, secrets are an input of rendering: provided by the operator or generated here once. They are
-//! not in the inventory, which can therefore be shared.
+//! Like certificates, secrets are an input of rendering: provided by the operator, in the file or in the environment, or
+//! generated here once. They are not in the inventory, which can therefore be shared.
 
-use std::collections::BTreeMap;
+mod file;
+
+use std::ffi::OsString;
 use std::io;
-use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use camino::{Utf8Path, Utf8PathBuf};
 use local::{Exposed, read_private};
-use secrecy::SecretString;
+use secrecy::ExposeSecret as _;
 
+use self::file::{FORMAT, Given, Line};
 use crate::drafts::Draft;
-use crate::inventory::{Inventory, REGISTRY_SECRET};
+use crate::inventory::{Inventory, others_with_secrets};
+use crate::owners::{self, Kept, Shared};
+use crate::placeholder;
 use crate::resolve::Cluster;
-use crate::roles::{VarKind, Variable};
+use crate::roles::VarKind;
 use crate::tls::Access;
-use model::diagnostic::{Source, suggestion};
-use model::{Format, LaterFormat, VarName};
-
-/// The format of the file.
-const FORMAT: Format = Format(1);
+use model::diagnostic::{Mistake, Source, list};
+use model::{LaterFormat, VarName};
 
 /// An error while loading secrets. No message contains a secret.
 #[derive(Debug, thiserror::Error)]
@@ -55,71 +56,147 @@ pub enum SecretsError {
     Random(#[from] openssl::error::ErrorStack),
 }
 
+/// Looks up an environment variable.
+type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+
 /// Loads the secrets of the cluster's roles. With [`Access::Issue`], missing ones are generated, and added to the
 /// cluster's drafts; otherwise they stay empty.
 ///
 /// # Errors
 /// The file cannot be read, is readable by other users, or has mistakes, which are reported all at once.
 pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Result<(), SecretsError> {
-    let Some(path) = &inventory.access.secrets else { return Ok(()) };
-    let folder = path.parent().filter(|folder| folder.is_dir() && access == Access::Issue);
-    let bytes = match read_private(path) {
-        Err(Exposed::Io(error)) if error.kind() == io::ErrorKind::NotFound => {
-            folder.map_or(Ok(()), local::check_folder).map(|()| Vec::new())
-        }
-        read => read,
+    load_with(inventory, cluster, access, &|name| std::env::var_os(name))
+}
+
+fn load_with(
+    inventory: &Inventory,
+    cluster: &mut Cluster,
+    access: Access,
+    environment: Environment<'_>,
+) -> Result<(), SecretsError> {
+    let (Some(path), Some(place)) = (&inventory.access.secrets, &inventory.access.secrets_place) else {
+        return Ok(());
     };
-    let bytes = bytes.map_err(|error| match error {
-        Exposed::Io(source) => SecretsError::File { path: path.clone(), source },
-        exposed => SecretsError::Exposed(exposed),
-    })?;
-    let wrong = |mistake: String| SecretsError::Mistakes { path: path.clone(), mistakes: vec![mistake] };
-    model::text::if_encrypted(&bytes).map(wrong).map_or(Ok(()), Err)?;
+    let wrong = |mistakes| SecretsError::Mistakes { path: path.clone(), mistakes };
+    let (bytes, exposed) = read(path)?;
+    if let Some(remedy) = model::text::if_encrypted(&bytes) {
+        if access != Access::Offline {
+            return Err(wrong(vec![remedy]));
+        }
+        cluster.notes.push(Mistake::new(place, format!("the secrets in {path} are left out")).help(remedy));
+        return Ok(());
+    }
     let source = Source::decode(path.as_str(), &bytes)
-        .map_err(|_| wrong("it is not in UTF-8: save it again with this encoding".to_owned()))?;
+        .map_err(|_| wrong(vec!["it is not in UTF-8: save it again with this encoding".to_owned()]))?;
     let text = source.text();
-    let mut secrets = parse(path, text, cluster)?;
+    let lines = file::parse(path, text)?;
+    let is_written = |line: &&Line| matches!(line.given, Given::Text(_));
+    // A file that only names variables can come from git, which keeps no mode.
+    if let Some(exposed) = exposed.filter(|_| lines.is_empty() || lines.iter().any(|line| is_written(&line)))
+    {
+        return Err(SecretsError::Exposed(exposed));
+    }
+    cluster.secrets = file::values(&lines, cluster, access, environment).map_err(wrong)?;
     // Commands that only look at hosts work without the file.
     if access == Access::Issue || !text.is_empty() {
-        require_passwords(path, cluster, &secrets)?;
+        require_passwords(path, cluster)?;
     }
-    let roles = cluster.roles.clone();
-    let used = roles.variables().filter(|(name, variable)| {
-        variable.kind == VarKind::Secret
-            && !secrets.contains_key(*name)
-            && cluster.has(variable.role.as_str())
-    });
-    let missing: Vec<(&VarName, &Variable)> = used.collect();
-    if access == Access::Issue && !missing.is_empty() {
-        let drafts = &mut cluster.drafts;
-        drafts
-            .begun
-            .extend(secrets.keys().all(|name| roles.variable(name.as_str()).is_none()).then(|| path.clone()));
-        let mut lines = match text {
-            "" => format!("{HEAD}format = {}\n", FORMAT.0),
-            text if text.ends_with('\n') => text.to_owned(),
-            text => format!("{text}\n"),
-        };
-        for (name, variable) in missing {
-            let mut bytes = [0; 32];
-            openssl::rand::rand_bytes(&mut bytes)?;
-            let secret = BASE64_URL_SAFE_NO_PAD.encode(bytes);
-            lines.push_str(&format!("\n# {}\n{name} = \"{secret}\"\n", variable.description));
-            secrets.insert(name.clone(), secret.into());
-            drafts.lines.push(format!("generate the secret {name} ({path} lacks it)"));
-        }
-        drafts.files.push((path.clone(), vec![Draft::new(path, &bytes, Some(lines))]));
+    let placeholders =
+        cluster.secrets.iter().filter(|(_, secret)| placeholder::is_in_secret(secret.expose_secret()));
+    cluster.placeholders = placeholders.map(|(name, _)| name.clone()).collect();
+    let variables: Vec<&str> = lines.iter().filter_map(Line::variable).collect();
+    if access == Access::Offline && !variables.is_empty() {
+        let note = Mistake::new(place, format!("the secrets in {} are left out", list(variables)));
+        cluster.notes.push(note.help("commands that contact hosts need these environment variables"));
     }
-    cluster.secrets = secrets;
+
+    // Several clusters can have the same password of a registry, and the same names of variables.
+    let has_own = lines.iter().filter(is_written).any(|line| cluster.roles.variable(&line.name).is_some());
+    let named = owners::named_in(text);
+    let is_named = named.contains(&cluster.name);
+    let others = match named.is_empty() && has_own && access == Access::Issue {
+        true => others_with_secrets(inventory, path),
+        false => named.iter().filter(|name| **name != cluster.name).cloned().collect(),
+    };
+    if !others.is_empty() {
+        let (path, marked_in) = (path.clone(), path.clone());
+        cluster.shared.push(Shared { kept: Kept::Secrets, path, marked_in, others, is_own: is_named });
+    }
+    if access != Access::Issue {
+        return Ok(());
+    }
+    let marked = match text {
+        "" => owners::marked(&format!("{HEAD}format = {}\n", FORMAT.0), &[], &cluster.name),
+        text if is_named => text.lines().flat_map(|line| [line, "\n"]).collect(),
+        text => owners::marked(text, &named, &cluster.name),
+    };
+    let generated = generate(path, cluster)?;
+    // Below a header such as `[marathon_secret]`, new lines would belong to its table.
+    let end = if marked.starts_with('[') { 0 } else { marked.find("\n[").map_or(marked.len(), |at| at + 1) };
+    let extended = [&marked[..end], &generated, &marked[end..]].concat();
+    let draft = (path.clone(), vec![Draft::new(path, &bytes, Some(extended))]);
+    if !generated.is_empty() {
+        let folder = path.parent().filter(|folder| folder.is_dir());
+        folder.map_or(Ok(()), local::check_folder).map_err(|error| refusal(path, error))?;
+        cluster.drafts.begun.extend((!has_own).then(|| path.clone()));
+        cluster.drafts.files.push(draft);
+    } else if has_own && !is_named && path.is_file() && local::is_own_and_writable(path) {
+        cluster.drafts.optional.push(draft);
+    }
     Ok(())
 }
 
+/// The problem of a secret that looks like a placeholder, and its remedy.
+pub fn as_placeholder(name: &VarName) -> (String, String) {
+    let seen =
+        format!("the secret `{name}` is a placeholder, which is not expanded: its text is the password");
+    let remedy = format!(
+        "Write `{name} = {{ env = \"VARIABLE\" }}` and export the secret as that variable, or delete the line to get a random one."
+    );
+    (seen, remedy)
+}
+
+/// The bytes of the file, none if it is missing, and the refusal that is due if they hold a secret.
+fn read(path: &Utf8Path) -> Result<(Vec<u8>, Option<Exposed>), SecretsError> {
+    match read_private(path) {
+        Ok(bytes) => Ok((bytes, None)),
+        Err(Exposed::Io(error)) if error.kind() == io::ErrorKind::NotFound => Ok((Vec::new(), None)),
+        Err(exposed @ Exposed::Open { .. }) if path.is_file() => {
+            let bytes = local::read_limited(path).map_err(|error| refusal(path, error.into()))?;
+            Ok((bytes, Some(exposed)))
+        }
+        Err(error) => Err(refusal(path, error)),
+    }
+}
+
+fn refusal(path: &Utf8Path, error: Exposed) -> SecretsError {
+    match error {
+        Exposed::Io(source) => SecretsError::File { path: path.to_owned(), source },
+        exposed => SecretsError::Exposed(exposed),
+    }
+}
+
+/// Generates the secrets that the cluster's roles lack, and returns their lines for the file.
+fn generate(path: &Utf8Path, cluster: &mut Cluster) -> Result<String, SecretsError> {
+    let roles = cluster.roles.clone();
+    let mut lines = String::new();
+    for (name, variable) in roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret) {
+        if cluster.secrets.contains_key(name) || !cluster.has(variable.role.as_str()) {
+            continue;
+        }
+        let mut bytes = [0; 32];
+        openssl::rand::rand_bytes(&mut bytes)?;
+        let secret = BASE64_URL_SAFE_NO_PAD.encode(bytes);
+        lines.push_str(&format!("\n# {}\n{name} = \"{secret}\"\n", variable.description));
+        cluster.secrets.insert(name.clone(), secret.into());
+        cluster.drafts.lines.push(format!("generate the secret {name} ({path} lacks it)"));
+    }
+    Ok(lines)
+}
+
 /// Refuses a file that lacks the password of a registry. The registry has chosen it, so it cannot be generated.
-fn require_passwords(
-    path: &Utf8Path,
-    cluster: &Cluster,
-    secrets: &BTreeMap<VarName, SecretString>,
-) -> Result<(), SecretsError> {
+fn require_passwords(path: &Utf8Path, cluster: &Cluster) -> Result<(), SecretsError> {
+    let secrets = &cluster.secrets;
     let mut mistakes = Vec::new();
     for (name, registry) in &cluster.registries {
         if let Some(login) = registry.login.as_ref().filter(|login| !secrets.contains_key(&login.secret)) {
@@ -132,78 +209,10 @@ fn require_passwords(
     if mistakes.is_empty() { Ok(()) } else { Err(SecretsError::Mistakes { path: path.to_owned(), mistakes }) }
 }
 
-/// The name of a secret that is the password of a registry. The default one may stay in the file after its registry is gone.
-fn registry_secret(cluster: &Cluster, name: &str) -> Option<VarName> {
-    let mut logins = cluster.registries.values().filter_map(|registry| registry.login.as_ref());
-    name.parse().ok().filter(|_| name == REGISTRY_SECRET || logins.any(|login| login.secret.as_str() == name))
-}
-
 const HEAD: &str = "\
 # The secrets of a cluster, generated by calico-mesos-install. Protect and back up this file like a password store. To
 # replace a secret, delete its line and run `apply`.
 ";
-
-/// Parses the file. Mistakes are reported by line and name, since an excerpt would show a secret.
-fn parse(
-    path: &Utf8Path,
-    text: &str,
-    cluster: &Cluster,
-) -> Result<BTreeMap<VarName, SecretString>, SecretsError> {
-    let wrong = |mistakes| SecretsError::Mistakes { path: path.to_owned(), mistakes };
-    let line = |span: Option<Range<usize>>| {
-        let before = span.and_then(|span| text.get(..span.start)).unwrap_or_default();
-        before.matches('\n').count() + 1
-    };
-    let invalid = |span| {
-        wrong(vec![format!("line {} is invalid: write `name = \"secret\"`, each name once", line(span))])
-    };
-    FORMAT.of_toml(text).map_err(|later| SecretsError::Later(path.to_owned(), later))?;
-    let mut table: BTreeMap<String, toml::Spanned<toml::Value>> =
-        toml::from_str(text).map_err(|error| invalid(error.span()))?;
-    table.retain(|name, value| name != "format" || !value.get_ref().is_integer());
-    let known = || cluster.roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
-    let (mut secrets, mut mistakes) = (BTreeMap::new(), Vec::new());
-    for (name, secret) in table {
-        let span = Some(secret.span());
-        let toml::Value::String(secret) = secret.into_inner() else { return Err(invalid(span)) };
-        let line = line(span);
-        let Some((known_name, variable)) = known().find(|(known, _)| known.as_str() == name) else {
-            match registry_secret(cluster, &name) {
-                Some(_) if secret.is_empty() => {
-                    mistakes.push((line, format!("`{name}` is empty: write the registry's password")))
-                }
-                Some(name) => drop(secrets.insert(name, secret.into())),
-                None => {
-                    let help = suggestion(&name, "secrets", known().map(|(name, _)| name.as_str()));
-                    mistakes.push((line, format!("no role has a secret variable `{name}`: {help}")));
-                }
-            }
-            continue;
-        };
-        let expected = match &variable.form {
-            Some(form) => (!form.matches.is_match(&secret)).then(|| format!("write {}", form.says)),
-            None => (!is_usable(&secret))
-                .then(|| format!("use at least {SHORTEST} characters of ASCII, without blanks")),
-        };
-        match expected {
-            Some(help) => mistakes.push((line, format!("`{name}` cannot be such a text: {help}"))),
-            None => drop(secrets.insert(known_name.clone(), secret.into())),
-        }
-    }
-    if mistakes.is_empty() {
-        return Ok(secrets);
-    }
-    mistakes.sort_unstable();
-    Err(wrong(mistakes.into_iter().map(|(line, mistake)| format!("line {line}: {mistake}")).collect()))
-}
-
-/// The fewest characters of a secret.
-const SHORTEST: usize = 8;
-
-/// Whether a text is one word to programs that read it from a file. A variable with a `form` has other readers.
-fn is_usable(secret: &str) -> bool {
-    secret.len() >= SHORTEST && secret.chars().all(|c| c.is_ascii_graphic())
-}
 
 #[cfg(test)]
 mod tests;

@@ -1,6 +1,6 @@
 //! Files that people write, which are never large. A wrong one may be, or have no end.
 
-use std::io::{self, Read as _};
+use std::io::{self, Read};
 
 use camino::Utf8Path;
 
@@ -15,10 +15,21 @@ pub fn read_limited(path: &Utf8Path) -> io::Result<Vec<u8>> {
     read_open(&fs_err::File::open(path)?)
 }
 
+/// Reads standard input, which holds such a file.
+///
+/// # Errors
+/// It cannot be read, or is too large.
+pub fn read_limited_input() -> io::Result<Vec<u8>> {
+    read_from(io::stdin(), &"standard input")
+}
+
 pub(crate) fn read_open(file: &fs_err::File) -> io::Result<Vec<u8>> {
+    read_from(file, &file.path().display())
+}
+
+fn read_from(input: impl Read, path: &dyn std::fmt::Display) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    if file.take((LARGEST << 20) + 1).read_to_end(&mut bytes)? as u64 > LARGEST << 20 {
-        let path = file.path().display();
+    if input.take((LARGEST << 20) + 1).read_to_end(&mut bytes)? as u64 > LARGEST << 20 {
         let text = format!(
             "{path} is larger than the limit of {LARGEST} MiB: name the right file, or see docs/limits.md"
         );

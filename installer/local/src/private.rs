@@ -92,6 +92,15 @@ pub fn check_folder(folder: &Utf8Path) -> Result<(), Exposed> {
     check_owner(folder, &about, &folder.join(".."))
 }
 
+/// Whether a file or folder belongs to this user, who has not protected it from writing. Root could replace any other too, and
+/// would take it from its owner.
+pub fn is_own_and_writable(path: &Utf8Path) -> bool {
+    let is_own = |about: std::fs::Metadata| {
+        about.uid() == rustix::process::geteuid().as_raw() && mode(&about) & 0o200 != 0
+    };
+    fs_err::metadata(path).is_ok_and(is_own)
+}
+
 /// Checks that no other user has made a file or folder: in a folder such as /tmp any user can.
 fn check_owner(path: &Utf8Path, about: &std::fs::Metadata, above: &Utf8Path) -> Result<(), Exposed> {
     let is_shared = mode(&fs_err::metadata(above)?) & 0o002 != 0;

@@ -95,7 +95,7 @@ name!(
     /// A host's name in the inventory, also its host name (RFC 1123, dots allowed).
     HostName,
     "host name",
-    "use letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends",
+    "use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends",
     |text| text.len() <= 253 && text.split('.').all(is_label)
 );
 
@@ -104,7 +104,7 @@ name!(
     #[schemars(extend("pattern" = "^[A-Za-z0-9][A-Za-z0-9 ._-]*$"))]
     ClusterName,
     "cluster name",
-    "use letters, digits, blanks and `._-`, beginning with a letter or digit",
+    "use ASCII letters, digits, blanks and `._-`, beginning with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || " ._-".contains(c))
 );
 
@@ -112,7 +112,7 @@ name!(
     /// The name of a host attribute, also used as a file name.
     AttributeName,
     "host attribute's name",
-    "use letters, digits and `-_.`, beginning with a letter or digit",
+    "use ASCII letters, digits and `-_.`, beginning with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 );
 
@@ -120,7 +120,7 @@ name!(
     /// A group of hosts in the inventory.
     GroupName,
     "group name",
-    "use letters, digits and `-_.`, beginning with a letter or digit",
+    "use ASCII letters, digits and `-_.`, beginning with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 );
 

@@ -8,6 +8,7 @@ pub mod backup;
 pub mod checks;
 pub mod ensemble;
 pub mod explain;
+pub mod installed;
 #[cfg(feature = "test-support")]
 pub mod memory;
 pub mod plan;

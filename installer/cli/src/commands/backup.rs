@@ -34,6 +34,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let holder = lock_owner();
     let mut run =
         Run::gather(prepared.options(&reporter, Some(&holder), BTreeSet::new()), &prepared.desired)?;
+    prepared.require_certificates(&run)?;
     let how = Change::default();
     let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
     let archive = run.back_up(writer, &operator)?;

@@ -25,7 +25,7 @@ Examples:
 
 The page has every package, file, command and wait of `apply` for a bare host, in the same order. Secrets are not in it.")]
 pub struct Args {
-    /// The inventory.
+    /// The inventory, or `-` for standard input.
     #[arg(value_hint = clap::ValueHint::FilePath)]
     inventory: Utf8PathBuf,
     /// The host.

@@ -13,7 +13,7 @@ fn forks(text: &str) -> Result<u32, String> {
 /// The options of commands that contact hosts.
 #[derive(Debug, clap::Args)]
 pub(super) struct HostArgs {
-    /// The inventory.
+    /// The inventory, or `-` for standard input.
     #[arg(value_hint = clap::ValueHint::FilePath)]
     pub inventory: Utf8PathBuf,
     /// Select hosts by names, globs, `@role` and `@group`, separated by commas; a leading `!` excludes.

@@ -11,7 +11,7 @@ use super::interrupt::Interrupts;
 use super::{Common, Failure, journals, load};
 use crate::report::{Paint as _, Reporter, eprintln};
 use config::desired::DesiredHost;
-use config::inventory::{Inventory, Selector};
+use config::inventory::{Inventory, Selector, Tls};
 use config::render;
 use config::resolve::{Cluster, Ensembles};
 use deploy::event::{Event, RunBegun, RunHost};
@@ -62,12 +62,12 @@ impl Prepared {
     /// Like [`Prepared::load`], but drafts nothing and works without a package repository: for commands that only inspect
     /// hosts.
     pub(super) fn load_for_inspection(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::of(load::load(common, &args.inventory)?, args, false).map(|(prepared, _)| prepared)
+        Self::of(load::load_and_read(common, &args.inventory)?, args, false).map(|(prepared, _)| prepared)
     }
 
     /// Like [`Prepared::load_for_inspection`], with all hosts that share a quorum with a selected one.
     pub(super) fn load_with_quorums(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::of(load::load(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
+        Self::of(load::load_and_read(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
     }
 
     /// The prepared run, and the error if the repository cannot be used.
@@ -181,6 +181,21 @@ impl Prepared {
     /// Connects to all hosts and gathers their facts, without locks.
     pub(super) fn look(&self, reporter: &Reporter) -> Result<Run<'_>, RunError> {
         Run::gather(self.options(reporter, None, BTreeSet::new()), &self.desired)
+    }
+
+    /// Refuses to continue if the hosts have certificates and this machine has none of them: their services would seem not to answer.
+    pub(super) fn require_certificates(&self, run: &Run<'_>) -> Result<(), Failure> {
+        let Tls::Generate(settings) = &self.inventory.tls else { return Ok(()) };
+        let mut receipts = run.hosts.iter().filter_map(|host| host.facts()?.receipt.as_ref());
+        let has_any = self.cluster.hosts.iter().any(|host| host.credentials.is_some());
+        if has_any || receipts.all(|receipt| receipt.authority().is_none()) {
+            return Ok(());
+        }
+        Err(Failure::usage(format!(
+            "the hosts use TLS, and {}, the folder of `[tls]`, is missing or lacks their certificates\n\
+             Get it from its backup or from another operator. This command does not need the CA's key in it.",
+            settings.dir
+        )))
     }
 
     /// The address of a host of the inventory.

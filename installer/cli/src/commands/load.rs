@@ -5,6 +5,7 @@ use std::sync::Arc;
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure, mistakes};
+use crate::report::{Paint as _, eprintln};
 use config::desired::DesiredHost;
 use config::inventory::{self, Inventory};
 use config::receipt::Origin;
@@ -14,7 +15,7 @@ use config::roles::Catalogue;
 use config::secrets;
 use config::tls::{self, Access};
 use data::Data;
-use model::diagnostic::Mistakes;
+use model::diagnostic::{Mistakes, Source};
 
 /// A valid inventory with everything derived from it.
 #[derive(Debug)]
@@ -29,12 +30,20 @@ pub(super) struct Loaded {
     pub(super) templates: Templates,
 }
 
-/// Loads, resolves and renders the inventory at `path`, with existing certificates and secrets only.
+/// Loads, resolves and renders the inventory at `path` for a command that contacts no host, and so needs no key.
 ///
 /// # Errors
 /// Exit status 2: a file cannot be read, or the inventory has mistakes, which are reported all at once.
 pub(super) fn load(common: &Common, path: &Utf8Path) -> Result<Loaded, Failure> {
     check(common, path)?.map_err(Failure::usage)
+}
+
+/// Like [`load`], with the existing certificates and secrets, for commands that inspect hosts.
+///
+/// # Errors
+/// Exit status 2: a file cannot be read, or the inventory has mistakes.
+pub(super) fn load_and_read(common: &Common, path: &Utf8Path) -> Result<Loaded, Failure> {
+    with(common, path, Access::Read)?.map_err(Failure::usage)
 }
 
 /// Like [`load`], but drafts missing and expiring certificates and missing secrets, for commands that make
@@ -51,7 +60,7 @@ pub(super) fn load_and_issue(common: &Common, path: &Utf8Path) -> Result<Loaded,
 /// # Errors
 /// Exit status 2: a file cannot be read.
 pub(super) fn check(common: &Common, path: &Utf8Path) -> Result<Result<Loaded, Mistakes>, Failure> {
-    with(common, path, Access::Read)
+    with(common, path, Access::Offline)
 }
 
 /// Only resolves the inventory. Its keys, certificates and secrets need not be on this machine.
@@ -60,23 +69,32 @@ pub(super) fn check(common: &Common, path: &Utf8Path) -> Result<Result<Loaded, M
 /// Exit status 2: the inventory cannot be read or has mistakes.
 pub(super) fn resolved(data: &Data, path: &Utf8Path) -> Result<(Inventory, Cluster), Failure> {
     let parsed = inventory::read(path, home().as_deref()).map_err(Failure::usage)?;
+    mistakes::show_warnings(parsed.inventory.warnings.iter());
     let (inventory, cluster, _) = resolve(parsed, data).map_err(Failure::usage)?;
     Ok((inventory, cluster))
 }
 
-/// Refuses an option whose output file would replace the inventory.
+/// Refuses an option whose output file would replace the inventory or a file that it includes.
 pub(super) fn check_output(
     inventory: &Utf8Path,
     option: &str,
     file: Option<&Utf8Path>,
 ) -> Result<(), Failure> {
-    let real = |path: &Utf8Path| fs_err::canonicalize(path).ok();
-    if file.and_then(real).is_some_and(|file| Some(file) == real(inventory)) {
-        return Err(Failure::usage(format!(
-            "{option} would replace the inventory {inventory}\nname another file"
-        )));
-    }
-    Ok(())
+    let Some(file) = file.filter(|file| file.is_file()).and_then(|file| file.canonicalize_utf8().ok()) else {
+        return Ok(());
+    };
+    let is_included = || {
+        let parsed = inventory::read(inventory, home().as_deref());
+        parsed.is_ok_and(|parsed| parsed.inventory.included.iter().any(|included| included.value == file))
+    };
+    let replaced = if inventory.canonicalize_utf8().is_ok_and(|real| real == file) {
+        format!("the inventory {inventory}")
+    } else if is_included() {
+        format!("{file}, which the inventory includes")
+    } else {
+        return Ok(());
+    };
+    Err(Failure::usage(format!("{option} would replace {replaced}\nname another file")))
 }
 
 fn home() -> Option<Utf8PathBuf> {
@@ -85,10 +103,15 @@ fn home() -> Option<Utf8PathBuf> {
 
 fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loaded, Mistakes>, Failure> {
     let data = common.data()?;
-    let home = home();
-    let parsed = inventory::load(path, home.as_deref()).map_err(Failure::usage)?;
+    let mut parsed = inventory::read(path, home().as_deref()).map_err(Failure::usage)?;
+    mistakes::show_warnings(parsed.inventory.warnings.iter());
+    let (of_files, missing_files) = inventory::check_files(&parsed.inventory, access != Access::Offline);
+    parsed.mistakes.extend(of_files.clone());
     let check = |data: &Data| {
-        let resolved = inventory::load(path, home.as_deref()).map(|parsed| resolve(parsed, data));
+        let resolved = inventory::read(path, home().as_deref()).map(|mut parsed| {
+            parsed.mistakes.extend(of_files.clone());
+            resolve(parsed, data)
+        });
         let rendered =
             resolved.map(|it| it.and_then(|(_, cluster, templates)| render::render(&cluster, &templates)));
         rendered.ok().and_then(Result::err).unwrap_or_default()
@@ -97,17 +120,33 @@ fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loade
         Ok(resolved) => resolved,
         Err(mistakes) => return Ok(Err(data.blame_copies(mistakes, check))),
     };
-    cluster.origin = Origin::current(Some(data.digest_with(inventory.release.place.source().text())));
+    let inputs: String = inventory.sources().map(Source::text).collect();
+    cluster.origin = Origin::current(Some(data.digest_with(&inputs)));
     cluster.copies = data.copies();
-    mistakes::show_notes(
-        data.outdated_copies().iter().chain(cluster.notes.iter()).chain(templates.notes().iter()),
-    );
     let mistakes =
         tls::load(&inventory, &mut cluster, access, jiff::Timestamp::now()).map_err(Failure::usage)?;
     secrets::load(&inventory, &mut cluster, access).map_err(Failure::usage)?;
+    cluster.notes.extend(missing_files);
+    mistakes::show_notes(
+        data.outdated_copies().iter().chain(cluster.notes.iter()).chain(templates.notes().iter()),
+    );
+    if access != Access::Issue {
+        warn_of_files(&cluster);
+    }
     let rendered = mistakes.or(()).and_then(|()| render::render(&cluster, &templates));
     let rendered = rendered.map_err(|mistakes| data.blame_copies(mistakes, check));
     Ok(rendered.map(|hosts| Loaded { inventory, cluster, hosts, templates }))
+}
+
+/// Warns of secrets and certificates that a plan may refuse. There the checks do that, since the hosts decide.
+fn warn_of_files(cluster: &Cluster) {
+    let shared = cluster.shared.iter().map(|shared| match shared.is_own {
+        true => shared.as_common(&cluster.name),
+        false => shared.as_foreign(&cluster.name),
+    });
+    for (seen, remedy) in shared.chain(cluster.placeholders.iter().map(secrets::as_placeholder)) {
+        eprintln!("{} {seen}\n  help: {remedy}", "warning:".yellow());
+    }
 }
 
 fn resolve(parsed: inventory::Parsed, data: &Data) -> Result<(Inventory, Cluster, Templates), Mistakes> {

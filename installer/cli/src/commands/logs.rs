@@ -20,7 +20,7 @@ use deploy::host::{Cancel, HostError};
 use deploy::run::{HostRun, outcome_of};
 use facts::redact::Redactor;
 use facts::{Logs, LogsQuery};
-use model::diagnostic::{parse_duration, quantity, with_causes};
+use model::diagnostic::{Spanned, parse_duration, quantity, with_causes};
 
 /// The number of hosts whose logs are in memory at once, unless `--forks` says otherwise.
 const FORKS: usize = 8;
@@ -75,8 +75,11 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let errors = reports.iter().filter_map(|report| Some((report.name.as_str(), report.error.as_deref()?)));
     let missing = show_paragraphs(errors, &|host| prepared.address_of(host));
     let redactor = Redactor::new(cluster);
+    let with_name =
+        |file: &Spanned<Utf8PathBuf>| format!("==> {} <==\n{}\n", file.value, file.place.source().text());
     let of_cluster = [
         ("inventory.toml", prepared.inventory.source.text().to_owned()),
+        ("included-files.txt", prepared.inventory.included.iter().map(with_name).collect()),
         ("status.txt", plain(&status.text(&prepared))),
         ("missing-hosts.txt", plain(&missing)),
     ];

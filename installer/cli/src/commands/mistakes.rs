@@ -70,6 +70,14 @@ pub(super) fn show_notes<'a>(notes: impl Iterator<Item = &'a Mistake>) {
     SHOWN.call_once(|| notes.take(DRAWN).for_each(|note| eprintln!("{} {note}", "note:".cyan())));
 }
 
+/// Shows on standard error what is valid and probably not meant, once as well.
+pub(super) fn show_warnings<'a>(warnings: impl Iterator<Item = &'a Mistake>) {
+    static SHOWN: Once = Once::new();
+    SHOWN.call_once(|| {
+        warnings.take(DRAWN).for_each(|warning| eprintln!("{} {warning}", "warning:".yellow()))
+    });
+}
+
 /// Prints a JSON object for each mistake.
 pub(super) fn print_json(mistakes: &Mistakes) {
     for mistake in mistakes.iter() {

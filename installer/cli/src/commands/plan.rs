@@ -46,6 +46,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let (plans, reports) = (run.plans(), run.reports());
     if let Some(file) = &args.out {
         saved_plan::write(file, &prepared.inventory, &plans, &reports)?;
+        saved_plan::note_of_new_files(&prepared.inventory, &prepared.cluster);
     }
     let changes: usize = plans.iter().map(|plan| plan.changes()).sum();
     // The reporter ends once all senders of events are dropped, those of the run included.

@@ -50,7 +50,10 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         shows_own_plan: true,
         ..Change::default()
     };
-    change(common, &prepared, &how, |run| Ok(mission(&prepared, run, args)))
+    change(common, &prepared, &how, |run| {
+        prepared.require_certificates(run)?;
+        Ok(mission(&prepared, run, args))
+    })
 }
 
 fn mission<'a>(prepared: &'a Prepared, run: &Run<'_>, args: &Args) -> Reboot<'a> {

@@ -23,7 +23,7 @@ const MARK_TEXT: &str =
 /// Arguments of `render`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The inventory.
+    /// The inventory, or `-` for standard input.
     #[arg(value_hint = clap::ValueHint::FilePath)]
     inventory: Utf8PathBuf,
     /// The output folder, with `<host>/<path>` for every file. It is created, or replaced if an earlier `render`

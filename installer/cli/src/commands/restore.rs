@@ -46,12 +46,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let skip = args.checks.skipped(&prepared.cluster.roles)?;
     prepared.adopt |= skip.contains("ownership");
     args.mixed.check(&prepared)?;
-    let mission = Restore {
-        converge: prepared.converge(),
-        restoration: Restoration::new(&prepared.cluster, &archive, &prepared.run),
-        powered_off: args.powered_off(&prepared.cluster)?,
-    };
-    if let Some(mismatch) = mission.restoration.mismatch() {
+    let powered_off = args.powered_off(&prepared.cluster)?;
+    if let Some(mismatch) = Restoration::new(&prepared.cluster, &archive, &prepared.run).mismatch() {
         return Err(Failure::new(Exit::Refused, format!("{} {mismatch}", args.file)));
     }
     let how = Change {
@@ -62,7 +58,11 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         saved: None,
         skip,
     };
-    change(common, &prepared, &how, |_| Ok(mission))
+    change(common, &prepared, &how, |run| {
+        let cluster = run.installed().unwrap_or(&prepared.cluster);
+        let restoration = Restoration::new(cluster, &archive, &prepared.run);
+        Ok(Restore { converge: prepared.converge(), restoration, powered_off })
+    })
 }
 
 impl Args {

@@ -3,14 +3,19 @@
 //! A saved plan is never executed itself. It records what the operator agreed to: `apply` makes a new plan, and
 //! continues only if both have the same changes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use camino::Utf8Path;
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Failure};
-use config::inventory::Inventory;
+use crate::report::{Paint as _, eprintln};
+use config::inventory::{Inventory, Tls};
+use config::resolve::Cluster;
 use deploy::event::HostReport;
 use model::Format;
-use planner::plan::{HostPlan, drift};
+use model::diagnostic::commas;
+use planner::plan::{Action, HostPlan, drift};
 
 /// The format version of saved plans.
 const FORMAT: Format = Format(1);
@@ -51,6 +56,17 @@ pub(super) fn write(
     local::save(file, (text + "\n").as_bytes()).map_err(Failure::usage)
 }
 
+/// Says what must travel with a plan for which the run has made secrets or certificates.
+pub(super) fn note_of_new_files(inventory: &Inventory, cluster: &Cluster) {
+    if cluster.drafts.has_new() {
+        let files = commas(kept_files(inventory));
+        eprintln!(
+            "{} the plan has new secrets or certificates, so {files} must travel with it",
+            "note:".cyan()
+        );
+    }
+}
+
 /// Reads a saved plan.
 pub(super) fn read(file: &Utf8Path) -> Result<SavedPlan, Failure> {
     parse(file, model::text::decode(&fs_err::read(file).map_err(Failure::usage)?).as_bytes())
@@ -79,11 +95,47 @@ pub(super) fn same(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]
     Err(Failure::new(
         Exit::Refused,
         format!(
-            "the saved plan no longer fits, and nothing was changed:\n    {}\n\
-             Look at what changed with `plan`, save it again and apply that.",
-            drifted.join("\n    ")
+            "the saved plan no longer fits, and nothing was changed:\n    {}\n{}",
+            drifted.join("\n    "),
+            remedy(saved, inventory, plans)
         ),
     ))
+}
+
+/// A new plan helps only if both were made from the same secrets, certificates and packages, which a plan does not contain.
+fn remedy(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]) -> String {
+    let mut paths = Vec::new();
+    let by_host: BTreeMap<_, _> = saved.hosts.iter().map(|plan| (&plan.host, plan)).collect();
+    for plan in plans {
+        let agreed = by_host.get(&plan.host).map(|plan| plan.steps.as_slice()).unwrap_or_default();
+        for step in plan.steps.iter().filter(|step| agreed.iter().all(|agreed| agreed.action != step.action))
+        {
+            match &step.action {
+                Action::WriteFile(write)
+                    if write.file.get().is_ok_and(|file| file.secret || file.note.is_some()) =>
+                {
+                    paths.extend(kept_files(inventory));
+                }
+                Action::Packages(_) => paths.push(inventory.packages.repo.as_path()),
+                _ => {}
+            }
+        }
+    }
+    let again = "Look at what changed with `plan`, save it again and apply that.";
+    match Vec::from_iter(BTreeSet::from_iter(paths)).as_slice() {
+        [] => again.to_owned(),
+        paths => format!(
+            "If it was saved in another checkout, {} must travel with it, as `plan` left them, and secrets from the \
+             environment must be the same.\nOtherwise: {again}",
+            commas(paths)
+        ),
+    }
+}
+
+/// The file of secrets and the folder of certificates, which `plan` writes to.
+fn kept_files(inventory: &Inventory) -> impl Iterator<Item = &Utf8Path> {
+    let folder = if let Tls::Generate(settings) = &inventory.tls { Some(&settings.dir) } else { None };
+    inventory.access.secrets.iter().chain(folder).map(|path| path.as_path())
 }
 
 #[cfg(test)]
@@ -91,7 +143,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use config::desired::DesiredHost;
+    use config::desired::{DesiredHost, ManagedFile};
     use config::inventory::{Parsed, PathBase};
     use config::render::{self, Templates};
     use config::resolve::Resolved;
@@ -99,7 +151,7 @@ mod tests {
     use data::Data;
     use facts::Facts;
     use model::diagnostic::Source;
-    use planner::plan::{self, Action, Payload, Restart, Start};
+    use planner::plan::{self, Payload, Restart, Start};
 
     const INVENTORY: &str = r#"
         cluster = { name = "t", release = "lab", containerizers = ["mesos"] }
@@ -145,6 +197,26 @@ mod tests {
                 .message()
                 .ends_with("update the tool.")
         );
+    }
+
+    #[test]
+    fn a_plan_from_another_checkout_names_what_must_travel() {
+        let (mut inventory, mut plan) = planned();
+        inventory.access.secrets = Some("/operator/secrets.toml".into());
+        let saved =
+            SavedPlan { format: FORMAT.0, cluster: inventory.name.clone(), hosts: vec![plan.clone()] };
+        let mut refusal = |is_secret| {
+            let mut actions = plan.steps.iter_mut().map(|step| &mut step.action);
+            let Some(Action::WriteFile(write)) = actions.find(|it| matches!(it, Action::WriteFile(_))) else {
+                unreachable!("a bare host gets files")
+            };
+            let file = ManagedFile { secret: is_secret, ..write.file.get().unwrap().clone() };
+            write.file = Payload::new(file);
+            write.digest = model::Digest::of("made in this checkout");
+            same(&saved, &inventory, &[&plan]).unwrap_err().message()
+        };
+        assert!(refusal(true).contains("/operator/secrets.toml must travel with it"));
+        assert!(!refusal(false).contains("travel"));
     }
 
     /// No saved plan makes the tool panic, and none is accepted that contains other changes.

@@ -62,8 +62,8 @@ fn become_password(ssh: &Ssh, args: &HostArgs) -> Result<Option<SecretString>, F
     }
     match (from_environment(BECOME_PASSWORD), &ssh.become_password_file) {
         (Some(password), _) => Ok(Some(password)),
-        (None, Some(file)) => first_line(&file.value).map(Some),
-        (None, None) => Ok(None),
+        (None, Some(file)) if file.exists() => first_line(&file.value).map(Some),
+        (None, _) => Ok(None),
     }
 }
 

@@ -1,7 +1,9 @@
 //! `init`, `validate` and `render` from the command line: exit statuses, both output streams, files.
 
 mod files;
+mod include;
 mod registries;
+mod without_keys;
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -146,15 +148,15 @@ fn colours_are_for_terminals_and_for_those_who_insist() {
 #[test]
 fn mistakes_are_plain_lines_and_end_with_status_2() {
     let folder = tempfile::tempdir().unwrap();
-    let text = "[cluster]\nname = \"demo\"\nrelease = \"0.28\"\ncontainerizers = [\"mesos\"]\n[ssh]\nidentity_file = \"~/key\"\n[[hosts]]\nname = \"m\"\naddress = \"10.0.0.1\"\nroles = [\"mastre\"]\n";
+    let text = "[cluster]\nname = \"demo\"\nrelease = \"0.28\"\ncontainerizers = [\"mesos\"]\n[ssh]\nidentity_file = \"~/key-{1..2}\"\n[[hosts]]\nname = \"m\"\naddress = \"10.0.0.1\"\nroles = [\"mastre\"]\n";
     fs_err::write(folder.path().join("inventory.toml"), text).unwrap();
     let output = run(folder.path(), &["validate", "inventory.toml"]);
     assert_eq!(output.status.code(), Some(2));
     assert_eq!(stdout(&output), "");
     let told = stderr(&output).replace(folder.path().to_str().unwrap(), "HOME");
     insta::assert_snapshot!(told, @r"
-        inventory.toml:6:17: there is no identity file HOME/key
-          help: make a key with `ssh-keygen -t ed25519 -f 'HOME/key'`, or name another
+        inventory.toml:6:17: there is no identity file HOME/key-{1..2}
+          help: write ranges in `ssh` of hosts and groups, where each host gets its own
         inventory.toml:10:10: unknown role `mastre`
           help: did you mean `master`?
         error: 2 mistakes; nothing was contacted

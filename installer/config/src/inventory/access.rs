@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::PathBase;
 use super::path::{LocalPath, resolve};
-use model::diagnostic::{Document, Spanned};
+use model::diagnostic::{Document, Place, Spanned};
 
 /// Access to the services of the cluster: networks and credentials.
 #[derive(Debug, Clone, Default)]
@@ -18,6 +18,8 @@ pub struct Access {
     pub from: Vec<Ipv4Net>,
     /// The file with the secret variables; without it services require no credentials.
     pub secrets: Option<Utf8PathBuf>,
+    /// Where the inventory names it.
+    pub(crate) secrets_place: Option<Place>,
 }
 
 /// Access to the services of the cluster: networks and credentials.
@@ -39,6 +41,7 @@ impl AccessTable {
     pub(super) fn check(self, base: &PathBase, document: &mut Document) -> Access {
         Access {
             from: self.from.into_iter().map(|network| network.0).collect(),
+            secrets_place: self.secrets.as_ref().map(|path| path.place.clone()),
             secrets: self.secrets.map(|path| resolve(path, base, document).value),
         }
     }

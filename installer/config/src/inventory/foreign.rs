@@ -47,7 +47,11 @@ fn recognise(source: &Source, has_cluster: bool) -> Option<Mistake> {
         return None;
     };
     let help = "print one with `calico-mesos-install init`; docs/from-ansible.md shows how an inventory of Ansible becomes one";
-    Some(Mistake::new(&source.place(0..0), format!("this is {what}, and an inventory is TOML")).help(help))
+    let expected = match source.folder() {
+        Some(_) => "an included file is TOML or JSON",
+        None => "an inventory is TOML",
+    };
+    Some(Mistake::new(&source.place(0..0), format!("this is {what}, and {expected}")).help(help))
 }
 
 /// `[name]`, `[[name]]`.

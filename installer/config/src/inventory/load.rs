@@ -1,11 +1,12 @@
 //! Reads the inventory from disk; all other code of this module is pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::{Mutex, PoisonError};
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-use super::{Inventory, Parsed, PathBase};
+use super::{Inventory, Parsed, PathBase, is_piped};
 use model::diagnostic::{Mistake, Mistakes, Source};
 
 /// The inventory cannot be read.
@@ -33,77 +34,118 @@ pub enum LoadError {
     NotText(Mistakes),
 }
 
-/// Reads the inventory at `path`. Relative paths start at its folder, and `home` replaces `~`. Mistakes, including
-/// missing key files, are part of the result.
-///
-/// # Errors
-/// The file does not exist or cannot be read.
-pub fn load(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadError> {
-    let mut parsed = read(path, home)?;
-    parsed.mistakes.extend(check_files(&parsed.inventory));
-    Ok(parsed)
-}
-
-/// Like [`load`], but the files that the inventory names need not exist.
+/// Reads the inventory at `path`, or for `-` from standard input, with the files that it includes. Relative paths start at its
+/// folder, or for a pipe at the current one, and `home` replaces `~`. Mistakes are part of the result.
 ///
 /// # Errors
 /// The file does not exist or cannot be read.
 pub fn read(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadError> {
-    let bytes = local::read_limited(path).map_err(|source| match source.kind() {
+    read_with(path, home, &read_file)
+}
+
+fn read_with(
+    path: &Utf8Path,
+    home: Option<&Utf8Path>,
+    read: super::include::Read<'_>,
+) -> Result<Parsed, LoadError> {
+    let (identity, bytes) = read(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => LoadError::Missing { path: path.to_owned() },
         io::ErrorKind::FileTooLarge => LoadError::TooLarge(source),
         _ => LoadError::Unreadable { path: path.to_owned(), source },
     })?;
     let folder = match path.parent() {
-        Some(parent) if !parent.as_str().is_empty() => parent,
+        Some(parent) if !parent.as_str().is_empty() && !is_piped(path) => parent,
         _ => Utf8Path::new("."),
     };
     let folder = camino::absolute_utf8(folder).unwrap_or_else(|_| folder.to_owned());
     let base = PathBase { folder, home: home.map(ToOwned::to_owned) };
     let source =
         Source::decode(path.as_str(), &bytes).map_err(|mistake| LoadError::NotText(mistake.into()))?;
-    Ok(Parsed::new(&source, &base))
+    Ok(Parsed::with_included(&source, identity, &base, read))
 }
 
-/// Checks that the local files named in the inventory exist, and that logins can use the keys among them.
-pub fn check_files(inventory: &Inventory) -> Mistakes {
+/// The real path of a file and its bytes. A pipe gives its bytes only once and a command may load twice, so they are kept.
+fn read_file(path: &Utf8Path) -> io::Result<(Utf8PathBuf, Vec<u8>)> {
+    static PIPED: Mutex<BTreeMap<Utf8PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
+    if path.is_file() && !is_piped(path) {
+        return Ok((path.canonicalize_utf8()?, local::read_limited(path)?));
+    }
+    let mut piped = PIPED.lock().unwrap_or_else(PoisonError::into_inner);
+    if !piped.contains_key(path) {
+        let bytes = if path == "-" { local::read_limited_input() } else { local::read_limited(path) }?;
+        piped.insert(path.to_owned(), bytes);
+    }
+    Ok((path.to_owned(), piped[path].clone()))
+}
+
+/// The most files that are searched for other inventories, since the secrets can lie in a folder with any number.
+const MOST_NEIGHBOURS: usize = 200;
+
+/// The other clusters whose inventories name this file of secrets: those beside the inventory, beside the file, and one folder
+/// below that.
+pub(crate) fn others_with_secrets(inventory: &Inventory, file: &Utf8Path) -> Vec<String> {
+    let entries = |folder: &Utf8Path| -> Vec<Utf8PathBuf> {
+        let entries = folder.read_dir_utf8().into_iter().flatten().flatten();
+        entries.take(MOST_NEIGHBOURS).map(camino::Utf8DirEntry::into_path).collect()
+    };
+    let beside_file = file.parent().map(entries).unwrap_or_default();
+    let below = beside_file.iter().flat_map(|folder| entries(folder));
+    let all = entries(&inventory.base.folder).into_iter().chain(beside_file.clone()).chain(below);
+    let candidates: BTreeSet<Utf8PathBuf> =
+        all.filter(|path| path.extension() == Some("toml") && path != file).take(MOST_NEIGHBOURS).collect();
+    // Reading a pipe could wait for ever.
+    let regular = |path: &Utf8Path| match path.is_file() && !is_piped(path) {
+        true => read_file(path),
+        false => Err(io::ErrorKind::NotFound.into()),
+    };
+    let real = file.canonicalize_utf8().ok();
+    let other_cluster = |path: &Utf8PathBuf| {
+        let other = read_with(path, inventory.base.home.as_deref(), &regular).ok()?.inventory;
+        let is_same_file = Some(other.access.secrets?.canonicalize_utf8().ok()?) == real;
+        (is_same_file && !other.name.is_empty() && other.name != inventory.name).then_some(other.name)
+    };
+    let names: BTreeSet<String> = candidates.iter().filter_map(other_cluster).collect();
+    names.into_iter().collect()
+}
+
+/// Checks the local files that the inventory names. Returns the mistakes, and notes about files that the command can do without:
+/// a login goes on to the agent's keys, and sudo may need no password.
+pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Mistakes, Mistakes) {
     let mut mistakes = Mistakes::new();
-    for key in &inventory.packages.keys {
-        if !fs_err::metadata(&key.value).is_ok_and(|metadata| metadata.is_file()) {
-            let help = "export the public key that `build --sign` used: gpg --armor --export KEY";
-            mistakes.push(Mistake::new(&key.place, format!("there is no key file {}", key.value)).help(help));
-        }
+    let mut notes = Mistakes::new();
+    for key in inventory.packages.keys.iter().filter(|key| !key.is_file()) {
+        let help = "export the public key that `build --sign` used: gpg --armor --export KEY";
+        mistakes.push(Mistake::new(&key.place, format!("there is no key file {}", key.value)).help(help));
     }
     let all = std::iter::once(&inventory.ssh).chain(inventory.hosts.iter().map(|host| &host.ssh));
-    let mut seen = BTreeSet::new();
-    for ssh in all {
-        let make = |path: &Utf8Path| match path.as_str().contains('{') {
-            true => "write ranges in `ssh` of hosts and groups, where each host gets its own".to_owned(),
-            false => format!("make a key with `ssh-keygen -t ed25519 -f '{path}'`, or name another"),
-        };
-        for (what, file, help) in [
-            ("identity file", &ssh.identity_file, make as fn(&Utf8Path) -> String),
-            ("password file", &ssh.become_password_file, |_| {
-                "make it, readable by you only, or leave it out".into()
-            }),
-        ] {
-            // Most hosts share them.
-            let Some(file) = file.as_ref().filter(|file| seen.insert((&file.value, file.place.span().start)))
-            else {
-                continue;
-            };
-            // An agent can have the private key.
-            let has_public = || Utf8PathBuf::from(format!("{}.pub", file.value)).is_file();
-            if !(file.value.is_file() || what == "identity file" && has_public()) {
-                let message = format!("there is no {what} {}", file.value);
-                mistakes.push(Mistake::new(&file.place, message).help(help(&file.value)));
-            } else if what == "identity file"
-                && let Some((cause, remedy)) = transport::ssh::key_defect(&file.value)
-            {
-                let message = format!("no login can use {}: {cause}", file.value);
-                mistakes.push(Mistake::new(&file.place, message).help(remedy));
+    // Most hosts share them.
+    let keys: BTreeSet<_> = all.filter_map(|ssh| ssh.identity_file.as_ref()).collect();
+    for key in keys {
+        // An agent can have the private key.
+        let has_public = || Utf8PathBuf::from(format!("{}.pub", key.value)).is_file();
+        if key.is_file() || has_public() {
+            if let Some((cause, remedy)) = transport::ssh::key_defect(&key.value) {
+                let message = format!("no login can use {}: {cause}", key.value);
+                let found = if for_logins { &mut mistakes } else { &mut notes };
+                found.push(Mistake::new(&key.place, message).help(remedy));
+            }
+            continue;
+        }
+        let missing = Mistake::new(&key.place, format!("there is no identity file {}", key.value));
+        match key.as_str().contains('{') {
+            true => mistakes.push(
+                missing.help("write ranges in `ssh` of hosts and groups, where each host gets its own"),
+            ),
+            // A range names a file for each host.
+            false if notes.iter().any(|note| note.place == key.place) => {}
+            false => {
+                notes.push(missing.help("logins use the keys of the agent and of `~/.ssh/config` instead"))
             }
         }
     }
-    mistakes.sorted()
+    if let Some(file) = inventory.ssh.become_password_file.as_ref().filter(|file| !file.exists()) {
+        let note = Mistake::new(&file.place, format!("there is no password file {}", file.value));
+        notes.push(note.help("if sudo needs a password, make the file, readable by you only, or add `-K`"));
+    }
+    (mistakes.sorted(), notes.sorted())
 }

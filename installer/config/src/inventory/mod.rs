@@ -9,6 +9,8 @@ mod external;
 mod foreign;
 mod groups;
 mod hosts;
+mod include;
+mod json;
 mod jump;
 mod listen;
 mod load;
@@ -31,7 +33,8 @@ mod tls;
 pub use access::Access;
 pub use external::{External, Written};
 pub use jump::JumpHost;
-pub use load::{LoadError, check_files, load, read};
+pub(crate) use load::others_with_secrets;
+pub use load::{LoadError, check_files, read};
 pub use offer::Offer;
 pub use parse::{InventoryFile, Parsed};
 pub use policy::{PolicyTable, PolicyTables};
@@ -47,7 +50,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use camino::Utf8PathBuf;
+use camino::{Utf8Path, Utf8PathBuf};
 use model::diagnostic::{Mistakes, Place, Source, Spanned, Value};
 use model::{ContainerizerName, GroupName, HostName, PackageName, RoleName, VarName};
 
@@ -56,6 +59,12 @@ use model::{ContainerizerName, GroupName, HostName, PackageName, RoleName, VarNa
 pub struct Inventory {
     /// The source file.
     pub source: Source,
+    /// The real paths of the files that it includes, in the order of merging, each with the place of its first byte.
+    pub included: Vec<Spanned<Utf8PathBuf>>,
+    /// What is valid, and probably not what the operator meant.
+    pub warnings: Mistakes,
+    /// The base of its own relative paths.
+    pub(crate) base: PathBase,
     /// The cluster's name.
     pub name: String,
     /// The release: the name of a file in `specs/releases/`, without its extension.
@@ -164,14 +173,28 @@ pub struct PathBase {
 impl PathBase {
     /// Resolves `path`: `~/` from the home folder, relative paths from the inventory's folder.
     pub fn resolve(&self, path: &str) -> Utf8PathBuf {
+        self.resolve_in(&self.folder, path)
+    }
+
+    fn resolve_in(&self, folder: &Utf8Path, path: &str) -> Utf8PathBuf {
         match (path.strip_prefix('~').filter(|rest| rest.is_empty() || rest.starts_with('/')), &self.home) {
             (Some(rest), Some(home)) => home.join(rest.trim_start_matches('/')),
-            _ => self.folder.join(path),
+            _ => folder.join(path),
         }
     }
 }
 
+/// Whether a path stands for standard input or another open file. Its folder says nothing about the cluster's.
+fn is_piped(path: &Utf8Path) -> bool {
+    path == "-" || path == "/dev/stdin" || path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd")
+}
+
 impl Inventory {
+    /// The included files, and then the inventory's own.
+    pub fn sources(&self) -> impl Iterator<Item = &Source> {
+        self.included.iter().map(|file| file.place.source()).chain([&self.source])
+    }
+
     /// Parses an inventory; pure.
     ///
     /// # Errors

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use camino::Utf8PathBuf;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::access::AccessTable;
 use super::external::{self, ExternalTable};
-use super::foreign;
 use super::groups::{GroupTable, Groups};
 use super::hosts::{self, Defaults, HostTable};
+use super::include::{self, Merged};
 use super::listen::Everywhere;
 use super::other_words::of_ansible;
 use super::path::{LocalPath, resolve};
@@ -18,7 +19,7 @@ use super::registries::{self, RegistryTable};
 use super::ssh::SshTable;
 use super::tls::TlsTable;
 use super::{Inventory, Packages, PathBase, Rollout, Ssh, Tls, Vars};
-use model::diagnostic::{Document, Entry, Kind, Mistake, Mistakes, Source, Spanned};
+use model::diagnostic::{Document, Entry, Kind, Mistake, Mistakes, Source, Spanned, closest, schema_of};
 use model::{ClusterName, ContainerizerName, GroupName, PackageName, RoleName};
 
 /// An inventory of calico-mesos-install: the hosts of a cluster, their SSH settings and their roles.
@@ -29,6 +30,11 @@ use model::{ClusterName, ContainerizerName, GroupName, PackageName, RoleName};
     "host_vars": "vars` in `[[hosts]]",
 }))]
 pub struct InventoryFile {
+    /// Files in TOML or JSON with further keys, relative to this file. Tables are merged key by key, this file last, and hosts
+    /// are added up.
+    #[serde(default, rename = "include")]
+    #[schemars(extend("examples" = [["../common.toml", "hosts.json"]]))]
+    _include: Vec<LocalPath>,
     /// The cluster's name, release and containerizers.
     #[schemars(required)]
     cluster: Option<Spanned<ClusterTable>>,
@@ -72,7 +78,7 @@ pub struct InventoryFile {
 #[serde(deny_unknown_fields)]
 #[schemars(extend("x-other-keys" = "variables of roles belong into `[vars]`"))]
 struct ClusterTable {
-    /// The cluster's name: letters, digits, spaces and `._-`, beginning with a letter or digit. Hosts store it and
+    /// The cluster's name: ASCII letters, digits, spaces and `._-`, beginning with a letter or digit. Hosts store it and
     /// refuse runs of other clusters.
     #[schemars(required, extend("examples" = ["demo"]))]
     name: Option<ClusterName>,
@@ -135,9 +141,20 @@ pub struct Parsed {
 }
 
 impl Parsed {
-    /// Parses an inventory.
+    /// Parses an inventory that includes no files; pure.
     pub fn new(source: &Source, base: &PathBase) -> Self {
-        let mut document = foreign::parse(source);
+        Self::with_included(source, Utf8PathBuf::new(), base, &|_| Err(std::io::ErrorKind::NotFound.into()))
+    }
+
+    /// Parses an inventory and the files that it includes. `read` reads these, and knows the inventory as `identity`.
+    pub(super) fn with_included(
+        source: &Source,
+        identity: Utf8PathBuf,
+        base: &PathBase,
+        read: include::Read<'_>,
+    ) -> Self {
+        let Merged { mut document, included, warnings } =
+            include::merge(source, identity, base, read, is_key);
         let file: InventoryFile = document.read().unwrap_or_default();
         let (cluster, cluster_place) = match file.cluster {
             Some(table) => (table.value, table.place),
@@ -160,6 +177,9 @@ impl Parsed {
         let mirror = packages.distribution.filter(|distribution| distribution.value == Distribution::Mirror);
         let inventory = Inventory {
             source: source.clone(),
+            included,
+            warnings,
+            base: base.clone(),
             name: cluster.name.map(String::from).unwrap_or_default(),
             release: cluster.release.unwrap_or_else(|| Spanned::new(String::new(), source.place(0..0))),
             containerizers: containerizers.into_iter().map(|name| name.value).collect(),
@@ -189,6 +209,12 @@ impl Parsed {
         };
         Self { inventory, mistakes: document.into_mistakes().sorted() }
     }
+}
+
+fn is_key(word: &str) -> bool {
+    let schema = schema_of::<InventoryFile>();
+    let keys = schema["properties"].as_object().into_iter().flatten();
+    closest(word, keys.map(|(key, _)| key.as_str())).is_some()
 }
 
 /// Refuses empty texts in the maps of `[vars]`: they remove keys that are set before, and `[vars]` is the first.

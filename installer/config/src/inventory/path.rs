@@ -5,9 +5,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::PathBase;
-use model::diagnostic::{Document, Mistake, Spanned};
+use model::diagnostic::{Document, Mistake, Place, Spanned};
 
-/// A path on the operator's machine. Relative paths start at the inventory's folder, and `~` is the operator's home
+/// A path on the operator's machine. Relative paths start at the folder of the file that has them, and `~` is the operator's home
 /// folder.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(try_from = "String")]
@@ -30,15 +30,34 @@ impl TryFrom<String> for LocalPath {
     }
 }
 
+impl LocalPath {
+    /// The path in a text that is written at `place`.
+    pub(super) fn at(text: &str, place: &Place) -> Result<Self, Mistake> {
+        Self::try_from(text.to_owned()).map_err(|error| {
+            let (message, help) = error.split_once(": ").unwrap_or((error, ""));
+            Mistake::new(place, message).help(help)
+        })
+    }
+
+    /// The resolved path, if it is written at `place`.
+    pub(super) fn resolve(&self, place: &Place, base: &PathBase) -> Result<Utf8PathBuf, Mistake> {
+        if self.0.starts_with('~') && base.home.is_none() {
+            let mistake = Mistake::new(place, "`~` stands for nothing: HOME is not set");
+            return Err(mistake.help("write the whole path, or set HOME"));
+        }
+        Ok(base.resolve_in(place.source().folder().unwrap_or(&base.folder), &self.0))
+    }
+}
+
 /// The resolved path.
 pub(super) fn resolve(
     path: Spanned<LocalPath>,
     base: &PathBase,
     document: &mut Document,
 ) -> Spanned<Utf8PathBuf> {
-    if path.0.starts_with('~') && base.home.is_none() {
-        let mistake = Mistake::new(&path.place, "`~` stands for nothing: HOME is not set");
-        document.push(mistake.help("write the whole path, or set HOME"));
-    }
-    Spanned::new(base.resolve(&path.0), path.place)
+    let resolved = path.value.resolve(&path.place, base).unwrap_or_else(|mistake| {
+        document.push(mistake);
+        base.resolve(&path.0)
+    });
+    Spanned::new(resolved, path.place)
 }

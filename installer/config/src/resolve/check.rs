@@ -271,10 +271,11 @@ fn containerizers(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mista
     let dependent: Vec<&str> =
         cluster.roles.iter().filter(|role| depends(role)).map(|role| role.name.as_str()).collect();
     // A group can also have other hosts.
-    let mut used: BTreeMap<usize, (&Place, bool)> = BTreeMap::new();
+    let mut used: BTreeMap<(&str, usize), (&Place, bool)> = BTreeMap::new();
     for (host, asked) in cluster.hosts.iter().zip(&inventory.hosts) {
         if let Some(place) = &asked.containerizers_place {
-            let (_, is_used) = used.entry(place.span().start).or_insert((place, false));
+            let (_, is_used) =
+                used.entry((place.source().name(), place.span().start)).or_insert((place, false));
             // A host that loses its roles may keep the line.
             *is_used = *is_used || host.roles.is_empty() || dependent.iter().any(|role| host.has(role));
         }

@@ -58,7 +58,8 @@ impl<'a> Conflicts<'a> {
                 Ok(text) => {
                     // The other half of the contradiction can stand in a group or a host.
                     let others = conflict.at.iter().filter_map(|setting| self.place(host, setting));
-                    let others = others.filter(|other| other.position().line != place.position().line);
+                    let others = others
+                        .filter(|other| (other.source(), other.line()) != (place.source(), place.line()));
                     let mistake = Mistake::new(place, text.trim()).help(&conflict.remedy);
                     mistakes.push(
                         others

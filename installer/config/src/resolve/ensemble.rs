@@ -1,6 +1,6 @@
 //! Ensembles: groups of hosts that run one service together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -118,24 +118,20 @@ pub(super) fn all(
             if let Some(external) = inventory.external.get(&role.name) {
                 return (role.name.clone(), of_others(external));
             }
-            let of_role =
-                hosts.iter_mut().zip(&inventory.hosts).filter(|(host, _)| host.has(role.name.as_str()));
-            let mut members: Vec<Member> = Vec::new();
+            let members = members(hosts, role, declared);
+            let of_role = hosts.iter().filter(|host| host.has(role.name.as_str()));
             let mut zero = None;
-            for ((host, asked), place) in of_role.zip(1..) {
-                let member = member(host, declared, place);
-                host.numbers.insert(role.name.clone(), member.number);
-                let own = declared.number.as_ref().and_then(|name| asked.vars.get_key_value(name));
+            for (at, (host, member)) in of_role.zip(&members).enumerate() {
+                let own = declared.number.as_ref().and_then(|name| host.written.get_key_value(name));
                 zero = zero.or(own.filter(|(_, value)| matches!(value.kind, Kind::Integer(Some(0)))));
-                if let Some(other) = members.iter().find(|other| other.number == member.number) {
+                if let Some(other) = members[..at].iter().find(|other| other.number == member.number) {
                     let of_all = || inventory.vars.get_key_value(declared.number.as_ref()?);
                     let place = own.or_else(of_all).map_or(&host.place, |(name, _)| &name.place);
                     mistakes.push(match zero {
                         Some((name, value)) => not_a_number(name, value, roles),
-                        None => taken(role, declared, other, &member, place),
+                        None => taken(role, declared, other, member, place),
                     });
                 }
-                members.push(member);
             }
             let quorum = majority(members.len());
             let tls = inventory.tls.is_on();
@@ -171,18 +167,31 @@ pub(crate) fn shape(roles: &Catalogue) -> Shape {
     Shape::Record(declared.map(|role| (role.name.to_string(), Shape::of::<Ensemble>())).collect())
 }
 
-fn member(host: &ClusterHost, declared: &RoleEnsemble, place: u32) -> Member {
-    let written = declared.number.as_ref().and_then(|name| host.vars.get(&name.value)?.as_u64());
-    Member {
-        number: written
-            .and_then(|number| u32::try_from(number).ok())
-            .filter(|number| *number > 0)
-            .unwrap_or(place),
-        name: host.name.clone(),
-        address: host.address.to_string(),
-        // A variable of the type port has one port; without a value the host has a mistake of its own.
-        port: host.ports(&declared.port).and_then(|ports| ports.only()).unwrap_or_default(),
-    }
+/// The members of a role's ensemble; their hosts get their numbers. A member without a number of its own has its position. If
+/// another has that number, as it may after a shuffle, the member gets the first free one.
+pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEnsemble) -> Vec<Member> {
+    let given = |host: &ClusterHost| {
+        let number = host.vars.get(&declared.number.as_ref()?.value)?.as_u64()?;
+        u32::try_from(number).ok().filter(|number| *number > 0)
+    };
+    let has_role = |host: &ClusterHost| host.has(role.name.as_str());
+    let mut taken: BTreeSet<u32> = hosts.iter().filter(|host| has_role(host)).filter_map(given).collect();
+    let member = |(host, place): (&mut ClusterHost, u32)| {
+        // Whoever writes 0 beside other numbers counts from 0, and is told so.
+        let is_written = declared.number.as_ref().is_some_and(|name| host.written.contains_key(name));
+        let free = || [place].into_iter().chain(1..).find(|number| is_written || !taken.contains(number));
+        let number = given(host).or_else(free).unwrap_or(place);
+        taken.insert(number);
+        host.numbers.insert(role.name.clone(), number);
+        Member {
+            number,
+            name: host.name.clone(),
+            address: host.address.to_string(),
+            // A variable of the type port has one port; without a value the host has a mistake of its own.
+            port: host.ports(&declared.port).and_then(|ports| ports.only()).unwrap_or_default(),
+        }
+    };
+    hosts.iter_mut().filter(|host| has_role(host)).zip(1..).map(member).collect()
 }
 
 /// The mistake of a 0 that leaves a member's number to its position, although others have numbers of their own.

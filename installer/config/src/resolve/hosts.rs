@@ -65,12 +65,15 @@ impl Resolved {
             tls: inventory.tls.is_on(),
             issues_certificates: matches!(inventory.tls, Tls::Generate(_)),
             revoked: None,
+            unsigned: None,
             revoked_hosts: BTreeMap::new(),
             tls_notice: inventory.tls.notice(),
             holds_packages: inventory.packages.hold,
             registries: inventory.registries.clone(),
             registry_cas: BTreeMap::new(),
             secrets_file: inventory.access.secrets.clone(),
+            placeholders: Vec::new(),
+            shared: Vec::new(),
             drafts: crate::drafts::Drafts::default(),
             places: hosts.iter().zip(0..).map(|(host, place)| (host.name.clone(), place)).collect(),
             hosts,
@@ -78,6 +81,7 @@ impl Resolved {
             ensembles,
             policy: Arc::default(),
             exports: Exports::new(),
+            vars: values.cluster.clone(),
             written: WrittenVars {
                 all: inventory.vars.clone(),
                 groups: inventory
@@ -94,13 +98,7 @@ impl Resolved {
             former_roles: BTreeMap::new(),
         };
         if inventory.tls.has_host_rights() {
-            let services = cluster.roles.clone();
-            for service in services.iter() {
-                let rights = cluster.rights_in(service);
-                if let Some(ensemble) = cluster.ensembles.get_mut(&service.name).filter(|it| !it.external) {
-                    ensemble.rights = rights;
-                }
-            }
+            cluster.roles.clone().iter().for_each(|service| cluster.grant_rights(service));
         }
         cluster.notes = check::placement(&cluster, inventory, &mut mistakes).sorted();
         check::packages(&cluster, inventory, &mut mistakes);

@@ -28,6 +28,12 @@ pub(super) fn find(cluster: &Cluster, inventory: &Inventory, mistakes: &mut Mist
     found
 }
 
+/// The cluster's mirrors in the present order of its hosts.
+pub(super) fn in_order(cluster: &Cluster) -> Option<Mirrors> {
+    let role = cluster.roles.get(cluster.mirrors.as_ref()?.role.as_str())?;
+    Some(Mirrors { role: role.name.clone(), servers: servers(cluster, role) })
+}
+
 fn servers(cluster: &Cluster, role: &Role) -> Vec<String> {
     let server = |host: &ClusterHost| {
         let port = host.ports(role.serves_uploads.as_ref()?)?.only()?;

@@ -12,6 +12,7 @@ mod external;
 mod former;
 mod hosts;
 mod mirrors;
+mod order;
 mod policy;
 mod registries;
 mod rights;
@@ -20,7 +21,7 @@ mod vars;
 
 pub use check::check_release;
 pub use context::{ClusterContext, HostContext};
-pub use credentials::{Certificate, Credentials, ExternalCredentials};
+pub use credentials::{Certificate, Credentials, ExternalCredentials, Unsigned};
 pub(crate) use ensemble::shape as shape_of_ensembles;
 pub use ensemble::{Ensemble, Ensembles, ListedMember, Member, majority};
 pub use exports::Exports;
@@ -44,6 +45,7 @@ use secrecy::SecretString;
 use crate::desired::Mirrors;
 use crate::drafts::Drafts;
 use crate::inventory::{Candidate, Inventory, Registry, Rollout, Selector, SelectorError, Ssh, Vars};
+use crate::owners::Shared;
 use crate::receipt::Origin;
 use crate::roles::{Catalogue, PathRef, Role, RolePort, VarKind};
 use ::policy::Declared;
@@ -80,15 +82,21 @@ pub struct Cluster {
     pub issues_certificates: bool,
     /// The list of revoked certificates, if the tool issues them; `None` before the first is issued.
     pub revoked: Option<Certificate>,
+    /// What that list must say, if it lacks its signature: the authority's key is not on this machine.
+    pub unsigned: Option<Unsigned>,
     /// The names of the hosts in that list, by the serial numbers of their certificates.
     pub revoked_hosts: BTreeMap<String, String>,
     /// The time before the end of a certificate on a host from which the operator is warned.
     pub tls_notice: Duration,
     /// The file of `[access] secrets`.
     pub secrets_file: Option<Utf8PathBuf>,
+    /// The secrets that look like placeholders, such as `${NAME}`.
+    pub placeholders: Vec<VarName>,
+    /// Its file of secrets and its folder of certificates, if other clusters use them.
+    pub shared: Vec<Shared>,
     /// The secrets and certificates that are not saved yet.
     pub drafts: Drafts,
-    /// The hosts in the order of the inventory.
+    /// The hosts in the order of the inventory, or during a run in that of the installed cluster.
     pub hosts: Vec<ClusterHost>,
     /// The positions in `hosts`, by name.
     pub places: BTreeMap<HostName, usize>,
@@ -100,6 +108,8 @@ pub struct Cluster {
     pub policy: Arc<Declared>,
     /// The exports for the whole cluster.
     pub exports: Exports,
+    /// The values of variables for the cluster as a whole.
+    pub(crate) vars: HostVars,
     /// The variables of `[vars]` and of groups, with their places.
     pub(crate) written: WrittenVars,
     /// The certificates for external services, by role; empty before they are read.
@@ -114,7 +124,7 @@ pub struct Cluster {
     pub origin: Origin,
     /// The operator's files that replace built-in ones; set by the loader.
     pub copies: Vec<String>,
-    /// Settings of the inventory that work, and have a successor.
+    /// Settings of the inventory that work and have a successor, and files that the command does without.
     pub notes: Mistakes,
     /// The former roles of hosts; empty until a run has their receipts.
     pub former_roles: FormerRoles,
@@ -242,7 +252,18 @@ impl ClusterHost {
         cluster: &'a Cluster,
         var: &'a VarName,
     ) -> impl Iterator<Item = &'a Place> {
-        self.all_written(cluster, var).map(|value| &value.place)
+        self.all_written(cluster, var).flat_map(|value| {
+            let mut places = vec![&value.place];
+            // A table can be merged from several files.
+            if let Kind::Table(table) = &value.kind {
+                for place in table.entries.iter().rev().map(|entry| &entry.key.place) {
+                    if places.iter().all(|known| known.source() != place.source()) {
+                        places.push(place);
+                    }
+                }
+            }
+            places
+        })
     }
 
     /// The value of a variable in the inventory for this host; `None` if the role's default applies.

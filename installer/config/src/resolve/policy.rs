@@ -47,10 +47,26 @@ pub(super) fn resolve(cluster: &Cluster, inventory: &Inventory, mistakes: &mut M
     declared
 }
 
+/// The cluster's policy, applied by the host whose duty that is in the present order.
+pub(super) fn in_order(cluster: &Cluster) -> Declared {
+    let role = cluster.roles.iter().find_map(|role| role.policy.as_ref());
+    let Declared { host, site, .. } = role.map(|role| without_rules(cluster, role)).unwrap_or_default();
+    Declared { host, site, ..Declared::clone(&cluster.policy) }
+}
+
+impl Cluster {
+    /// The role whose first host applies the policy.
+    pub fn role_of_policy(&self) -> Option<&model::RoleName> {
+        let role = self.roles.iter().find_map(|role| role.policy.as_ref())?;
+        let plugins = [Kind::Network, Kind::Netgroup].map(|kind| role.plugin(kind).role.as_str());
+        Some(&self.roles.get(plugins.into_iter().find(|plugin| self.has(plugin))?)?.name)
+    }
+}
+
 /// What the policy takes from the hosts and their variables.
 fn without_rules(cluster: &Cluster, role: &RolePolicy) -> Declared {
     let first = |kind| cluster.with_role(role.plugin(kind).role.as_str()).next();
-    let Some(host) = first(Kind::Network).or_else(|| first(Kind::Netgroup)) else {
+    let Some(host) = cluster.role_of_policy().and_then(|role| cluster.with_role(role.as_str()).next()) else {
         return Declared::default();
     };
     let site_host = |host: &ClusterHost| {

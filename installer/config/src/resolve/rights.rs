@@ -28,8 +28,16 @@ const LONGEST_NAME: usize = 64;
 const HOST: &str = "{host}";
 
 impl Cluster {
+    /// Gives the ensemble of a role, unless it is external, the rights of all hosts in it.
+    pub(super) fn grant_rights(&mut self, service: &Role) {
+        let rights = self.rights_in(service);
+        if let Some(ensemble) = self.ensembles.get_mut(&service.name).filter(|it| !it.external) {
+            ensemble.rights = rights;
+        }
+    }
+
     /// The rights of all hosts in the service of a role, by groups of hosts with the same.
-    pub(super) fn rights_in(&self, service: &Role) -> Vec<Rights> {
+    fn rights_in(&self, service: &Role) -> Vec<Rights> {
         let mut users: BTreeMap<&str, Keys> = BTreeMap::new();
         for host in &self.hosts {
             let name = host.name.as_str();

@@ -44,7 +44,13 @@ impl Bench {
         let Parsed { inventory, .. } = Parsed::new(&Source::new("inventory.toml", inventory), &base);
         let roles = Arc::new(Catalogue::load(&data).unwrap());
         let Resolved { mut cluster, .. } = Resolved::new(&inventory, roles);
-        load(&inventory, &mut cluster, access)?;
+        let environment = |name: &str| match name {
+            "GATE" => Some("hidden-in-a-variable".into()),
+            "LINE" => Some("hidden-with-its-line\n".into()),
+            "EMPTY" => Some("".into()),
+            _ => None,
+        };
+        load_with(&inventory, &mut cluster, access, &environment)?;
         cluster.drafts.save().unwrap();
         let secrets = cluster.secrets.iter();
         Ok(secrets.map(|(name, secret)| format!("{name} {}", secret.expose_secret())).collect())
@@ -109,4 +115,46 @@ fn mistakes_are_told_without_what_is_secret() {
     bench.write("");
     fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
     assert!(bench.load(Access::Read).unwrap_err().to_string().contains("chmod 600"));
+}
+
+#[test]
+fn a_secret_of_the_environment_is_used_and_never_written() {
+    for text in ["gate_key = { env = \"GATE\" }", "[gate_key]\nenv = \"GATE\"\n"] {
+        let bench = Bench::new();
+        bench.write(text);
+        // As git checks it out.
+        fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
+        assert_eq!(bench.load(Access::Offline).unwrap(), ["gate_key (env:GATE)"]);
+        let all = bench.load(Access::Issue).unwrap();
+        assert_eq!((all.len(), all[1].as_str()), (2, "gate_key hidden-in-a-variable"));
+        assert_eq!(bench.load(Access::Read).unwrap(), all);
+        assert!(!fs_err::read_to_string(bench.path()).unwrap().contains("hidden"));
+        // Now it has a generated secret.
+        fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
+        assert!(bench.load(Access::Read).unwrap_err().to_string().contains("chmod 600"));
+    }
+}
+
+#[test]
+fn no_secret_is_generated_in_place_of_a_missing_variable() {
+    let bench = Bench::new();
+    for (value, cause) in [
+        ("{ env = 'UNSET' }", "variable UNSET, which is not set"),
+        ("{ env = 'EMPTY' }", "variable EMPTY, which is not set or empty"),
+        ("{ env = 'LINE' }", "it has a line break"),
+        ("{ env = '${GATE}' }", "line 1 is invalid"),
+        ("{ env = 'GATE', default = 'hidden-default' }", "line 1 is invalid"),
+        ("'${A}'", "is a placeholder"),
+    ] {
+        let text = format!("gate_key = {value}\n");
+        bench.write(&text);
+        for access in [Access::Read, Access::Issue] {
+            let said = bench.load(access).unwrap_err().to_string();
+            assert!(said.contains(cause) && !said.contains("hidden"), "{said}");
+        }
+        assert_eq!(fs_err::read_to_string(bench.path()).unwrap(), text);
+    }
+    // No host has the role.
+    bench.write("cellar_key = { env = 'UNSET' }");
+    assert_eq!(bench.load(Access::Issue).unwrap().len(), 2);
 }

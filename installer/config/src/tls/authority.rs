@@ -34,6 +34,24 @@ pub(super) struct Pair {
     pub(super) key: PKey<Private>,
 }
 
+/// An authority's certificate, with its key if that is on this machine.
+pub(super) struct Authority {
+    pub(super) certificate: X509,
+    pub(super) key: Option<PKey<Private>>,
+}
+
+impl Authority {
+    /// What it signs with.
+    pub(super) fn signer(&self) -> Option<Pair> {
+        Some(Pair { certificate: self.certificate.clone(), key: self.key.clone()? })
+    }
+}
+
+/// The most bytes of a common name.
+pub(super) const LONGEST_NAME: usize = 64;
+/// The end of an authority's common name, behind the name of its cluster.
+pub(super) const NAME_END: &str = " authority";
+
 /// Creates the key of an authority.
 pub(super) fn new_key() -> Result<PKey<Private>, ErrorStack> {
     PKey::from_rsa(Rsa::generate(AUTHORITY_KEY_BITS)?)
@@ -46,7 +64,7 @@ pub(super) fn authority_certificate(
     validity: Duration,
     now: Timestamp,
 ) -> Result<X509, ErrorStack> {
-    let name = name(&format!("{cluster} authority"))?;
+    let name = name(&format!("{cluster}{NAME_END}"))?;
     let mut builder = begun(&name, key, AUTHORITY_VALIDITY.max(validity * 4), now)?;
     builder.set_issuer_name(&name)?;
     builder.append_extension(BasicConstraints::new().critical().ca().pathlen(0).build()?)?;
@@ -113,7 +131,7 @@ fn begun(
 /// by it.
 fn name(common: &str) -> Result<X509Name, ErrorStack> {
     let mut name = X509NameBuilder::new()?;
-    let short: String = common.chars().take(64).collect();
+    let short: String = common.chars().take(LONGEST_NAME).collect();
     name.append_entry_by_nid(Nid::COMMONNAME, &short)?;
     Ok(name.build())
 }

@@ -64,6 +64,17 @@ pub enum TlsError {
         /// The authority's name.
         name: String,
     },
+    /// A certificate must be issued, and the authority's key is not on this machine.
+    #[error(
+        "{host} needs a new certificate, and {key} is missing\n\
+         Run `plan` where the key is, or get it from a backup. If it is lost, see docs/tls.md."
+    )]
+    NoKey {
+        /// The key's file.
+        key: Utf8PathBuf,
+        /// The host.
+        host: model::HostName,
+    },
     /// The cryptographic library reported an error.
     #[error("{what}\nPlease report that.")]
     Library {

@@ -1,21 +1,23 @@
 //! The folder of the certificate authority, with the keys and certificates of all hosts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem};
 use std::sync::Arc;
 
-use camino::Utf8PathBuf;
+use camino::{Utf8Path, Utf8PathBuf};
 use jiff::{SignedDuration, Timestamp};
 use local::Lock;
 use openssl::x509::X509;
 use secrecy::SecretString;
 
-use super::authority::{self, Pair};
+use super::authority::{self, Authority, NAME_END, Pair};
 use super::certificate::{self, Subject};
 use super::pem::{key_to_pem, read_certificate, read_key, to_pem};
 use super::revoked::Copies;
 use super::{Access, TlsError, addresses, names};
 use crate::drafts::Draft;
 use crate::inventory::TlsGenerate;
+use crate::owners::{self, Kept, Shared};
 use crate::resolve::{Certificate, Cluster, ClusterHost, Credentials};
 use model::{Format, RoleName};
 
@@ -30,23 +32,22 @@ pub(super) fn load(
     now: Timestamp,
 ) -> Result<(), TlsError> {
     let dir = &settings.dir;
-    if dir.is_dir() {
+    if dir.is_dir() && access != Access::Offline {
         local::check_folder(dir).map_err(TlsError::Exposed)?;
     }
     // Another run may be between a key and its certificate.
     let lock = dir.join("lock");
-    let held = lock.exists().then(|| Lock::wait(&lock)).transpose();
-    let _held = held.map_err(TlsError::file(format!("waiting for another run in {dir}")))?;
-    let number = dir.join("format.toml");
-    let text = fs_err::read_to_string(&number).unwrap_or_default();
-    FORMAT.of_toml(&text).map_err(|later| TlsError::Later(dir.clone(), later))?;
-    let format = text.is_empty().then(|| Draft::over(&number, Some(format!("format = {}\n", FORMAT.0))));
+    let _held = match lock.exists().then(|| Lock::wait(&lock)).transpose() {
+        Err(error) if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem) => None,
+        held => held.map_err(TlsError::file(format!("waiting for another run in {dir}")))?,
+    };
+    let mut records = Vec::from_iter(claim(dir, cluster)?);
 
     let member_names = cluster.roles.iter().filter_map(|role| {
         let name = role.ensemble.as_ref()?.member_certificate.as_ref()?;
         Some((role.name.clone(), name.to_string()))
     });
-    let (member_names, copies, drafts) = (member_names.collect(), Copies::new(dir), Vec::from_iter(format));
+    let (member_names, copies, drafts) = (member_names.collect(), Copies::new(dir), Vec::new());
     let mut folder = Folder { settings, now, member_names, copies, drafts, used: Vec::new() };
     // By name, so that the file that hosts trust stays the same when another authority becomes the first.
     let mut all = BTreeMap::new();
@@ -71,10 +72,74 @@ pub(super) fn load(
             folder.used.push(pair.certificate);
         }
     }
-    let (list, owners) = folder.copies.revoked(authority, &folder.used, now)?;
-    (cluster.revoked, cluster.revoked_hosts) = (Some(list), owners);
-    cluster.drafts.files.extend((access == Access::Issue).then_some((lock, folder.drafts)));
+    folder.copies.revoke(cluster, (authority, folder.key_path()), &folder.used, now)?;
+    records.extend(signed_list(&dir.join("revoked.crl"), cluster, access));
+    if access != Access::Issue {
+        return Ok(());
+    }
+    if !folder.drafts.is_empty() {
+        records.append(&mut folder.drafts);
+        cluster.drafts.files.push((lock, records));
+    } else if local::is_own_and_writable(dir) {
+        cluster.drafts.optional.push((lock, records));
+    }
     Ok(())
+}
+
+/// Finds the other clusters that use the folder. Returns the draft of its `format.toml`, unless that names this cluster.
+fn claim(dir: &Utf8Path, cluster: &mut Cluster) -> Result<Option<Draft>, TlsError> {
+    let file = dir.join("format.toml");
+    let text = model::text::decode(&fs_err::read(&file).unwrap_or_default());
+    FORMAT.of_toml(&text).map_err(|later| TlsError::Later(dir.to_owned(), later))?;
+    let named = owners::named_in(&text);
+    let is_named = named.contains(&cluster.name);
+    let mut others = if named.is_empty() { makers(dir, &cluster.name) } else { named };
+    let is_own = others.contains(&cluster.name);
+    others.retain(|name| *name != cluster.name);
+    let marked = owners::marked(&format!("format = {}\n", FORMAT.0), &others, &cluster.name);
+    let draft = (!is_named).then(|| Draft::over(&file, Some(marked)));
+    if !others.is_empty() {
+        let path = dir.to_owned();
+        cluster.shared.push(Shared { kept: Kept::Certificates, path, marked_in: file, others, is_own });
+    }
+    Ok(draft)
+}
+
+/// The clusters for which the authorities in the folder were made. Earlier releases wrote their names nowhere else.
+fn makers(dir: &Utf8Path, cluster: &str) -> Vec<String> {
+    let maker = |path: Utf8PathBuf| {
+        let name =
+            path.file_name()?.strip_suffix(".pem").filter(|name| *name == "ca" || name.starts_with("ca_"))?;
+        let common = certificate::common_name(&*read_certificate(&path).ok()??);
+        let rest = common.strip_prefix(&prefix_of(name))?;
+        // A long name was cut off. An authority that the operator has put there belongs to no cluster.
+        let is_cut = common.len() == authority::LONGEST_NAME;
+        match rest.strip_suffix(NAME_END) {
+            None if is_cut && format!("{cluster}{NAME_END}").starts_with(rest) => Some(cluster.to_owned()),
+            whole => whole.or(is_cut.then_some(rest)).map(str::to_owned),
+        }
+    };
+    let files = dir.read_dir_utf8().into_iter().flatten().flatten();
+    let names: BTreeSet<String> = files.filter_map(|file| maker(file.into_path())).collect();
+    names.into_iter().collect()
+}
+
+/// What comes before the cluster's name in that of an authority: ZooKeeper trusts only one of several with the same name.
+fn prefix_of(authority: &str) -> String {
+    authority.strip_prefix("ca_").map_or_else(String::new, |own| format!("{own} "))
+}
+
+/// Keeps the signed list of revoked certificates in a file, for copies of the folder without the authority's key. Such a copy
+/// takes the list from there.
+fn signed_list(file: &Utf8Path, cluster: &mut Cluster, access: Access) -> Option<Draft> {
+    let kept = model::text::decode_armoured(fs_err::read(file).unwrap_or_default());
+    if cluster.accepts_list(&kept) {
+        cluster.take_list(&kept);
+    } else if access == Access::Offline && cluster.unsigned.is_some() {
+        cluster.revoked = None;
+    }
+    let list = cluster.revoked.as_ref().filter(|_| cluster.unsigned.is_none())?;
+    (list.pem.as_bytes() != kept).then(|| Draft::over(file, Some(list.pem.clone())))
 }
 
 struct Folder<'a> {
@@ -93,21 +158,30 @@ impl Folder<'_> {
         self.settings.dir.join(name)
     }
 
+    /// The file with the key of the authority that issues the certificates.
+    fn key_path(&self) -> Utf8PathBuf {
+        self.path(&format!("{}.key", self.settings.authorities.first().map_or("ca", String::as_str)))
+    }
+
     /// An authority, created if missing, with a new certificate if its own expires before that of a host.
     fn authority(
         &mut self,
         name: &str,
         cluster: &mut Cluster,
         access: Access,
-    ) -> Result<Option<Pair>, TlsError> {
+    ) -> Result<Option<Authority>, TlsError> {
         let (key_path, pem) = (self.path(&format!("{name}.key")), self.path(&format!("{name}.pem")));
         let (TlsGenerate { validity, dir, authorities, .. }, now) = (self.settings, self.now);
-        // ZooKeeper trusts only one of several authorities with the same name.
-        let owner =
-            name.strip_prefix("ca_").map_or_else(String::new, |own| format!("{own} ")) + &cluster.name;
+        let owner = prefix_of(name) + &cluster.name;
         let failed = || TlsError::library("making the cluster's authority");
-        let key = match (read_key(&key_path)?, read_certificate(&pem)?) {
-            (_, None) if access == Access::Read => return Ok(None),
+        let certificate = read_certificate(&pem)?;
+        let key = match read_key(&key_path) {
+            Err(TlsError::Locked { .. } | TlsError::Encrypted { .. }) if certificate.is_some() => None,
+            key => key?,
+        };
+        let key = match (key, certificate) {
+            (_, None) if access != Access::Issue => return Ok(None),
+            (None, Some(certificate)) => return Ok(Some(Authority { certificate, key: None })),
             (None, None) => {
                 let key = authority::new_key().map_err(failed())?;
                 self.drafts.push(Draft::new(&key_path, b"", Some(key_to_pem(&key)?)));
@@ -123,8 +197,8 @@ impl Folder<'_> {
             }
             (Some(key), Some(certificate)) if certificate::belongs(&key, &certificate) => {
                 let end = certificate::end(&certificate).map_err(failed())?;
-                if access == Access::Read || end >= self.later(*validity * 2) {
-                    return Ok(Some(Pair { certificate, key }));
+                if access != Access::Issue || end >= self.later(*validity * 2) {
+                    return Ok(Some(Authority { certificate, key: Some(key) }));
                 }
                 key
             }
@@ -135,14 +209,14 @@ impl Folder<'_> {
         };
         let certificate = authority::authority_certificate(&owner, &key, *validity, now).map_err(failed())?;
         self.drafts.push(Draft::over(&pem, Some(to_pem(&certificate)?)));
-        Ok(Some(Pair { certificate, key }))
+        Ok(Some(Authority { certificate, key: Some(key) }))
     }
 
     /// The host's certificate and key, issued or renewed if allowed.
     fn host(
         &mut self,
         host: &ClusterHost,
-        authority: &Pair,
+        authority: &Authority,
         access: Access,
     ) -> Result<Option<Pair>, TlsError> {
         let (key, pem) = (self.path(&format!("{}.key", host.name)), self.path(&format!("{}.pem", host.name)));
@@ -157,10 +231,15 @@ impl Folder<'_> {
             _ => None,
         };
         let pair = match found {
-            Some(pair) if access == Access::Read => pair,
-            None if access == Access::Read => return Ok(None),
+            Some(pair) if access != Access::Issue => pair,
+            None if access != Access::Issue => return Ok(None),
             Some(pair) if self.is_valid(&pair, &subject, &others, authority)? => pair,
             old => {
+                let Some(signer) = authority.signer() else {
+                    // An encrypted key has a remedy of its own.
+                    read_key(&self.key_path())?;
+                    return Err(TlsError::NoKey { key: self.key_path(), host: host.name.clone() });
+                };
                 // Services use a certificate that is due, or of the authority before, until they are restarted.
                 if let Some(old) = old
                     && (self.is_due(&old.certificate)? || !is_of(&old, authority)?)
@@ -168,7 +247,7 @@ impl Folder<'_> {
                     self.drafts.push(self.copies.forget(&old.certificate)?);
                     self.used.push(old.certificate);
                 }
-                let issued = authority::issue(authority, &subject, self.settings.validity, self.now)
+                let issued = authority::issue(&signer, &subject, self.settings.validity, self.now)
                     .map_err(TlsError::library(format!("issuing the certificate of {}", host.name)))?;
                 // The key is written first; a certificate without its key is issued again.
                 self.drafts.push(Draft::over(&key, Some(key_to_pem(&issued.key)?)));
@@ -195,7 +274,7 @@ impl Folder<'_> {
         pair: &Pair,
         subject: &Subject,
         others: &Subject,
-        authority: &Pair,
+        authority: &Authority,
     ) -> Result<bool, TlsError> {
         Ok(!self.is_due(&pair.certificate)?
             && certificate::belongs(&pair.key, &pair.certificate)
@@ -211,8 +290,8 @@ impl Folder<'_> {
 }
 
 /// Whether the authority issued the certificate.
-fn is_of(pair: &Pair, authority: &Pair) -> Result<bool, TlsError> {
-    let [chain, authority] = [pair, authority].map(|pair| std::slice::from_ref(&pair.certificate));
+fn is_of(pair: &Pair, authority: &Authority) -> Result<bool, TlsError> {
+    let [chain, authority] = [&pair.certificate, &authority.certificate].map(std::slice::from_ref);
     certificate::is_issued_by(chain, authority, None).map_err(TlsError::library("reading a certificate"))
 }
 

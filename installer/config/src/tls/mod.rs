@@ -21,11 +21,13 @@ use jiff::Timestamp;
 
 use crate::inventory::{Inventory, Tls};
 use crate::resolve::{Cluster, ClusterHost};
-use model::diagnostic::Mistakes;
+use model::diagnostic::{Mistake, Mistakes};
 
-/// Whether missing and expiring certificates may be issued.
+/// What a command needs of the secrets and certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
+    /// Nothing, since it contacts no host: it checks those that are on this machine, and leaves the others out.
+    Offline,
     /// Existing certificates only; hosts may have none.
     Read,
     /// Missing, expiring and invalid certificates are issued, as drafts of the cluster.
@@ -42,12 +44,18 @@ pub fn load(
     access: Access,
     now: Timestamp,
 ) -> Result<Mistakes, TlsError> {
-    let mut mistakes = provided::external(inventory, cluster);
+    let mut mistakes = provided::external(inventory, cluster, access);
     mistakes.extend(provided::of_registries(inventory, cluster));
     match &inventory.tls {
         Tls::Off => {}
-        Tls::Generate(settings) => issued::load(settings, cluster, access, now)?,
-        Tls::Files(files) => mistakes.extend(provided::load(files, cluster, now)),
+        Tls::Generate(settings) => match issued::load(settings, cluster, access, now) {
+            Err(TlsError::Locked { path, remedy }) if access == Access::Offline => {
+                let message = format!("certificates are left out, since {path} cannot be used");
+                cluster.notes.push(Mistake::new(&settings.place, message).help(remedy));
+            }
+            loaded => loaded?,
+        },
+        Tls::Files(files) => mistakes.extend(provided::load(files, cluster, access, now)),
     }
     Ok(mistakes)
 }

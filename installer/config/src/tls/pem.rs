@@ -56,6 +56,12 @@ fn read_as<T>(
         },
         Err(Exposed::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(Exposed::Io(error)) => Err(TlsError::file(format!("reading {path}"))(error)),
-        Err(error) => Err(TlsError::Exposed(error)),
+        // Git gives an encrypted file the mode of any other.
+        Err(error) => {
+            Err(match local::read_limited(path).ok().and_then(|it| model::text::if_encrypted(&it)) {
+                Some(remedy) => TlsError::Locked { path: path.to_owned(), remedy },
+                None => TlsError::Exposed(error),
+            })
+        }
     }
 }

@@ -8,8 +8,8 @@ use openssl::pkey::{Id, PKey, Private};
 use openssl::x509::{X509, X509PurposeId};
 use secrecy::{ExposeSecret as _, SecretSlice, SecretString};
 
-use super::addresses;
 use super::certificate::{self, Subject};
+use super::{Access, addresses};
 use crate::inventory::{Inventory, TLS_HOST, TlsFiles};
 use crate::resolve::{Certificate, Cluster, ClusterHost, Credentials, ExternalCredentials};
 use local::{Exposed, read_private};
@@ -17,10 +17,17 @@ use model::diagnostic::{Mistake, Mistakes, Spanned, list};
 use model::text::decode_armoured;
 
 /// Sets the certificates of all hosts, or returns all mistakes.
-pub(super) fn load(files: &TlsFiles, cluster: &mut Cluster, now: Timestamp) -> Mistakes {
+pub(super) fn load(files: &TlsFiles, cluster: &mut Cluster, access: Access, now: Timestamp) -> Mistakes {
     let mut mistakes = Mistakes::new();
+    let lacks_key = |host: &ClusterHost| is_left_out(&of_host(&files.key, host), access);
+    if let Some(host) = cluster.hosts.iter().find(|host| lacks_key(host)) {
+        cluster.notes.push(left_out(&files.key, &of_host(&files.key, host)));
+    }
+    if cluster.hosts.iter().all(lacks_key) {
+        return mistakes;
+    }
     let authorities = authorities(&files.ca, &mut mistakes);
-    for host in &mut cluster.hosts {
+    for host in cluster.hosts.iter_mut().filter(|host| !lacks_key(host)) {
         let mut check =
             Check { files, host, authorities: authorities.as_ref(), now, mistakes: &mut mistakes };
         host.credentials = check.run();
@@ -29,11 +36,31 @@ pub(super) fn load(files: &TlsFiles, cluster: &mut Cluster, now: Timestamp) -> M
     mistakes.sorted()
 }
 
+fn of_host(path: &Utf8Path, host: &ClusterHost) -> Utf8PathBuf {
+    path.as_str().replace(TLS_HOST, host.name.as_str()).into()
+}
+
+/// Whether the command does without a key and its certificate, because this machine lacks the key or has it only encrypted.
+fn is_left_out(key: &Utf8Path, access: Access) -> bool {
+    let is_locked =
+        || local::read_limited(key).is_ok_and(|bytes| model::text::if_encrypted(&bytes).is_some());
+    access == Access::Offline && (!key.exists() || key.is_file() && is_locked())
+}
+
+fn left_out(at: &Spanned<Utf8PathBuf>, key: &Utf8Path) -> Mistake {
+    Mistake::new(&at.place, format!("{key} is missing or encrypted, so its certificate is left out"))
+        .help("commands that contact hosts need it")
+}
+
 /// Reads the certificates for external services; returns the mistakes in their files.
-pub(super) fn external(inventory: &Inventory, cluster: &mut Cluster) -> Mistakes {
+pub(super) fn external(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Mistakes {
     let mut mistakes = Mistakes::new();
     for (role, external) in &inventory.external {
         let Some(path) = &external.ca else { continue };
+        if let Some((_, key)) = external.client.as_ref().filter(|(_, key)| is_left_out(key, access)) {
+            cluster.notes.push(left_out(key, key));
+            continue;
+        }
         let ca = authorities(path, &mut mistakes);
         let described = |what: String, (stack, pem): &Read| {
             certificate::described(&what, pem.clone(), stack.first()?).ok()
@@ -94,9 +121,7 @@ struct Check<'a> {
 impl Check<'_> {
     fn run(&mut self) -> Option<Credentials> {
         let files = self.files;
-        let of_host =
-            |path: &Utf8Path| Utf8PathBuf::from(path.as_str().replace(TLS_HOST, self.host.name.as_str()));
-        let (cert, key) = (of_host(&files.cert.value), of_host(&files.key.value));
+        let (cert, key) = (of_host(&files.cert, self.host), of_host(&files.key, self.host));
         let chain = certificates(&files.cert, &cert, "certificate", self.mistakes);
         let key = private_key(&files.key, &key, self.mistakes);
         let (chain, pem) = chain?;

@@ -14,12 +14,34 @@ use openssl::hash::MessageDigest;
 use openssl::x509::extension::{AuthorityKeyIdentifier, CrlNumber};
 use openssl::x509::{X509, X509Crl, X509CrlBuilder, X509Ref, X509RevokedBuilder};
 
-use super::authority::Pair;
+use super::authority::{Authority, Pair};
 use super::pem::{read_certificate, to_pem};
 use super::{TlsError, certificate};
 use crate::drafts::Draft;
-use crate::resolve::Certificate;
+use crate::resolve::{Certificate, Cluster, Unsigned};
 use model::diagnostic::few;
+
+impl Cluster {
+    /// Whether a file can take the place of the [`Unsigned`] list: the authority has signed it, and it revokes what must be revoked
+    /// and nothing that is in use.
+    pub fn accepts_list(&self, file: &[u8]) -> bool {
+        let (Some(unsigned), Some(listed)) = (&self.unsigned, serials(file)) else { return false };
+        let is_signed = || X509Crl::from_pem(file)?.verify(&*unsigned.authority.public_key()?);
+        is_signed().unwrap_or(false)
+            && self.revoked_hosts.keys().all(|serial| listed.contains(serial))
+            && listed.is_disjoint(&unsigned.used)
+    }
+
+    /// Replaces the [`Unsigned`] list by a file that [`Cluster::accepts_list`].
+    pub fn take_list(&mut self, file: &[u8]) {
+        // Encoding it again drops whatever else the file has.
+        let pem = X509Crl::from_pem(file).and_then(|list| list.to_pem());
+        if let (Ok(pem), Some(list)) = (pem, &mut self.revoked) {
+            list.pem = String::from_utf8_lossy(&pem).into_owned();
+            self.unsigned = None;
+        }
+    }
+}
 
 /// The folder with copies of the issued certificates.
 pub(super) struct Copies(Utf8PathBuf);
@@ -44,13 +66,15 @@ impl Copies {
         Ok(Draft::over(&self.path(certificate)?, None))
     }
 
-    /// The list of all certificates that are neither in use nor expired, and their owners by serial number.
-    pub(super) fn revoked(
+    /// Gives the cluster the list of all certificates that are neither in use nor expired. Without the authority's key, which
+    /// `key` names, the list is [`Unsigned`].
+    pub(super) fn revoke(
         &self,
-        authority: &Pair,
+        cluster: &mut Cluster,
+        (authority, key): (&Authority, Utf8PathBuf),
         used: &[X509],
         now: Timestamp,
-    ) -> Result<(Certificate, BTreeMap<String, String>), TlsError> {
+    ) -> Result<(), TlsError> {
         let failed = || TlsError::library("making the list of revoked certificates");
         let used = used.iter().map(|used| serial(used)).collect::<Result<BTreeSet<String>, _>>()?;
         let mut revoked = Vec::new();
@@ -60,7 +84,6 @@ impl Copies {
                 revoked.push(certificate);
             }
         }
-        let pem = list(authority, &revoked).and_then(|list| list.to_pem()).map_err(failed())?;
         let owner = |revoked: &X509| Ok((serial(revoked)?, certificate::common_name(revoked)));
         let owners = revoked.iter().map(owner).collect::<Result<BTreeMap<_, _>, TlsError>>()?;
         let mut names: Vec<&String> = owners.values().collect();
@@ -69,10 +92,19 @@ impl Copies {
             [] => "a list without revoked certificates".to_owned(),
             names => format!("the list of revoked certificates, of {}", few(names)),
         };
-        Ok((
-            Certificate { pem: String::from_utf8_lossy(&pem).into_owned(), note, replace_from: None },
-            owners,
-        ))
+        let pem = match authority.signer() {
+            Some(signer) => {
+                let pem = list(&signer, &revoked).and_then(|list| list.to_pem()).map_err(failed())?;
+                String::from_utf8_lossy(&pem).into_owned()
+            }
+            None => {
+                cluster.unsigned = Some(Unsigned { key, authority: authority.certificate.clone(), used });
+                Unsigned::STAND_IN.to_owned()
+            }
+        };
+        cluster.revoked = Some(Certificate { pem, note, replace_from: None });
+        cluster.revoked_hosts = owners;
+        Ok(())
     }
 
     fn all(&self) -> Result<Vec<X509>, TlsError> {

@@ -287,11 +287,13 @@ fn a_damaged_or_half_authority_is_never_replaced() {
     bench.issue(now());
     let key = fs_err::read(bench.path("tls/ca.key")).unwrap();
     fs_err::remove_file(bench.path("tls/ca.key")).unwrap();
+    assert!(matches!(bench.load(Access::Issue, later(25 * 24)), Err(TlsError::NoKey { .. })));
+    fs_err::copy(bench.path("tls/m.key"), bench.path("tls/ca.key")).unwrap();
     assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::HalfAnAuthority { .. })));
     local::replace(&bench.path("tls/ca.key"), b"not a key", 0o600).unwrap();
     assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::Damaged { .. })));
     fs_err::write(bench.path("tls/ca.key"), b"\0GITCRYPT\0\xff").unwrap();
-    assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::Locked { .. })));
+    assert!(matches!(bench.load(Access::Issue, later(25 * 24)), Err(TlsError::Locked { .. })));
     fs_err::write(bench.path("tls/ca.key"), key).unwrap();
     bench.issue(now());
     // A key that others can read is no longer the cluster's alone.
@@ -338,10 +340,9 @@ fn an_encrypted_authority_is_named_as_such_and_nobody_is_asked() {
     bench.issue(now());
     bench.openssl("pkey -in tls/ca.key -aes256 -passout pass:secret -out tls/encrypted.key");
     fs_err::rename(bench.path("tls/encrypted.key"), bench.path("tls/ca.key")).unwrap();
-    for access in [Access::Read, Access::Issue] {
-        let error = bench.load(access, now()).unwrap_err();
-        assert!(matches!(error, TlsError::Encrypted { .. }), "{error}");
-    }
+    assert!(bench.load(Access::Read, now()).is_ok() && bench.load(Access::Issue, now()).is_ok());
+    let error = bench.load(Access::Issue, later(25 * 24)).unwrap_err();
+    assert!(matches!(error, TlsError::Encrypted { .. }), "{error}");
 }
 
 const FILES: &str =

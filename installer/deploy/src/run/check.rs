@@ -70,7 +70,9 @@ impl Run<'_> {
         if self.options.cancel.is_cancelled() {
             return Ok(());
         }
-        let findings = mission.check(self)?;
+        let mut findings = mission.check(self)?;
+        let has_update = self.skips("update") || findings.iter().any(|finding| finding.name == "update");
+        findings.extend(checks::run_always(&self.input(), !has_update));
         match mission.leaves_hosts_out() {
             true => self.leave_out(findings, operator),
             false => self.all_or_nothing(findings, operator),

@@ -11,10 +11,10 @@ use super::{ConnectedHost, HostRun, Members, Mission, Run, RunError, RunOptions,
 use crate::event::{Event, Events, Phase};
 use crate::host::{Host, HostError};
 use config::desired::DesiredHost;
-use config::resolve::{ClusterHost, FormerRoles};
+use config::resolve::{Cluster, ClusterHost, FormerRoles};
 use facts::history::{RunRecord, Units};
 use facts::{Facts, FactsQuery};
-use planner::ensemble;
+use planner::{ensemble, installed};
 
 /// The records of earlier runs, by host.
 pub type Histories = BTreeMap<HostName, Vec<RunRecord>>;
@@ -132,6 +132,30 @@ impl Run<'_> {
         Ok(histories?.into_iter().flatten().collect())
     }
 
+    /// Goes on with the cluster as the hosts have it, if that is not the inventory's: they keep their order.
+    pub(super) fn follow_hosts(&mut self) -> Result<(), RunError> {
+        let RunOptions { cluster, render, .. } = self.options;
+        let answered: Vec<_> =
+            self.hosts.iter().filter_map(|host| Some((&host.inventory, host.facts()?))).collect();
+        let render = |cluster: &Cluster| render(cluster, &cluster.ensembles).ok();
+        let Some(installed) = installed::cluster(cluster, &answered, &render) else { return self.learn() };
+        // Hosts and missions borrow the cluster for as long as the inventory's, which lives until the command ends.
+        let cluster: &'static Cluster = Box::leak(Box::new(installed));
+        self.options.cluster = cluster;
+        self.installed = Some(cluster);
+        for host in &mut self.hosts {
+            host.resolved = cluster.host(host.name().as_str()).unwrap_or(host.resolved);
+        }
+        self.hosts.sort_by_key(|host| cluster.places.get(host.name()));
+        self.take_round(ensemble::decide(cluster, &self.all_facts()));
+        self.render()
+    }
+
+    /// The cluster as the hosts have it, if that is not the inventory's.
+    pub fn installed(&self) -> Option<&'static Cluster> {
+        self.installed
+    }
+
     /// Decides the next round, renders the hosts with its members and with the units that they have lost, and gathers the facts of
     /// hosts whose desired state differs.
     pub(super) fn learn(&mut self) -> Result<(), RunError> {
@@ -140,17 +164,25 @@ impl Run<'_> {
 
     /// The same for a round that is given.
     fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
+        if self.take_round(round) { self.render() } else { Ok(()) }
+    }
+
+    /// Makes this the run's round, and says whether the hosts must be rendered again for it.
+    fn take_round(&mut self, round: ensemble::Round) -> bool {
         let cluster = self.options.cluster;
         let former = |host: &HostRun<'_>| {
             Some((host.name().clone(), host.resolved.former_roles(cluster, host.facts()?.receipt.as_ref()?)?))
         };
         let former_roles: FormerRoles = self.hosts.iter().filter_map(former).collect();
         let is_rendered = round.ensembles == self.round.ensembles && former_roles == self.former_roles;
-        (self.round, self.former_roles) = (round, former_roles.clone());
-        if is_rendered {
-            return Ok(());
-        }
-        let with_former = (!former_roles.is_empty()).then(|| cluster.with_former_roles(former_roles));
+        (self.round, self.former_roles) = (round, former_roles);
+        !is_rendered
+    }
+
+    fn render(&mut self) -> Result<(), RunError> {
+        let cluster = self.options.cluster;
+        let with_former =
+            (!self.former_roles.is_empty()).then(|| cluster.with_former_roles(self.former_roles.clone()));
         let cluster = with_former.as_ref().unwrap_or(cluster);
         let rendered = (self.options.render)(cluster, &self.round.ensembles).map_err(RunError::Render)?;
         let rendered: BTreeMap<&HostName, &Arc<DesiredHost>> =

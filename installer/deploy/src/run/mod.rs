@@ -64,11 +64,13 @@ pub struct RunOptions<'a> {
     pub events: Events,
 }
 
-/// A run with the state of its hosts, in the order of the inventory.
+/// A run with the state of its hosts, in the order of the cluster.
 pub struct Run<'a> {
     options: RunOptions<'a>,
     /// The hosts.
     pub hosts: Vec<HostRun<'a>>,
+    /// The cluster in `options`, if it has taken the place of the inventory's.
+    installed: Option<&'static Cluster>,
     /// The members of ensembles that the hosts are rendered with.
     round: Round,
     /// The former roles that they are rendered with.
@@ -87,10 +89,17 @@ impl<'a> Run<'a> {
     pub fn gather(options: RunOptions<'a>, hosts: &[Arc<DesiredHost>]) -> Result<Self, RunError> {
         let hosts = gather::gather(&options, hosts)?;
         let (round, verified) = (Round::of(options.cluster), VerifiedPackages::default());
-        let mut run =
-            Self { options, hosts, round, former_roles: FormerRoles::new(), rounds_left: 0, verified };
+        let mut run = Self {
+            options,
+            hosts,
+            installed: None,
+            round,
+            former_roles: FormerRoles::new(),
+            rounds_left: 0,
+            verified,
+        };
         run.refuse_locked()?;
-        run.learn()?;
+        run.follow_hosts()?;
         Ok(run)
     }
 

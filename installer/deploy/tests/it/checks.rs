@@ -7,6 +7,7 @@ mod network;
 mod numbers;
 mod replacing;
 mod software;
+mod team;
 mod transaction;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -114,7 +115,7 @@ impl Bench {
     fn plans(&self) -> Vec<Result<HostPlan, PlanError>> {
         let plan = |desired: &DesiredHost| {
             let facts = &self.facts[desired.host.as_str()];
-            plan::check_ownership(desired, facts, "t")?;
+            plan::check_ownership(desired, facts, &self.cluster.name)?;
             plan::plan(desired, facts, Some(&self.set))
         };
         self.desired.iter().map(plan).collect()

@@ -24,6 +24,7 @@ mod records;
 mod restore;
 mod scripts;
 mod set_aside;
+mod shuffle;
 mod simulator;
 mod system;
 mod taking_back;

@@ -3,6 +3,7 @@
 use crate::bench::{Bench, Packages, packages, path, three};
 use config::receipt::Receipt;
 use deploy::event::Outcome;
+use deploy::run::RunError;
 use facts::history::StoredRecord;
 use serde_json::{Value, json};
 
@@ -193,4 +194,24 @@ fn invented_runs_of_one_host_do_not_change_where_the_others_go() {
     for host in bench.hosts.all() {
         assert_eq!(*host.files[&path(&1)].content, *"content 0\n", "{}", host.hostname);
     }
+}
+
+#[test]
+fn an_older_tool_changes_no_host_of_a_newer_one() {
+    let (mut bench, set) = changed();
+    bench.hosts.host("b").receipt.as_mut().unwrap().origin.version = "10.0.0".to_owned();
+    bench.forget_what_was_done();
+    let desired = three(&[(1, 7)]);
+    let reset = bench.run(&desired, |_| deploy::mission::Reset { purge: Default::default() });
+    for refused in [bench.try_apply(&desired, &set), bench.try_rollback(&desired, None, None), reset] {
+        let (RunError::Checks(findings) | RunError::Whole(findings)) = refused.unwrap_err() else { panic!() };
+        assert_eq!(findings.len(), 1, "{findings:?}");
+        assert!(
+            findings[0].remedy.as_ref().unwrap().starts_with("Update the tool to 10.0.0"),
+            "{findings:?}"
+        );
+    }
+    assert!(bench.hosts.all().all(|host| host.done.is_empty()));
+    bench.skip.insert("update");
+    assert!(bench.apply(&desired, &set).all_well());
 }

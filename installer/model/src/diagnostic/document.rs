@@ -13,11 +13,13 @@ use super::{Entry, Kind, Mistake, Mistakes, Place, Source, Table, Value, bounds,
 #[derive(Debug)]
 pub struct Document {
     root: Value,
+    /// The files that its values are from, in the order of merging.
+    files: Vec<Source>,
     mistakes: Mistakes,
-    /// Lines with a syntax error; further mistakes on them are consequences and not reported.
-    broken_lines: BTreeSet<usize>,
-    /// The offsets of the other mistakes.
-    refused: HashSet<usize>,
+    /// Lines with a syntax error, each behind the number of its file; further mistakes on them are consequences and not reported.
+    broken_lines: BTreeSet<(usize, usize)>,
+    /// The offsets of the other mistakes, in the same way.
+    refused: HashSet<(usize, usize)>,
     incomplete: bool,
 }
 
@@ -25,18 +27,39 @@ impl Document {
     /// Parses `source`; syntax errors are the first mistakes.
     pub fn parse(source: &Source) -> Self {
         let (root, mistakes) = Table::parse(source);
-        Self::new(root, mistakes)
+        Self::of_files(vec![source.clone()], root, mistakes)
     }
 
     /// A file in another format, with `mistake` as its only mistake.
     pub fn foreign(source: &Source, mistake: Mistake) -> Self {
-        Self::new(Table { place: source.place(0..0), entries: Vec::new() }, mistake.into())
+        let root = Table { place: source.place(0..0), entries: Vec::new() };
+        Self::of_files(vec![source.clone()], root, mistake.into())
     }
 
-    fn new(root: Table, mistakes: Mistakes) -> Self {
-        let broken_lines = mistakes.iter().map(|mistake| mistake.place.line()).collect();
+    /// The table that was merged from `files`, in this order, with the mistakes that kept parts of them from being read.
+    pub fn of_files(files: Vec<Source>, root: Table, mistakes: Mistakes) -> Self {
+        let line = |mistake: &Mistake| (number_of(&files, &mistake.place), mistake.place.line());
+        let broken_lines = mistakes.iter().map(line).collect();
         let root = Value { place: root.place.clone(), kind: Kind::Table(root) };
-        Self { root, incomplete: !mistakes.is_empty(), mistakes, broken_lines, refused: HashSet::new() }
+        Self {
+            root,
+            files,
+            incomplete: !mistakes.is_empty(),
+            mistakes,
+            broken_lines,
+            refused: HashSet::new(),
+        }
+    }
+
+    /// The table and the mistakes found so far.
+    pub fn into_parts(self) -> (Table, Mistakes) {
+        let entries = if let Kind::Table(table) = self.root.kind { table.entries } else { Vec::new() };
+        (Table { place: self.root.place, entries }, self.mistakes)
+    }
+
+    /// The position of a place among all files.
+    fn offset(&self, place: &Place) -> (usize, usize) {
+        (number_of(&self.files, place), place.span().start)
     }
 
     /// Deserializes the file as a `T`. An invalid value is recorded as a mistake and removed together with the
@@ -77,8 +100,9 @@ impl Document {
     /// Records a mistake.
     pub fn push(&mut self, mistake: Mistake) {
         self.incomplete = true;
-        self.refused.insert(mistake.place.span().start);
-        if !self.broken_lines.contains(&mistake.place.line()) {
+        let (file, offset) = self.offset(&mistake.place);
+        self.refused.insert((file, offset));
+        if !self.broken_lines.contains(&(file, mistake.place.line())) {
             self.mistakes.push(mistake);
         }
     }
@@ -119,9 +143,9 @@ impl Document {
     pub fn has_key(&self, list: &str, place: &Place, key: &str) -> bool {
         let Kind::Table(root) = &self.root.kind else { return false };
         let Some(Kind::List(items)) = root.get(list).map(|entry| &entry.value.kind) else { return false };
-        let found = items.binary_search_by_key(&place.span().start, |item| item.place.span().start);
+        let found = items.binary_search_by_key(&self.offset(place), |item| self.offset(&item.place));
         let Ok(Kind::Table(table)) = found.map(|at| &items[at].kind) else { return false };
-        let is_refused = |entry: &Entry| self.refused.contains(&entry.key.place.span().start);
+        let is_refused = |entry: &Entry| self.refused.contains(&self.offset(&entry.key.place));
         let has_strayed = |entry: &Entry| match &entry.value.kind {
             Kind::Table(below) => below.get(key).is_some_and(is_refused),
             _ => false,
@@ -133,6 +157,11 @@ impl Document {
     pub fn into_mistakes(self) -> Mistakes {
         self.mistakes
     }
+}
+
+/// The number of the file that a place is in.
+fn number_of(files: &[Source], place: &Place) -> usize {
+    files.iter().position(|file| file == place.source()).unwrap_or(files.len())
 }
 
 /// The result of reading a value.

@@ -8,6 +8,7 @@ mod bounds;
 mod document;
 mod duration;
 mod encoding;
+mod json;
 mod mistake;
 mod number_or_text;
 mod refusal;

@@ -1,8 +1,8 @@
 //! The table of checks for every host, independent of its roles.
 
 use super::{
-    Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, peers, policy,
-    ports, remaining, restore, secrets, security, tls, transaction, update,
+    Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, other_clusters,
+    peers, policy, ports, remaining, restore, secrets, security, tls, transaction, update,
 };
 use facts::finding::{Finding, Level};
 
@@ -33,20 +33,22 @@ pub(super) enum Judge {
 pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "ownership",
-        about: "the host was not installed for another cluster or under another name",
-        looks_at: "the receipt on the host",
+        about: "the host was not installed for another cluster or under another name, and the secrets and certificates are not another cluster's",
+        looks_at: "the receipt on the host, and the clusters that the file of secrets and the folder of `[tls]` name",
         why: "two inventories would revert each other's changes at every run",
-        remedy: "correct the address in the inventory, or take the host over with `--adopt`",
-        level: Level::Excluded,
-        judge: Judge::Facts(host::ownership),
+        remedy: "correct the address in the inventory, or take the host over with `--adopt`; give each cluster its own `secrets` and `dir`",
+        level: Level::Failed,
+        judge: Judge::Facts(|input| {
+            [host::ownership(input), other_clusters::files(input)].into_iter().flatten().collect()
+        }),
     },
     BuiltIn {
         name: "update",
-        about: "another version of the tool removes no key or password of a role that the host keeps",
+        about: "no later version of the tool has installed the host, and this one removes no key or password of a role that it keeps",
         looks_at: "the version in the host's receipt, and the plan",
-        why: "a changed default must not switch a protection off unnoticed",
-        remedy: "read the tool's CHANGELOG.md, and write the variable that the check names",
-        level: Level::Excluded,
+        why: "an older tool would undo the work of a newer one, and a changed default must not switch a protection off unnoticed",
+        remedy: "update the tool; or read its CHANGELOG.md, and write the variable that the check names",
+        level: Level::Failed,
         judge: Judge::Facts(update::update),
     },
     BuiltIn {

@@ -17,6 +17,7 @@ mod images;
 mod left_out;
 mod membership;
 mod named_files;
+mod other_clusters;
 mod peers;
 mod policy;
 mod ports;
@@ -202,6 +203,16 @@ fn first_of_each_host(mut problems: Vec<Problem>) -> Vec<Problem> {
 /// groups of the network policy that are in use.
 pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
     run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy", "unfinished-restore"])
+}
+
+/// The problems that refuse every run that changes hosts, whichever checks it has. `with_update` adds those of that check, which
+/// the operator can skip.
+pub fn run_always(input: &Input<'_>, with_update: bool) -> Vec<Finding> {
+    let later = if with_update { update::later_tool(input) } else { Vec::new() };
+    let later = later.into_iter().map(|problem| problem.finding("update"));
+    later
+        .chain(tls::unsigned_list(input).into_iter().map(|problem| problem.finding("tls-revocation")))
+        .collect()
 }
 
 /// The problems that a cluster has without any run, for `verify` and `status`.

@@ -5,14 +5,16 @@ use std::collections::BTreeSet;
 use secrecy::ExposeSecret as _;
 
 use super::{Input, Problem, Subject};
-use config::resolve::Cluster;
+use config::desired::{DesiredHost, ManagedFile};
+use config::resolve::{Cluster, LoginContext};
 use facts::finding::Level;
-use model::RoleName;
 use model::diagnostic::few;
+use model::{HostPath, RoleName, VarName};
 
 /// A file that shares no secret with the hosts is not theirs. One that shares some replaces the others.
 pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = unasked(input);
+    problems.extend(placeholders(input));
     let Cluster { secrets_file: Some(file), drafts, .. } = input.cluster else { return problems };
     let compared: Vec<_> =
         input.hosts.iter().map(|subject| (subject, compare(input.cluster, subject))).collect();
@@ -22,7 +24,10 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
          too. To replace all secrets on purpose, add `--skip-check secrets`."
     );
     for (subject, (_, others)) in compared.into_iter().filter(|(_, (_, others))| !others.is_empty()) {
-        problems.push(if drafts.begun.contains(file) {
+        problems.push(if drafts.begun.contains(file) && is_theirs {
+            let seen = format!("it has {}, and {file} has only secrets from the environment", few(&others));
+            subject.problem(Level::Failed, seen, &restore)
+        } else if drafts.begun.contains(file) {
             subject.problem(Level::Failed, format!("it has secrets, and {file} is missing or empty"), &restore)
         } else if !is_theirs {
             let seen = format!("the hosts of the run have none of the secrets in {file}, which may be another cluster's");
@@ -55,8 +60,7 @@ fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&
             cluster.secrets.iter().filter(|(name, _)| cluster.roles.variable(name.as_str()).is_some())
         {
             let secret = secret.expose_secret();
-            let in_json = secret.replace('\\', r"\\").replace('"', r#"\""#);
-            let is_in = |text: &str| text.contains(secret) || text.contains(&in_json);
+            let is_in = |text: &str| contains(text, secret);
             match there.map(|there| is_in(&String::from_utf8_lossy(there))) {
                 _ if !is_in(&file.content) => {}
                 has if is_same || has == Some(true) => shares = true,
@@ -65,6 +69,51 @@ fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&
         }
     }
     (shares, others)
+}
+
+/// The secret files of a host that contain a text, as it is or in JSON.
+fn files_with<'a>(
+    desired: &'a DesiredHost,
+    text: &'a str,
+) -> impl Iterator<Item = (&'a HostPath, &'a ManagedFile)> {
+    desired.files.iter().filter(move |(_, file)| file.secret && contains(&file.content, text))
+}
+
+fn contains(content: &str, secret: &str) -> bool {
+    content.contains(secret) || content.contains(&secret.replace('\\', r"\\").replace('"', r#"\""#))
+}
+
+/// Whether one of the host's secret files contains a text already.
+fn has(subject: &Subject<'_>, text: &str) -> bool {
+    files_with(subject.desired, text).any(|(path, file)| {
+        let Some(now) = subject.facts.files.get(path) else { return false };
+        let there = now.content.as_deref().map(String::from_utf8_lossy);
+        now.digest == Some(file.digest()) || there.is_some_and(|there| contains(&there, text))
+    })
+}
+
+/// Whether the host has one of the secrets of the cluster's roles.
+pub(super) fn has_one(cluster: &Cluster, subject: &Subject<'_>) -> bool {
+    let mut of_roles =
+        cluster.secrets.iter().filter(|(name, _)| cluster.roles.variable(name.as_str()).is_some());
+    of_roles.any(|(_, secret)| has(subject, secret.expose_secret()))
+}
+
+/// A placeholder would be a password that anyone can guess. Hosts that have it from an earlier release keep it.
+fn placeholders(input: &Input<'_>) -> Vec<Problem> {
+    let cluster = input.cluster;
+    let problem = |name: &VarName| {
+        let is_its = |login: &LoginContext<'_>| {
+            cluster.registries[login.registry].login.as_ref().is_some_and(|login| login.secret == *name)
+        };
+        let login = cluster.registry_logins().find(is_its).map(|login| login.auth);
+        let text = login.as_deref().or(cluster.secrets.get(name).map(|secret| secret.expose_secret()))?;
+        let is_needed = input.desired().any(|desired| files_with(desired, text).next().is_some());
+        let is_new = is_needed && !input.hosts.iter().any(|subject| has(subject, text));
+        let (seen, remedy) = config::secrets::as_placeholder(name);
+        Some(Problem { host: None, level: if is_new { Level::Failed } else { Level::Warned }, seen, remedy })
+    };
+    cluster.placeholders.iter().filter_map(problem).collect()
 }
 
 /// A new host has nothing to compare with. If it needs hosts that `--limit` leaves out, the cluster is older than this run.

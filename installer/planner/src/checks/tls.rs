@@ -1,7 +1,8 @@
 //! Checks that services will trust each other's certificates, during the run and after it.
 
 use super::{Input, Problem, Subject};
-use config::resolve::Certificate;
+use crate::plan::{Action, Step};
+use config::resolve::{Certificate, Unsigned};
 use config::tls::{self, Revocation};
 use facts::finding::Level;
 use model::HostPath;
@@ -40,8 +41,7 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
 
 /// `status` and `verify` issue no certificates, and without them ask services as if they had no TLS.
 fn not_here(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
-    let mut written = subject.facts.receipt.iter().flat_map(|receipt| receipt.files.keys());
-    let path = written.find(|path| path.as_str().ends_with("/tls/ca.pem"))?;
+    let path = subject.facts.receipt.as_ref()?.authority()?;
     input.cluster.issues_certificates.then(|| {
         subject.warn(
             format!("it has {path}, and the folder of `[tls]` lacks its certificate, so services with TLS seem not to answer"),
@@ -68,6 +68,24 @@ pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
         is_due.then(|| subject.warn(format!("the certificate {path} {verb} on {date}"), remedy))
     };
     input.hosts.iter().filter_map(problem).collect()
+}
+
+/// A plan that would write a list of revoked certificates which nobody has signed.
+pub(super) fn unsigned_list(input: &Input<'_>) -> Vec<Problem> {
+    let Some(Unsigned { key, .. }) = &input.cluster.unsigned else { return Vec::new() };
+    let is_stand_in = |step: &Step| match &step.action {
+        Action::WriteFile(write) => {
+            write.file.get().is_ok_and(|file| file.content.contains(Unsigned::STAND_IN.trim()))
+        }
+        _ => false,
+    };
+    let problem = |subject: &Subject<'_>| {
+        let seen = format!("it needs a new list of revoked certificates, and {key} is missing or encrypted");
+        subject.problem(Level::Failed, seen, "Run `plan` where the key is, or get it from a backup.")
+    };
+    let needs_list =
+        |subject: &&Subject<'_>| subject.plan.is_ok_and(|plan| plan.steps.iter().any(is_stand_in));
+    input.hosts.iter().filter(needs_list).map(problem).collect()
 }
 
 /// Names the certificates that the run revokes, and says if others become valid again.

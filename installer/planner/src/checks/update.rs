@@ -4,14 +4,18 @@ use super::{Input, Problem, Subject};
 use config::receipt::Receipt;
 use config::resolve::Cluster;
 use config::roles::Role;
+use facts::finding::Level;
 use model::diagnostic::{few, list};
 
 pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
     let Cluster { origin, copies, roles, .. } = input.cluster;
-    let mut problems = Vec::new();
+    let mut problems = later_tool(input);
+    problems
+        .iter_mut()
+        .for_each(|problem| problem.remedy += " `--skip-check update` goes back to this version.");
     for subject in input.hosts.iter().filter(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0)) {
         let receipt = subject.facts.receipt.as_ref();
-        let Some(receipt) = receipt.filter(|receipt| receipt.origin.version != origin.version) else {
+        let Some(receipt) = receipt.filter(|receipt| origin.is_later_than(&receipt.origin)) else {
             continue;
         };
         let mut remedy = "Read the tool's CHANGELOG.md, and build the packages with this version.".to_owned();
@@ -28,6 +32,18 @@ pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
         problems.extend(roles.filter_map(|role| unprotected(input.cluster, subject, receipt, role)));
     }
     problems
+}
+
+/// The hosts whose files are from a later version. Even a run without steps would take its name out of their receipts.
+pub(super) fn later_tool(input: &Input<'_>) -> Vec<Problem> {
+    let own = &input.cluster.origin;
+    let problem = |subject: &Subject<'_>| {
+        let later = &subject.facts.receipt.as_ref().filter(|it| it.origin.is_later_than(own))?.origin.version;
+        let seen =
+            format!("its files are from version {later} of the tool, and this is the older {}", own.version);
+        Some(subject.problem(Level::Failed, seen, format!("Update the tool to {later} or later.")))
+    };
+    input.hosts.iter().filter_map(problem).collect()
 }
 
 /// A role that stays loses a key or a password, and the inventory does not ask for that: a default may have changed.

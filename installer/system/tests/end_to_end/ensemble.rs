@@ -17,6 +17,7 @@ fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
     lab.remove_hosts(&["agent-2"]);
     lab.take_steps(&[
         ("an interrupted first apply", |lab| form_quorums(lab)),
+        ("the hosts in another order", crate::team::another_order_changes_nothing),
         ("restarts, one member at a time", restart_in_turn),
         ("a restart of ZooKeeper's leader", failures::restart_zookeeper_leader),
         ("all masters erased and restored", backup::restore_all_masters),

@@ -45,6 +45,7 @@ mod steps;
 mod sudo;
 mod taking_back;
 mod tasks;
+mod team;
 mod tls;
 mod trespass;
 mod tutorial;

@@ -17,9 +17,9 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     prepared.desired.retain(|host| host.policy.is_some());
     let (declared, reporter) = (&prepared.cluster.policy, common.reporter()?);
     let mut run = prepared.look(&reporter)?;
-    let Some((desired, host)) =
-        run.hosts.iter_mut().find_map(|host| Some((host.desired().policy.clone()?, host)))
-    else {
+    // Any agent can read the policy, also if the installed cluster has another one to apply it.
+    let desired = prepared.desired.first().and_then(|host| host.policy.clone());
+    let Some((desired, host)) = desired.zip(run.hosts.first_mut()) else {
         return Err(Failure::usage(match &declared.host {
             Some(host) => {
                 format!("the policy is read on {host}, which `--limit` leaves out\nremove the option")

@@ -59,7 +59,7 @@ pub(super) fn page(cluster: &str, declared: &Declared) -> Result<String, tera::E
         cluster,
         warnings: warnings(declared)
             .iter()
-            .map(|warning| format!("line {}: {}", warning.place.line(), warning.message))
+            .map(|warning| format!("{}: {}", line_of(&warning.place), warning.message))
             .collect(),
         picture: Picture::new(&matrix),
         is_grid,
@@ -81,6 +81,14 @@ pub(super) fn page(cluster: &str, declared: &Declared) -> Result<String, tera::E
     Ok(escape(&tera.render(NAME, &Context::from_serialize(&page)?)?).into_owned())
 }
 
+/// The line of a place, with its file if that is an included one.
+fn line_of(place: &model::diagnostic::Place) -> String {
+    match place.source().folder() {
+        Some(_) => format!("{}, line {}", place.source().name(), place.line()),
+        None => format!("line {}", place.line()),
+    }
+}
+
 fn cells<'a>(matrix: &'a Matrix<'_>, from: &Party, with_closed: bool) -> Vec<Cell<'a>> {
     let all = matrix.parties.iter().map(|(name, to)| (name, matrix.reach(from, to)));
     let shown = all.filter(|(_, reach)| with_closed || reach.as_ref().is_some_and(|reach| !reach.is_empty()));
@@ -100,11 +108,9 @@ fn cell(to: &str, reach: Option<Reach>) -> Cell<'_> {
 fn table(declared: &Declared, group: &Group, profile: &Profile) -> Table {
     let list = |direction| {
         let rules = match declared.list(group, direction) {
-            Some(list) => list
-                .rules
-                .iter()
-                .map(|(text, _)| [text.value.clone(), format!("line {}", text.place.line())])
-                .collect(),
+            Some(list) => {
+                list.rules.iter().map(|(text, _)| [text.value.clone(), line_of(&text.place)]).collect()
+            }
             None => {
                 profile.rules(direction).iter().map(|rule| [rule.to_string(), "default".to_owned()]).collect()
             }

@@ -14,27 +14,31 @@ use planner::rollout::{self, Opens, PlannedHost};
 use super::{Bench, INVENTORY};
 
 /// The folder of an operator of three masters and two agents.
-struct Operator(tempfile::TempDir);
+pub(super) struct Operator(pub(super) tempfile::TempDir);
 
 impl Operator {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
 
     /// The run on a day, with further keys of `[tls]`; its drafts are not saved.
-    fn run(&self, day: i64, tls: &str) -> Bench {
+    pub(super) fn run(&self, day: i64, tls: &str) -> Bench {
         self.run_with(day, &format!("[tls]\nmode = 'generate'\n{tls}"))
     }
 
     /// A run with secrets only, which need not wait for keys.
-    fn without_tls(&self) -> Bench {
+    pub(super) fn without_tls(&self) -> Bench {
         self.run_with(0, "")
     }
 
     fn run_with(&self, day: i64, tables: &str) -> Bench {
         let hosts =
             INVENTORY.replace("\"m1\", address = \"10.0.0.1\"", "\"m{1..3}\", address = \"10.0.0.{1..3}\"");
-        let text = format!("{hosts}access.secrets = 'secrets.toml'\n{tables}");
+        self.run_of(day, format!("{hosts}access.secrets = 'secrets.toml'\n{tables}"))
+    }
+
+    /// The run of any inventory in the folder.
+    pub(super) fn run_of(&self, day: i64, text: String) -> Bench {
         let base = PathBase { folder: self.0.path().to_str().unwrap().into(), home: None };
         let inventory = Parsed::new(&Source::new("inventory.toml", &text), &base).inventory;
         let mut cluster = testkit::fixtures::resolve(&text, &Data::built_in()).0;
@@ -47,27 +51,27 @@ impl Operator {
         bench
     }
 
-    fn saved(&self, day: i64, tls: &str) -> Bench {
+    pub(super) fn saved(&self, day: i64, tls: &str) -> Bench {
         self.run(day, tls).saved()
     }
 
-    fn write_secrets(&self, change: impl Fn(&str) -> String) {
+    pub(super) fn write_secrets(&self, change: impl Fn(&str) -> String) {
         let path = self.0.path().join("secrets.toml");
         fs_err::write(&path, change(&fs_err::read_to_string(&path).unwrap())).unwrap();
     }
 }
 
 impl Bench {
-    fn saved(self) -> Self {
+    pub(super) fn saved(self) -> Self {
         self.cluster.drafts.save().unwrap();
         self
     }
 
     /// Gives the hosts the packages, files, receipts and running units of an earlier run.
-    fn after(mut self, earlier: &Self) -> Self {
+    pub(super) fn after(mut self, earlier: &Self) -> Self {
         for (before, desired) in earlier.desired.iter().zip(&self.desired) {
             let facts = self.facts.get_mut(before.host.as_str()).unwrap();
-            facts.receipt = Some(plan::receipt(before, facts, None, "t"));
+            facts.receipt = Some(plan::receipt(before, facts, None, &earlier.cluster.name));
             for (path, file) in &before.files {
                 let is_same = desired.files.get(path).is_some_and(|new| new.digest() == file.digest());
                 let there = FileFacts {
@@ -93,7 +97,7 @@ impl Bench {
     }
 
     /// The findings of a check for a host, without their remedies.
-    fn of_check(&self, check: &str, host: &str) -> String {
+    pub(super) fn of_check(&self, check: &str, host: &str) -> String {
         let findings = self.findings();
         let own = findings.lines().filter(|line| line.contains(&format!(" {check} {host}: ")));
         own.map(|line| line.split(" | ").next().unwrap()).collect::<Vec<_>>().join("\n")

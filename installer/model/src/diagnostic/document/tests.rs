@@ -117,11 +117,11 @@ fn every_mistake_is_found_at_once_and_the_rest_is_read() {
     x.toml:7:1: `number` is missing in [[inners]]
       help: add `number = 5`
     x.toml:8:10: `a b` is not a host name
-      help: use letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
+      help: use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
     x.toml:8:22: expected a string, found a number
       help: put it between double quotes: "5"
     x.toml:11:10: `a b` is not a host name
-      help: use letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
+      help: use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
     x.toml:11:22: expected a string, found a number
       help: put it between double quotes: "5"
     x.toml:13:8: `kind` cannot be `htpt`
@@ -156,7 +156,7 @@ fn values_of_another_type() {
     x.toml:8:9: expected a list of strings, found a string
       help: write a list, also of one: ["git"]
     x.toml:9:8: `a_b` is not a host name
-      help: use letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
+      help: use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
     x.toml:10:9: expected a table, found a number
       help: write `[inner]` above its keys
     x.toml:11:10: expected a list of tables, found a table

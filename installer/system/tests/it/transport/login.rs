@@ -74,6 +74,9 @@ fn an_agent_s_key() {
     let agent = Agent::with(&folder, &[&others[0], &others[1], &server.client_key]);
     let options = SshOptions { agent: Some(agent.socket.clone()), ..without_key(&server) };
     connect(options.clone()).unwrap();
+    // The key that the inventory names may be a colleague's.
+    let named = explicit(&server, "/no/such/key".into());
+    connect(SshOptions { agent: options.agent.clone(), ..named }).unwrap();
     authorize(&server, &key_pair(&folder, "third", "ed25519", ""));
     let text = refusal(options);
     assert!(

@@ -1,0 +1,265 @@
+//! Inventories that include other files, and inventories from a pipe.
+
+use std::io::Write as _;
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+
+use config::inventory::{self, Inventory, Tls};
+
+use super::{run, stderr, stdout, tree};
+
+const COMMON: &str = r#"[cluster]
+release = "lab"
+containerizers = ["mesos"]
+
+[tls]
+mode = "generate"
+
+[ssh]
+user = "common"
+known_hosts = "known_hosts"
+
+[vars.mesos_agent_flags]
+gc_delay = "2days"
+cgroups_enable_cfs = true
+
+[netgroups.db]
+inbound = ["allow tcp from netgroup web to ports 5432"]
+
+[netgroups.web]
+"#;
+
+const PRODUCTION: &str = r#"include = ["../common.toml", "hosts.json"]
+
+[cluster]
+name = "production"
+
+[ssh]
+user = "own"
+
+[vars.mesos_agent_flags]
+gc_delay = "5days"
+
+[[hosts]]
+name = "m"
+address = "10.0.0.1"
+roles = ["master"]
+"#;
+
+const HOSTS: &str = r#"[
+  {"name": "a", "address": "10.0.0.2", "roles": ["agent"], "ssh": {"port": 2222, "user": null}}
+]"#;
+
+const INVENTORY: &str = "production/inventory.toml";
+
+fn write(folder: &Path, name: &str, content: impl AsRef<[u8]>) {
+    let path = folder.join(name);
+    fs_err::create_dir_all(path.parent().unwrap()).unwrap();
+    fs_err::write(path, content).unwrap();
+}
+
+/// A repository with the three files, of which some are replaced.
+fn repository(others: &[(&str, &str)]) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let files = [("common.toml", COMMON), (INVENTORY, PRODUCTION), ("production/hosts.json", HOSTS)];
+    files.iter().chain(others).for_each(|(name, text)| write(folder.path(), name, text));
+    folder
+}
+
+fn read(folder: &Path) -> Inventory {
+    let parsed = inventory::read(folder.join(INVENTORY).to_str().unwrap().into(), None).unwrap();
+    assert!(parsed.mistakes.is_empty(), "{}", parsed.mistakes);
+    parsed.inventory
+}
+
+fn refusal(files: &[(&str, &str)]) -> String {
+    let output = run(repository(files).path(), &["validate", INVENTORY]);
+    assert_eq!(output.status.code(), Some(2), "{files:?}: {}", stderr(&output));
+    stderr(&output)
+}
+
+#[test]
+fn tables_are_merged_hosts_are_added_and_paths_start_at_their_file() {
+    let folder = repository(&[]);
+    let inventory = read(folder.path());
+    let hosts =
+        inventory.hosts.iter().map(|host| (host.name.as_str(), host.ssh.user.as_deref(), host.ssh.port));
+    assert_eq!(Vec::from_iter(hosts), [("a", Some("own"), Some(2222)), ("m", Some("own"), None)]);
+    assert!(inventory.ssh.known_hosts.unwrap().ends_with("production/../known_hosts"));
+    assert!(matches!(inventory.tls, Tls::Generate(tls) if tls.dir.ends_with("production/tls")));
+
+    let explain = |folder: &Path| {
+        stdout(&run(folder, &["explain", INVENTORY, "--host", "a", "--var", "mesos_agent_flags"]))
+    };
+    let said = explain(folder.path());
+    assert!(said.contains(r#"{"cgroups_enable_cfs":"true","gc_delay":"5days"}"#), "{said}");
+    assert!(said.contains("from production/inventory.toml:9:1, over common.toml:14:1"), "{said}");
+    let without = PRODUCTION.replace("gc_delay = \"5days\"", "cgroups_enable_cfs = \"\"");
+    let said = explain(repository(&[(INVENTORY, &without)]).path());
+    assert!(said.contains(r#"= {"gc_delay":"2days"}"#), "{said}");
+
+    let question = ["policy", INVENTORY, "--from", "web", "--to", "db", "--port", "5432"];
+    let answer = run(folder.path(), &question);
+    assert!(stdout(&answer).contains("(common.toml:17)"), "{answer:?}");
+    run(folder.path(), &["policy", INVENTORY, "--html", "page.html"]);
+    assert!(
+        fs_err::read_to_string(folder.path().join("page.html")).unwrap().contains("common.toml, line 17")
+    );
+    let over_common = run(folder.path(), &["policy", INVENTORY, "--html", "common.toml"]);
+    assert!(stderr(&over_common).contains("which the inventory includes"), "{over_common:?}");
+}
+
+#[test]
+fn terraform_can_print_the_hosts_in_each_of_its_ways() {
+    let output =
+        |value: &str| format!(r#"{{"sensitive": false, "type": ["list", "string"], "value": {value}}}"#);
+    for (text, warnings) in [
+        (format!(r#"{{"hosts": {HOSTS}}}"#), 0),
+        (format!(r#"{{"hosts": {}}}"#, output(HOSTS)), 0),
+        (format!(r#"{{"vpc_id": {}, "hosts": {}}}"#, output("\"vpc-1\""), output(HOSTS)), 1),
+    ] {
+        let inventory = read(repository(&[("production/hosts.json", &text)]).path());
+        assert_eq!((inventory.hosts.len(), inventory.warnings.len()), (2, warnings), "{text}");
+    }
+}
+
+#[test]
+fn a_file_that_is_included_twice_counts_once() {
+    let common = format!("include = ['production/hosts.json']\n{COMMON}");
+    assert_eq!(read(repository(&[("common.toml", &common)]).path()).hosts.len(), 2);
+}
+
+#[test]
+fn mistakes_name_their_files_and_lines() {
+    let common = COMMON.replace("user =", "usr =");
+    let hosts = HOSTS.replace("agent", "agnet");
+    let own = PRODUCTION.replace("name = \"m\"", "name = \"a\"");
+    let files = [("common.toml", common.as_str()), ("production/hosts.json", &hosts), (INVENTORY, &own)];
+    let said = refusal(&files);
+    for wanted in [
+        "common.toml:9:1: unknown key `usr`",
+        "production/hosts.json:2:50: unknown role `agnet`",
+        "production/inventory.toml:13:8: there are two hosts `a`\n  see: production/hosts.json:2:12",
+        "3 mistakes",
+    ] {
+        assert!(said.contains(wanted), "{wanted}: {said}");
+    }
+    // A syntax error hides nothing on the same line of another file.
+    let own = PRODUCTION.replace("gc_delay = ", "gc_delay ");
+    let said = refusal(&[("common.toml", &COMMON.replace("known_hosts =", "known =")), (INVENTORY, &own)]);
+    assert!(said.contains("common.toml:10:1: unknown key") && said.contains("inventory.toml:10:"), "{said}");
+}
+
+#[test]
+fn what_cannot_be_included_is_one_clear_mistake() {
+    let json = "production/hosts.json";
+    let large = format!("# {}\n", "x".repeat(4 << 20));
+    for (file, text, wanted) in [
+        (
+            "common.toml",
+            "include = ['production/inventory.toml']",
+            "inventory.toml → common.toml → production/inv",
+        ),
+        ("common.toml", "include = ['./common.toml']", "form a cycle: common.toml → common.toml"),
+        ("common.toml", "include = ['none.toml']", "common.toml:1:12: there is no file none.toml"),
+        ("common.toml", "include = ['*.toml']", "patterns are not expanded"),
+        ("common.toml", "include = ['production']", "production cannot be read"),
+        ("common.toml", "include = 'other.toml'", "expected a list of files"),
+        ("common.toml", "---\ncluster:\n  release: lab", "a YAML file, and an included file is TOML or JSON"),
+        ("common.toml", "$ANSIBLE_VAULT;1.1;AES256\n6162", "encrypted with ansible-vault"),
+        ("common.toml", &large, "larger than the limit of 4 MiB"),
+        (json, "", "hosts.json:1:1: not JSON: the file is empty"),
+        (json, "{}", "nothing for an inventory"),
+        (json, "[\n{\"name\": 1,}]", "hosts.json:2:12: not JSON: trailing comma"),
+        (json, "{\"hosts\": [], \"hosts\": []}", "`hosts` is there twice"),
+        (json, "[null]", "has `null` in it"),
+        (json, &"[".repeat(1000), "deeper than the limit of 127"),
+    ] {
+        let said = refusal(&[(file, text)]);
+        assert!(said.contains(wanted) && said.contains("1 mistake;"), "{wanted}: {said}");
+    }
+    assert!(refusal(&[(json, "{\"hosts\": {\"a\": {}}}")]).contains("hosts.json:1:11: expected a list"));
+}
+
+#[test]
+fn includes_have_limits() {
+    let many = |count: usize, text: &dyn Fn(usize) -> String, first: &[usize]| {
+        let names: Vec<String> = first.iter().map(|number| format!("{number}.toml")).collect();
+        let folder = repository(&[("common.toml", &format!("include = {names:?}\n{COMMON}"))]);
+        (0..count).for_each(|number| write(folder.path(), &format!("{number}.toml"), text(number)));
+        stderr(&run(folder.path(), &["validate", INVENTORY]))
+    };
+    let chain = many(20, &|number| format!("include = ['{}.toml']", number + 1), &[0]);
+    assert!(chain.contains("deeper than the limit of 8"), "{chain}");
+    let wide = many(201, &|_| String::new(), &Vec::from_iter(0..201));
+    assert!(wide.contains("more files than the limit of 200"), "{wide}");
+    let large = many(5, &|_| format!("# {}\n", "x".repeat((4 << 20) - 3)), &[0, 1, 2, 3, 4]);
+    assert!(large.contains("larger than the limit of 16 MiB"), "{large}");
+}
+
+#[test]
+fn included_files_may_be_saved_in_any_ordinary_way() {
+    let rendered = |save: fn(&str) -> Vec<u8>| {
+        let folder = repository(&[]);
+        write(folder.path(), "common.toml", save(COMMON));
+        write(folder.path(), "production/hosts.json", save(HOSTS));
+        let output = run(folder.path(), &["render", INVENTORY, "--out", "out"]);
+        if output.status.success() { Ok(tree(&folder.path().join("out"))) } else { Err(stderr(&output)) }
+    };
+    fn of_windows(text: &str) -> String {
+        format!("\u{feff}{}", text.replace('\n', "\r\n"))
+    }
+    let clean = rendered(|text| text.into());
+    assert!(clean.is_ok() && clean == rendered(|text| of_windows(text).into()));
+    assert!(clean == rendered(|text| of_windows(text).encode_utf16().flat_map(u16::to_le_bytes).collect()));
+    let other = rendered(|text| text.bytes().map(|byte| if byte == b'y' { 0xff } else { byte }).collect());
+    assert!(other.unwrap_err().starts_with("common.toml:13:8: the file is not in UTF-8"));
+}
+
+#[test]
+fn a_placeholder_as_a_whole_value_gets_a_warning() {
+    let common = COMMON.replace("\"known_hosts\"", "\"${KNOWN_HOSTS}\"");
+    let folder = repository(&[("common.toml", &common)]);
+    for command in ["validate", "policy"] {
+        let output = run(folder.path(), &[command, INVENTORY]);
+        assert!(output.status.success(), "{output:?}");
+        assert!(
+            stderr(&output).contains("warning: common.toml:10:15: `${KNOWN_HOSTS}` is not expanded"),
+            "{output:?}"
+        );
+    }
+}
+
+fn piped(folder: &Path, arguments: &[&str], text: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
+    command.args(arguments).current_dir(folder).env_clear().env("HOME", folder);
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
+    child.wait_with_output().unwrap()
+}
+
+#[test]
+fn the_paths_of_a_piped_inventory_start_at_the_current_folder() {
+    let folder = repository(&[]);
+    let current = folder.path().join("production");
+    let text = format!("{PRODUCTION}[access]\nsecrets = 'secrets.toml'\n");
+    for name in ["-", "/dev/stdin", "/dev/fd/0"] {
+        let output = piped(&current, &["render", name, "--out", "out"], &text);
+        assert!(output.status.success(), "{output:?}");
+        assert!(stderr(&output).contains("production/secrets.toml"), "{output:?}");
+    }
+    // This command loads twice. The limit selects no host, so none is contacted.
+    let twice = piped(&current, &["validate", "-", "--hosts", "--limit", "none"], PRODUCTION);
+    assert!(stderr(&twice).contains("`none`"), "{twice:?}");
+}
+
+#[test]
+fn fuzz_included_json() {
+    testkit::fuzz::feed("included JSON", &[HOSTS.as_bytes()], |input| {
+        let Ok(source) = model::diagnostic::Source::decode("hosts.json", input) else { return };
+        if model::diagnostic::Value::parse_json(&source).is_ok() {
+            assert!(serde_json::from_str::<serde_json::Value>(source.text()).is_ok());
+        }
+    });
+}

@@ -1,0 +1,226 @@
+//! `include`: merges an inventory and the files that it names into one document, in which each value keeps its place.
+
+use std::collections::HashMap;
+
+use camino::{Utf8Path, Utf8PathBuf};
+
+use super::path::LocalPath;
+use super::{PathBase, foreign, json};
+use crate::placeholder;
+use model::diagnostic::{Document, Kind, Mistake, Mistakes, Place, Source, Spanned, Table, Value};
+
+/// The most files in a chain of includes, not counting the inventory. No layout of a repository needs more.
+const DEEPEST: usize = 8;
+/// The most included files.
+const MOST_FILES: usize = 200;
+/// The most MiB of all included files together, which bounds the memory of their values.
+const MOST_MIB: usize = 16;
+
+/// Reads a file. Returns the path by which it is recognised under any name, and its bytes.
+pub(super) type Read<'a> = &'a dyn Fn(&Utf8Path) -> std::io::Result<(Utf8PathBuf, Vec<u8>)>;
+
+/// An inventory with all that it includes.
+pub(super) struct Merged {
+    pub(super) document: Document,
+    /// The included files, in the order of merging.
+    pub(super) included: Vec<Spanned<Utf8PathBuf>>,
+    pub(super) warnings: Mistakes,
+}
+
+/// Merges the inventory in `source`, which `read` knows as `identity`, with its included files.
+pub(super) fn merge(
+    source: &Source,
+    identity: Utf8PathBuf,
+    base: &PathBase,
+    read: Read<'_>,
+    is_key: json::IsKey,
+) -> Merged {
+    let mut files = Files {
+        base,
+        read,
+        is_key,
+        open: vec![(identity, source.name().to_owned())],
+        done: Vec::new(),
+        size: 0,
+        root: Table { place: source.place(0..0), entries: Vec::new() },
+        mistakes: Mistakes::new(),
+        warnings: Mistakes::new(),
+    };
+    let (table, mistakes) = foreign::parse(source).into_parts();
+    files.mistakes.extend(mistakes);
+    files.add(table);
+    let Files { root, done, mistakes, mut warnings, .. } = files;
+    placeholder::warn(&root, &mut warnings);
+    let sources = done.iter().map(|file| file.place.source()).chain([source]).cloned().collect();
+    Merged { document: Document::of_files(sources, root, mistakes), included: done, warnings }
+}
+
+struct Files<'a> {
+    base: &'a PathBase,
+    read: Read<'a>,
+    is_key: json::IsKey,
+    /// The chain of files that include one another, each with its name.
+    open: Vec<(Utf8PathBuf, String)>,
+    /// The merged files, each with the place of its first byte.
+    done: Vec<Spanned<Utf8PathBuf>>,
+    size: usize,
+    root: Table,
+    mistakes: Mistakes,
+    warnings: Mistakes,
+}
+
+impl Files<'_> {
+    /// Merges the files that a file includes, and then its own keys.
+    fn add(&mut self, mut table: Table) {
+        if let Some(at) = table.entries.iter().position(|entry| entry.key.value == "include") {
+            let names = table.entries.remove(at).value;
+            match &names.kind {
+                Kind::List(items) => {
+                    for item in items {
+                        self.include(item).unwrap_or_else(|mistake| self.mistakes.push(mistake));
+                    }
+                }
+                _ => self.mistakes.push(no_list(&names)),
+            }
+        }
+        merge_tables(&mut self.root, table, Level::Top);
+    }
+
+    fn include(&mut self, item: &Value) -> Result<(), Mistake> {
+        let Kind::String(written) = &item.kind else { return Err(no_list(item)) };
+        let at = &item.place;
+        let path = LocalPath::at(written, at)?.resolve(at, self.base)?;
+        let name = name_of(written, at.source());
+        let (identity, bytes) = (self.read)(&path).map_err(|error| unreadable(at, &name, &error))?;
+        self.refuse_cycle(at, &identity)?;
+        // Two files may include the same third one, whose hosts must not be added twice.
+        if self.done.iter().any(|file| file.value == identity) {
+            return Ok(());
+        }
+        self.size += bytes.len();
+        self.refuse_excess(at)?;
+        if let Some(remedy) = model::text::if_encrypted(&bytes) {
+            return Err(Mistake::new(at, format!("{name} cannot be included")).help(remedy));
+        }
+        let folder = path.parent().unwrap_or(&path).to_owned();
+        let source = Source::decode(name.as_str(), &bytes)?.in_folder(folder);
+        let (table, mistakes) = match json::is_json(&source) {
+            true => json::parse(&source, self.is_key, &mut self.warnings),
+            false => foreign::parse(&source).into_parts(),
+        };
+        self.mistakes.extend(mistakes);
+        self.open.push((identity.clone(), name.into_string()));
+        self.add(table);
+        self.open.pop();
+        self.done.push(Spanned::new(identity, source.place(0..0)));
+        Ok(())
+    }
+
+    fn refuse_cycle(&self, at: &Place, identity: &Utf8Path) -> Result<(), Mistake> {
+        let Some(first) = self.open.iter().position(|(open, _)| open == identity) else { return Ok(()) };
+        let cycle = self.open[first..].iter().chain([&self.open[first]]);
+        let names: Vec<&str> = cycle.map(|(_, name)| name.as_str()).collect();
+        Err(Mistake::new(at, format!("the includes form a cycle: {}", names.join(" → ")))
+            .help("remove one of them; put what the files share into another file"))
+    }
+
+    fn refuse_excess(&self, at: &Place) -> Result<(), Mistake> {
+        let message = if self.open.len() > DEEPEST {
+            format!("includes are nested deeper than the limit of {DEEPEST}")
+        } else if self.done.len() + self.open.len() > MOST_FILES {
+            format!("the inventory includes more files than the limit of {MOST_FILES}")
+        } else if self.size > MOST_MIB << 20 {
+            format!("the included files are larger than the limit of {MOST_MIB} MiB together")
+        } else {
+            return Ok(());
+        };
+        Err(Mistake::new(at, message).help("include fewer files; see docs/limits.md"))
+    }
+}
+
+fn no_list(value: &Value) -> Mistake {
+    Mistake::new(&value.place, format!("expected a list of files, found {}", value.describe()))
+        .help("write for example `include = [\"common.toml\"]`, above the first table")
+}
+
+fn unreadable(at: &Place, name: &Utf8Path, error: &std::io::Error) -> Mistake {
+    use std::io::ErrorKind::{FileTooLarge, NotFound};
+    let (message, help) = match error.kind() {
+        NotFound if name.as_str().contains(['*', '?']) => {
+            (format!("there is no file {name}"), "name each file: patterns are not expanded")
+        }
+        NotFound => (format!("there is no file {name}"), "a relative path starts at the file that has it"),
+        FileTooLarge => (error.to_string(), "divide it into several files"),
+        kind => (format!("{name} cannot be read: {kind}"), "name a file that you may read"),
+    };
+    Mistake::new(at, message).help(help)
+}
+
+/// The name of an included file in messages: its path from the current folder, as the inventory's was typed.
+fn name_of(written: &str, including: &Source) -> Utf8PathBuf {
+    let is_piped = including.folder().is_none() && super::is_piped(including.name().into());
+    let folder = Utf8Path::new(including.name()).parent().filter(|_| !is_piped && !written.starts_with('~'));
+    let mut name = folder.map(Utf8Path::to_owned).unwrap_or_default();
+    for part in Utf8Path::new(written).components() {
+        match part.as_str() {
+            "." => {}
+            ".." if name.file_name().is_some() => _ = name.pop(),
+            part => name.push(part),
+        }
+    }
+    name
+}
+
+/// The tables in which merging has rules of its own.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Level {
+    /// The whole file: hosts are added up.
+    Top,
+    /// `[vars]`: an empty text removes a variable, unless that is a text and can be empty.
+    Vars,
+    /// A variable's table in it: an empty text removes a key.
+    InVariable,
+    Other,
+}
+
+/// Merges `later` into `earlier`, key by key. Other values than tables are replaced.
+fn merge_tables(earlier: &mut Table, later: Table, level: Level) {
+    earlier.place = later.place;
+    let keys = earlier.entries.iter().map(|entry| entry.key.value.clone());
+    let positions: HashMap<String, usize> = keys.zip(0..).collect();
+    let mut entries: Vec<_> = earlier.entries.drain(..).map(Some).collect();
+    for mut entry in later.entries {
+        let Some(&at) = positions.get(entry.key.as_str()) else {
+            entries.push(Some(entry));
+            continue;
+        };
+        let Some(mut old) = entries[at].take() else { continue };
+        let is_text = matches!(old.value.kind, Kind::String(_));
+        if entry.value.is_empty_text() && (level == Level::InVariable || level == Level::Vars && !is_text) {
+            continue;
+        }
+        let are_hosts = level == Level::Top && entry.key.value == "hosts";
+        let below = match level {
+            Level::Top if entry.key.value == "vars" => Level::Vars,
+            Level::Vars | Level::InVariable => Level::InVariable,
+            Level::Top | Level::Other => Level::Other,
+        };
+        match (&mut old.value.kind, &mut entry.value.kind) {
+            (Kind::List(old), Kind::List(new)) if are_hosts => drop(new.splice(..0, old.drain(..))),
+            (Kind::List(_), _) if are_hosts => {}
+            // Hosts that are no list must be reported, and not replaced in silence.
+            _ if are_hosts => entry = old,
+            (Kind::Table(old), Kind::Table(new)) => {
+                std::mem::swap(old, new);
+                merge_tables(
+                    new,
+                    Table { place: old.place.clone(), entries: old.entries.split_off(0) },
+                    below,
+                );
+            }
+            _ => {}
+        }
+        entries[at] = Some(entry);
+    }
+    earlier.entries = entries.into_iter().flatten().collect();
+}

@@ -1,0 +1,67 @@
+//! Included files in JSON: the keys of an inventory, a list of hosts, or all outputs of `terraform output -json`.
+
+use model::diagnostic::{Entry, Kind, Mistake, Mistakes, Source, Spanned, Table, Value, few};
+
+/// Whether a word is a key of an inventory, or a misspelt one.
+pub(super) type IsKey = fn(&str) -> bool;
+
+/// Whether a file is JSON, by its name or its beginning. No TOML file begins with `{` or `[{`.
+pub(super) fn is_json(source: &Source) -> bool {
+    let text = source.text().trim_start();
+    source.name().ends_with(".json") || text.strip_prefix('[').unwrap_or(text).trim_start().starts_with('{')
+}
+
+/// The keys of the inventory that a file has, and its mistakes.
+pub(super) fn parse(source: &Source, is_key: IsKey, warnings: &mut Mistakes) -> (Table, Mistakes) {
+    let place = source.place(0..0);
+    match Value::parse_json(source).and_then(|value| Ok(entries(value, is_key, warnings)?)) {
+        Ok(entries) => (Table { place, entries }, Mistakes::new()),
+        Err(mistakes) => (Table { place, entries: Vec::new() }, mistakes),
+    }
+}
+
+fn entries(value: Value, is_key: IsKey, warnings: &mut Mistakes) -> Result<Vec<Entry>, Mistake> {
+    let help = "it must have keys of an inventory, such as `hosts`, or be a list of hosts";
+    let entries = match value.kind {
+        Kind::List(_) => {
+            return Ok(vec![Entry { key: Spanned::new("hosts".to_owned(), value.place.clone()), value }]);
+        }
+        Kind::Table(table) if table.entries.iter().all(is_output) => outputs(table, is_key, warnings),
+        Kind::Table(table) => table.entries,
+        _ => return Err(Mistake::new(&value.place, format!("the file is {}", value.describe())).help(help)),
+    };
+    // Terraform prints `{}` in a folder without its state, and the cluster would lose all its hosts.
+    match entries.is_empty() {
+        true => Err(Mistake::new(&value.place, "the file has nothing for an inventory")
+            .help(format!("{help}; `terraform output -json NAME` prints one output alone"))),
+        false => Ok(entries),
+    }
+}
+
+/// Whether an entry is an output as Terraform wraps it: `{"sensitive": …, "type": …, "value": …}`.
+fn is_output(entry: &Entry) -> bool {
+    let Kind::Table(table) = &entry.value.kind else { return false };
+    let is_known = |entry: &Entry| ["sensitive", "type", "value"].contains(&entry.key.as_str());
+    !table.entries.is_empty() && table.entries.iter().all(is_known)
+}
+
+/// The values of the outputs that are named like keys of an inventory, or misspelt ones. The others are for other programs.
+fn outputs(table: Table, is_key: IsKey, warnings: &mut Mistakes) -> Vec<Entry> {
+    let (used, ignored): (Vec<_>, Vec<_>) = table.entries.into_iter().partition(|entry| is_key(&entry.key));
+    if let Some(first) = ignored.first() {
+        let names = few(ignored.iter().map(|entry| entry.key.as_str()));
+        warnings.push(
+            Mistake::new(
+                &first.key.place,
+                format!("outputs that are no keys of an inventory are ignored: {names}"),
+            )
+            .help("`terraform output -json NAME` prints one output alone"),
+        );
+    }
+    let unwrapped = |Entry { key, value }| {
+        let Kind::Table(wrapper) = value.kind else { return None };
+        let value = wrapper.entries.into_iter().find(|entry| entry.key.value == "value")?.value;
+        Some(Entry { key, value })
+    };
+    used.into_iter().filter_map(unwrapped).collect()
+}

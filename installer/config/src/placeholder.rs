@@ -1,0 +1,41 @@
+//! Texts such as `${NAME}`, which other tools replace and this one takes as they are.
+
+use model::diagnostic::{Kind, Mistake, Mistakes, Table, Value};
+
+/// Whether the whole text is `${…}`.
+fn is_whole(text: &str) -> bool {
+    let inner = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
+    inner.is_some_and(|inner| !inner.is_empty() && !inner.contains('$'))
+}
+
+/// Whether a secret looks like something that a shell, a CI system or a template was meant to replace.
+pub(crate) fn is_in_secret(secret: &str) -> bool {
+    let has_braces = secret.split_once("${").is_some_and(|(_, rest)| rest.contains('}'));
+    let is_between = |(start, end): (&str, &str)| secret.starts_with(start) && secret.ends_with(end);
+    let is_name = |name: &str| {
+        name.starts_with(|first: char| first.is_ascii_uppercase())
+            && name.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_')
+    };
+    has_braces
+        || [("$(", ")"), ("{{", "}}")].into_iter().any(is_between)
+        || secret.strip_prefix('$').is_some_and(is_name)
+}
+
+/// Adds a warning for each value of an inventory that is a placeholder as a whole. Within a longer text it can be meant for a
+/// script or for systemd.
+pub(crate) fn warn(table: &Table, warnings: &mut Mistakes) {
+    table.entries.iter().for_each(|entry| warn_of_value(&entry.value, warnings));
+}
+
+fn warn_of_value(value: &Value, warnings: &mut Mistakes) {
+    match &value.kind {
+        Kind::String(text) if is_whole(text) => warnings.push(
+            Mistake::new(&value.place, format!("`{text}` is not expanded: this text itself is the value")).help(
+                "write the value here or in an included file; only secrets come from the environment, see docs/credentials.md",
+            ),
+        ),
+        Kind::List(items) => items.iter().for_each(|item| warn_of_value(item, warnings)),
+        Kind::Table(table) => warn(table, warnings),
+        _ => {}
+    }
+}

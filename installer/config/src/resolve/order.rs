@@ -1,0 +1,31 @@
+//! The same cluster with its hosts in another order.
+
+use std::sync::Arc;
+
+use super::{Cluster, ClusterHost, ensemble, exports, mirrors, policy};
+use model::diagnostic::Mistakes;
+
+impl Cluster {
+    /// The cluster as if the inventory had its hosts in this order, which gives their present positions.
+    ///
+    /// # Errors
+    /// The template of an export fails in that order.
+    pub fn in_order(&self, order: &[usize]) -> Result<Self, Mistakes> {
+        let hosts: Vec<ClusterHost> = order.iter().filter_map(|at| self.hosts.get(*at)).cloned().collect();
+        let places = hosts.iter().zip(0..).map(|(host, place)| (host.name.clone(), place)).collect();
+        let mut cluster = Self { hosts, places, ..self.clone() };
+        for role in self.roles.iter() {
+            let own = cluster.ensembles.get_mut(&role.name).filter(|ensemble| !ensemble.external);
+            let (Some(own), Some(declared)) = (own, &role.ensemble) else { continue };
+            own.members = ensemble::members(&mut cluster.hosts, role, declared);
+            if !own.rights.is_empty() {
+                cluster.grant_rights(role);
+            }
+        }
+        cluster.mirrors = mirrors::in_order(&cluster);
+        cluster.policy = Arc::new(policy::in_order(&cluster));
+        let mut mistakes = Mistakes::new();
+        exports::all(&mut cluster, &self.vars, &mut mistakes);
+        mistakes.or(cluster)
+    }
+}

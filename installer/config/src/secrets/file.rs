@@ -1,0 +1,183 @@
+//! The lines of the file of secrets, and their values. Mistakes are reported by line and name, since an excerpt would show a secret.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use camino::Utf8Path;
+use secrecy::SecretString;
+
+use super::{Environment, SecretsError};
+use crate::inventory::REGISTRY_SECRET;
+use crate::placeholder;
+use crate::resolve::Cluster;
+use crate::roles::{VarKind, Variable};
+use crate::tls::Access;
+use model::diagnostic::suggestion;
+use model::{Format, VarName};
+
+/// The format of the file.
+pub(super) const FORMAT: Format = Format(1);
+
+/// The fewest characters of a secret.
+const SHORTEST: usize = 8;
+
+/// The line of one secret.
+pub(super) struct Line {
+    number: usize,
+    pub(super) name: String,
+    pub(super) given: Given,
+}
+
+/// How a line gives its secret.
+pub(super) enum Given {
+    /// `"secret"`.
+    Text(String),
+    /// `{ env = "NAME" }`.
+    Variable(String),
+}
+
+/// The lines of the file, in their order.
+pub(super) fn parse(path: &Utf8Path, text: &str) -> Result<Vec<Line>, SecretsError> {
+    let number = |span: Option<Range<usize>>| {
+        let before = span.and_then(|span| text.get(..span.start)).unwrap_or_default();
+        before.matches('\n').count() + 1
+    };
+    let invalid = |number: usize| SecretsError::Mistakes {
+        path: path.to_owned(),
+        mistakes: vec![format!(
+            "line {number} is invalid: write `name = \"secret\"` or `name = {{ env = \"VARIABLE\" }}`, each name once"
+        )],
+    };
+    FORMAT.of_toml(text).map_err(|later| SecretsError::Later(path.to_owned(), later))?;
+    let table: BTreeMap<toml::Spanned<String>, toml::Value> =
+        toml::from_str(text).map_err(|error| invalid(number(error.span())))?;
+    let mut lines = Vec::new();
+    for (name, value) in table {
+        let number = number(Some(name.span()));
+        let given = match value {
+            toml::Value::Integer(_) if name.get_ref() == "format" => continue,
+            toml::Value::String(secret) => Given::Text(secret),
+            value => Given::Variable(variable_in(&value).ok_or_else(|| invalid(number))?.to_owned()),
+        };
+        lines.push(Line { number, name: name.into_inner(), given });
+    }
+    lines.sort_by_key(|line| line.number);
+    Ok(lines)
+}
+
+/// The name in `{ env = "NAME" }`.
+fn variable_in(value: &toml::Value) -> Option<&str> {
+    let name = value.as_table().filter(|table| table.len() == 1)?.get("env")?.as_str()?;
+    let is_name = name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    is_name.then_some(name)
+}
+
+/// The secrets of these lines.
+///
+/// # Errors
+/// All mistakes.
+pub(super) fn values(
+    lines: &[Line],
+    cluster: &Cluster,
+    access: Access,
+    environment: Environment<'_>,
+) -> Result<BTreeMap<VarName, SecretString>, Vec<String>> {
+    let mut secrets = BTreeMap::new();
+    let mut mistakes = Vec::new();
+    for line in lines {
+        match line.value(cluster, access, environment) {
+            Ok(secret) => secrets.extend(secret.map(|(name, secret)| (name, SecretString::from(secret)))),
+            Err(mistake) => mistakes.push(format!("line {}: {mistake}", line.number)),
+        }
+    }
+    if mistakes.is_empty() { Ok(secrets) } else { Err(mistakes) }
+}
+
+impl Line {
+    /// The environment variable that it names.
+    pub(super) fn variable(&self) -> Option<&str> {
+        match &self.given {
+            Given::Variable(name) => Some(name),
+            Given::Text(_) => None,
+        }
+    }
+
+    /// Its secret; `None` for an environment variable that the cluster has no use for.
+    fn value(
+        &self,
+        cluster: &Cluster,
+        access: Access,
+        environment: Environment<'_>,
+    ) -> Result<Option<(VarName, String)>, String> {
+        let (name, declared, is_used) = self.meaning(cluster)?;
+        let secret = match &self.given {
+            Given::Text(secret) => secret.clone(),
+            Given::Variable(_) if !is_used => return Ok(None),
+            Given::Variable(variable) => {
+                let value = environment(variable).filter(|value| !value.is_empty());
+                let value = value.map(|value| value.to_string_lossy().into_owned());
+                if let Some(help) = value.as_ref().and_then(|value| defect_of_variable(value, declared)) {
+                    return Err(format!(
+                        "`{name}` cannot be the value of the environment variable {variable}: {help}"
+                    ));
+                }
+                // `render` writes what it gets to disk.
+                let value = if access == Access::Offline { Some(format!("(env:{variable})")) } else { value };
+                let missing = || {
+                    format!(
+                        "`{name}` comes from the environment variable {variable}, which is not set or empty: export it"
+                    )
+                };
+                return Ok(Some((name.clone(), value.ok_or_else(missing)?)));
+            }
+        };
+        match (defect(&secret, declared), declared) {
+            (Some(_), _) if placeholder::is_in_secret(&secret) => Err(format!(
+                "`{name}` is a placeholder, which is not expanded: write `{name} = {{ env = \"VARIABLE\" }}`"
+            )),
+            (Some(help), Some(_)) => Err(format!("`{name}` cannot be such a text: {help}")),
+            (Some(help), None) => Err(format!("`{name}` is empty: {help}")),
+            (None, _) => Ok(Some((name, secret))),
+        }
+    }
+
+    /// Its name, the role's variable unless it is the password of a registry, and whether the cluster uses it. The default
+    /// password may stay in the file after its registry is gone.
+    fn meaning<'a>(&self, cluster: &'a Cluster) -> Result<(VarName, Option<&'a Variable>, bool), String> {
+        let known = || cluster.roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
+        if let Some((name, variable)) = known().find(|(known, _)| known.as_str() == self.name) {
+            return Ok((name.clone(), Some(variable), cluster.has(variable.role.as_str())));
+        }
+        let mut logins = cluster.registries.values().filter_map(|registry| registry.login.as_ref());
+        let is_used = logins.any(|login| login.secret.as_str() == self.name);
+        match self.name.parse() {
+            Ok(name) if is_used || self.name == REGISTRY_SECRET => Ok((name, None, is_used)),
+            _ => {
+                let help = suggestion(&self.name, "secrets", known().map(|(name, _)| name.as_str()));
+                Err(format!("no role has a secret variable `{}`: {help}", self.name))
+            }
+        }
+    }
+}
+
+/// The remedy for a value of the environment that cannot be the secret.
+fn defect_of_variable(value: &str, declared: Option<&Variable>) -> Option<String> {
+    match value.contains(['\n', '\r', '\u{fffd}']) {
+        true => Some("it has a line break, or is not in UTF-8".to_owned()),
+        false => defect(value, declared),
+    }
+}
+
+/// The remedy for a text that cannot be the secret. It must be one word to programs that read it from a file, unless a `form`
+/// says what its readers accept.
+fn defect(secret: &str, declared: Option<&Variable>) -> Option<String> {
+    let is_word = secret.len() >= SHORTEST && secret.chars().all(|c| c.is_ascii_graphic());
+    match declared.map(|variable| &variable.form) {
+        None => secret.is_empty().then(|| "write the registry's password".to_owned()),
+        Some(Some(form)) => (!form.matches.is_match(secret)).then(|| format!("write {}", form.says)),
+        Some(None) => {
+            (!is_word).then(|| format!("use at least {SHORTEST} characters of ASCII, without blanks"))
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Several clusters in one folder, placeholders for secrets, and copies of a folder without the CA's key.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use planner::{checks, installed};
+
+use super::Bench;
+use super::replacing::Operator;
+
+const SECRETS: &str = "access.secrets = 'secrets.toml'";
+const BOTH: &str = "access.secrets = 'secrets.toml'\ntls.mode = 'generate'";
+
+/// A cluster with one host, which has the same name in all of them.
+fn inventory(name: &str, keys: &str) -> String {
+    let last = name.len();
+    format!(
+        "cluster = {{ name = '{name}', release = 'lab', containerizers = ['mesos'] }}\n{keys}\n\
+         hosts = [{{ name = 'm1', address = '10.0.0.{last}', roles = ['master'] }}]"
+    )
+}
+
+impl Operator {
+    fn cluster(&self, name: &str, keys: &str) -> Bench {
+        self.run_of(0, inventory(name, keys))
+    }
+
+    fn file(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// Makes the folder one of release 0.3.0, which names no cluster.
+    fn as_of_earlier_release(&self) {
+        self.write_secrets(|text| text.replace("# belongs to:", "#"));
+        if self.file("tls").exists() {
+            fs_err::write(self.file("tls/format.toml"), "format = 1\n").unwrap();
+            fs_err::remove_file(self.file("tls/revoked.crl")).unwrap();
+        }
+    }
+
+    fn contents(&self) -> BTreeMap<PathBuf, Vec<u8>> {
+        let files = [self.file(""), self.file("tls")].map(|folder| folder.read_dir().unwrap());
+        let paths = files.into_iter().flatten().map(|file| file.unwrap().path());
+        paths.filter_map(|path| Some((path.clone(), fs_err::read(path).ok()?))).collect()
+    }
+}
+
+impl Bench {
+    /// The problems that a check finds, each as `fail` or `warn` with its text and remedy.
+    fn problems_of(&self, check: &str) -> Vec<String> {
+        let plans = self.plans();
+        let findings = checks::run(&self.input(&plans), &self.skip).into_iter();
+        let problems = findings.filter(|finding| finding.name == check && !finding.ok);
+        let level = |fails| if fails { "fail" } else { "warn" };
+        problems.map(|it| format!("{} {} | {}", level(it.fails()), it.seen, it.remedy.unwrap())).collect()
+    }
+}
+
+#[test]
+fn the_files_of_another_cluster_are_refused() {
+    let operator = Operator::new();
+    let production = operator.cluster("production", BOTH).saved();
+    for is_earlier in [false, true] {
+        if is_earlier {
+            operator.as_of_earlier_release();
+            fs_err::write(operator.file("production.toml"), inventory("production", BOTH)).unwrap();
+        }
+        let before = operator.contents();
+        let problems = operator.cluster("staging", BOTH).problems_of("ownership");
+        assert_eq!(problems.len(), 2, "{problems:?}");
+        for (problem, file) in problems.iter().zip(["/tls", "/secrets.toml"]) {
+            assert!(problem.starts_with("fail "), "{problem}");
+            assert!(problem.contains(&format!("{file} belongs to the cluster `production`")), "{problem}");
+            assert!(problem.contains("`secrets` in `[access]` and `dir` in `[tls]`"), "{problem}");
+        }
+        assert!(operator.contents() == before);
+        let again = operator.cluster("production", BOTH).after(&production).saved();
+        assert_eq!(again.problems_of("ownership"), [""; 0]);
+        assert!(again.desired == production.desired);
+    }
+    let own = "access.secrets = 'staging-secrets.toml'\ntls = { mode = 'generate', dir = 'staging-tls' }";
+    assert_eq!(operator.cluster("staging", own).problems_of("ownership"), [""; 0]);
+}
+
+#[test]
+fn clusters_that_share_a_folder_keep_working_and_can_part() {
+    let operator = Operator::new();
+    let [production, staging] = ["production", "staging"].map(|name| operator.cluster(name, BOTH).saved());
+    operator.as_of_earlier_release();
+    let said = |name: &str, keys: &str, installed: &Bench| {
+        operator.cluster(name, keys).after(installed).saved().problems_of("ownership")
+    };
+    assert_eq!(said("production", BOTH, &production), [""; 0]);
+    for (name, installed) in [("staging", &staging), ("production", &production)] {
+        let problems = said(name, BOTH, installed);
+        let is_warning = |problem: &String| problem.starts_with(&format!("warn `{name}` shares "));
+        assert!(problems.len() == 2 && problems.iter().all(is_warning), "{problems:?}");
+    }
+
+    // As docs/credentials.md says.
+    fs_err::copy(operator.file("secrets.toml"), operator.file("own.toml")).unwrap();
+    for (file, name) in [("secrets.toml", "production"), ("own.toml", "staging")] {
+        let text = fs_err::read_to_string(operator.file(file)).unwrap();
+        fs_err::write(operator.file(file), text.replace("production, staging", name)).unwrap();
+    }
+    assert_eq!(said("staging", "access.secrets = 'own.toml'", &staging), [""; 0]);
+    assert_eq!(said("production", SECRETS, &production), [""; 0]);
+}
+
+#[test]
+fn a_placeholder_is_refused_unless_the_hosts_have_it_already() {
+    for placeholder in ["${MARATHON_SECRET}", "$MARATHON_SECRET", "{{marathon_secret}}", "prefix-${SECRET}"] {
+        let operator = Operator::new();
+        let installed = operator.cluster("t", SECRETS).saved();
+        operator.write_secrets(|text| {
+            text.replace("\nmarathon_secret = ", &format!("\nmarathon_secret = '{placeholder}' # "))
+        });
+        let run = || operator.cluster("t", SECRETS);
+        let level = |bench: Bench| {
+            let problem = bench.problems_of("secrets").into_iter().find(|it| it.contains("is a placeholder"));
+            problem.unwrap()[..4].to_owned()
+        };
+        assert_eq!(level(run()), "fail");
+        assert_eq!(level(run().after(&installed)), "fail");
+        assert_eq!(level(run().after(&run())), "warn");
+    }
+}
+
+#[test]
+fn what_issues_no_certificate_needs_no_key_of_the_authority() {
+    let operator = Operator::new();
+    operator.cluster("t", BOTH).saved();
+    fs_err::remove_file(operator.file("tls/m1.pem")).unwrap();
+    let installed = operator.cluster("t", BOTH).saved();
+    assert_eq!(installed.cluster.revoked_hosts.len(), 1);
+    fs_err::remove_file(operator.file("tls/ca.key")).unwrap();
+    assert!(operator.cluster("t", BOTH).desired == installed.desired);
+
+    // Earlier releases kept the list of revoked certificates only on the hosts.
+    operator.as_of_earlier_release();
+    let run = operator.cluster("t", BOTH).after(&installed);
+    let desired = Arc::new(run.desired[0].clone());
+    let signed = installed::cluster(&run.cluster, &[(&desired, &run.facts["m1"])], &|_| None).unwrap();
+    assert!(Bench::of(signed).desired == installed.desired);
+
+    let bare = operator.cluster("t", BOTH);
+    let plans = bare.plans();
+    let refusals = checks::run_always(&bare.input(&plans), true);
+    assert!(
+        refusals[0].fails() && refusals[0].seen.ends_with("ca.key is missing or encrypted"),
+        "{refusals:?}"
+    );
+}

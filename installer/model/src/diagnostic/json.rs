@@ -1,0 +1,121 @@
+//! A JSON document as the same tree of values with places that TOML gives.
+
+use std::collections::HashSet;
+
+use serde_json::Value as Json;
+
+use super::{Entry, Kind, Mistake, Mistakes, Source, Spanned, Table, Value};
+
+impl Value {
+    /// Parses a JSON document. A key with `null` counts as left out, since TOML has no such value.
+    ///
+    /// # Errors
+    /// The first syntax error, or all keys that occur twice and all `null` in lists.
+    pub fn parse_json(source: &Source) -> Result<Self, Mistakes> {
+        // serde_json keeps no places. Once it has checked the syntax and the depth, they are easy to find.
+        serde_json::from_str::<Json>(source.text()).map_err(|error| syntax_mistake(source, &error))?;
+        let mut reader = Reader { source, at: 0, mistakes: Mistakes::new() };
+        match reader.value() {
+            Some(value) => reader.mistakes.or(value),
+            None => Err(Mistake::new(&source.place(0..0), "the file holds only `null`")
+                .help("write an object or a list into it")
+                .into()),
+        }
+    }
+}
+
+fn syntax_mistake(source: &Source, error: &serde_json::Error) -> Mistake {
+    let lines_before = source.text().split_inclusive('\n').take(error.line().saturating_sub(1));
+    let at = lines_before.map(str::len).sum::<usize>() + error.column().saturating_sub(1);
+    let text = error.to_string();
+    let cause = match text.split(" at line ").next().unwrap_or_default() {
+        _ if source.text().trim().is_empty() => "the file is empty",
+        "recursion limit exceeded" => "lists or objects are nested deeper than the limit of 127",
+        _ if error.is_eof() => "the file ends too early",
+        cause => cause,
+    };
+    Mistake::new(&source.place(at..at), format!("not JSON: {cause}"))
+        .help("correct it; if a program writes the file, see whether that has failed")
+}
+
+/// Walks through a text that is known to be JSON.
+struct Reader<'a> {
+    source: &'a Source,
+    at: usize,
+    mistakes: Mistakes,
+}
+
+impl Reader<'_> {
+    /// Moves past blanks and separators, and returns the byte there.
+    fn peek(&mut self) -> Option<u8> {
+        let rest = self.source.text().as_bytes().get(self.at..)?;
+        let skipped = rest.iter().position(|byte| !b" \t\r\n,:".contains(byte))?;
+        self.at += skipped;
+        Some(rest[skipped])
+    }
+
+    /// Whether the list or object has another member. If not, moves past its end.
+    fn has_member(&mut self) -> bool {
+        let is_end = matches!(self.peek(), Some(b']' | b'}') | None);
+        self.at += usize::from(is_end);
+        !is_end
+    }
+
+    /// The next value; `None` for `null`.
+    fn value(&mut self) -> Option<Value> {
+        let first = self.peek()?;
+        let start = self.at;
+        let kind = match first {
+            b'[' => self.list(),
+            b'{' => self.object(),
+            _ => self.scalar()?,
+        };
+        Some(Value { place: self.source.place(start..self.at), kind })
+    }
+
+    fn list(&mut self) -> Kind {
+        self.at += 1;
+        let mut items = Vec::new();
+        while self.has_member() {
+            let start = self.at;
+            match self.value() {
+                Some(item) => items.push(item),
+                None => self.mistakes.push(
+                    Mistake::new(&self.source.place(start..self.at), "a list has `null` in it")
+                        .help("write a value, or remove it"),
+                ),
+            }
+        }
+        Kind::List(items)
+    }
+
+    fn object(&mut self) -> Kind {
+        let place = self.source.place(self.at..self.at + 1);
+        self.at += 1;
+        let mut entries = Vec::new();
+        let mut keys = HashSet::new();
+        while self.has_member() {
+            let Some(Value { place, kind: Kind::String(key) }) = self.value() else { break };
+            if !keys.insert(key.clone()) {
+                let mistake = Mistake::new(&place, format!("`{key}` is there twice"));
+                self.mistakes.push(mistake.help("give every key once"));
+            }
+            entries.extend(self.value().map(|value| Entry { key: Spanned::new(key, place), value }));
+        }
+        Kind::Table(Table { place, entries })
+    }
+
+    fn scalar(&mut self) -> Option<Kind> {
+        let mut values =
+            serde_json::Deserializer::from_str(&self.source.text()[self.at..]).into_iter::<Json>();
+        let value = values.next();
+        self.at += values.byte_offset().max(1);
+        match value?.ok()? {
+            Json::String(text) => Some(Kind::String(text)),
+            Json::Bool(flag) => Some(Kind::Bool(flag)),
+            Json::Number(number) if number.is_f64() => number.as_f64().map(Kind::Float),
+            Json::Number(number) => Some(Kind::Integer(number.as_i64())),
+            Json::Null | Json::Array(_) | Json::Object(_) => None,
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! Checks that the secrets and certificates on the operator's machine are not those of another cluster.
+
+use super::{Input, Problem, Subject, secrets};
+use config::owners::{Kept, Shared};
+use config::tls;
+use facts::finding::Level;
+
+/// Refuses another cluster's files, unless the hosts were installed with them: earlier releases let clusters share them, and a
+/// cluster can be renamed.
+pub(super) fn files(input: &Input<'_>) -> Vec<Problem> {
+    let problem = |shared: &Shared| {
+        // The hosts of the other cluster have them too, and get no plan.
+        let mut planned = input.hosts.iter().filter(|subject| subject.plan.is_ok());
+        let is_in_use = shared.is_own
+            || planned.any(|subject| match shared.kept {
+                Kept::Secrets => secrets::has_one(input.cluster, subject),
+                Kept::Certificates => has_authority(subject),
+            });
+        let (level, (seen, remedy)) = match is_in_use {
+            true => (Level::Warned, shared.as_common(&input.cluster.name)),
+            false => (Level::Failed, shared.as_foreign(&input.cluster.name)),
+        };
+        Problem { host: None, level, seen, remedy }
+    };
+    input.cluster.shared.iter().map(problem).collect()
+}
+
+/// Whether the host trusts the authority of the run already.
+fn has_authority(subject: &Subject<'_>) -> bool {
+    let Some(own) = &subject.host.credentials else { return false };
+    let mut files = subject.desired.files.iter().filter(|(_, file)| file.content.trim() == own.ca.pem.trim());
+    files.any(|(path, file)| {
+        let Some(now) = subject.facts.files.get(path) else { return false };
+        let trusts = |there: &[u8]| tls::trusts(there, own.certificate.pem.as_bytes());
+        now.digest == Some(file.digest()) || now.content.as_deref().and_then(trusts) == Some(true)
+    })
+}

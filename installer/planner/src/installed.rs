@@ -1,0 +1,251 @@
+//! The cluster as its hosts have it: in their order, and with their signed list of revoked certificates.
+//!
+//! The order of hosts decides lists of servers, numbers of members and duties, but nobody wants restarts for another order. No
+//! release has recorded it, so it is read from what it has decided. Each list of hosts in a file, and each duty in a receipt,
+//! suggests a change of the inventory's order. The hosts are rendered with that change, and it is kept if it brings more of them
+//! closer to what they have than it takes further away. So a host that is outdated or lies is outvoted, and an inventory that
+//! fits its hosts is left as it is.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use config::desired::DesiredHost;
+use config::receipt::Receipt;
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::{Role, Scope};
+use facts::Facts;
+use model::{HostName, HostPath, RoleName};
+
+/// The most hosts with the same roles whose files are read. /etc/hosts of each host names all of them, so reading every one
+/// would take quadratic time.
+const WITNESSES: usize = 15;
+
+/// The most changes that are tried, since each renders all hosts. A shuffled cluster needs one for each ensemble and duty at most.
+const TRIES: usize = 16;
+
+/// Renders the hosts of the run; `None` if that fails.
+pub type Render<'a> = &'a dyn Fn(&Cluster) -> Option<Vec<Arc<DesiredHost>>>;
+
+/// The cluster as the `hosts` that answered have it; `None` if that is the inventory's.
+pub fn cluster(
+    written: &Cluster,
+    hosts: &[(&Arc<DesiredHost>, &Facts)],
+    render: Render<'_>,
+) -> Option<Cluster> {
+    let reordered = in_their_order(written, hosts, render);
+    let files = hosts.iter().flat_map(|(_, facts)| facts.files.values());
+    let mut contents = files.filter_map(|file| file.content.as_deref());
+    let Some(list) = written.unsigned.as_ref().and_then(|_| contents.find(|file| written.accepts_list(file)))
+    else {
+        return reordered;
+    };
+    let mut cluster = reordered.unwrap_or_else(|| written.clone());
+    cluster.take_list(list);
+    Some(cluster)
+}
+
+fn in_their_order(
+    written: &Cluster,
+    hosts: &[(&Arc<DesiredHost>, &Facts)],
+    render: Render<'_>,
+) -> Option<Cluster> {
+    let spellings = Spellings::new(written);
+    let witnesses = witnesses(written, hosts, &spellings);
+    let judge = |cluster: &Cluster, rendered: &[Arc<DesiredHost>]| -> Vec<Verdict> {
+        let by_name: BTreeMap<&HostName, &Arc<DesiredHost>> =
+            rendered.iter().map(|host| (&host.host, host)).collect();
+        let verdict = |witness: &Witness<'_>| {
+            Some(witness.judge(cluster, by_name.get(&witness.host.name)?, &spellings))
+        };
+        witnesses.iter().map(|witness| verdict(witness).unwrap_or_default()).collect()
+    };
+    let mut verdicts = judge(written, &Vec::from_iter(hosts.iter().map(|(desired, _)| Arc::clone(desired))));
+    let mut order: Vec<usize> = (0..written.hosts.len()).collect();
+    let mut best = None;
+    let mut tried = BTreeSet::new();
+    while let Some(change) = most_wanted(&verdicts, &tried).filter(|_| tried.len() < TRIES) {
+        let changed = change.apply(&order, written);
+        tried.insert(change);
+        let Ok(cluster) = written.in_order(&changed) else { continue };
+        let Some(rendered) = render(&cluster) else { continue };
+        let new = judge(&cluster, &rendered);
+        let votes = new.iter().zip(&verdicts).map(|(new, old)| (new.fit - old.fit).signum());
+        if votes.sum::<isize>() > 0 {
+            order = changed;
+            verdicts = new;
+            best = Some(cluster);
+        }
+    }
+    best
+}
+
+/// The change that the most hosts ask for. Of equals the longest, which may settle the others too.
+fn most_wanted(verdicts: &[Verdict], tried: &BTreeSet<Change>) -> Option<Change> {
+    let mut votes: BTreeMap<&Change, usize> = BTreeMap::new();
+    for change in
+        verdicts.iter().flat_map(|verdict| &verdict.changes).filter(|change| !tried.contains(*change))
+    {
+        *votes.entry(change).or_default() += 1;
+    }
+    let length = |change: &Change| if let Change::Sequence(hosts) = change { hosts.len() } else { 0 };
+    let first = votes.into_iter().min_by_key(|(change, votes)| Reverse((*votes, length(change))));
+    first.map(|(change, _)| change.clone())
+}
+
+/// A change of the order. Hosts are given by their positions in the inventory.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Change {
+    /// These hosts exchange their places to come in this sequence.
+    Sequence(Vec<usize>),
+    /// The other hosts with the role move behind this one.
+    First(usize, RoleName),
+}
+
+impl Change {
+    fn apply(&self, order: &[usize], written: &Cluster) -> Vec<usize> {
+        match self {
+            Self::Sequence(hosts) => {
+                let moved: BTreeSet<&usize> = hosts.iter().collect();
+                let mut next = hosts.iter();
+                let at_place = |host| if moved.contains(host) { next.next() } else { Some(host) };
+                order.iter().filter_map(at_place).copied().collect()
+            }
+            Self::First(first, role) => {
+                let (before, rest) = order.split_at(order.iter().position(|host| host == first).unwrap_or(0));
+                let (rivals, others): (Vec<usize>, Vec<usize>) =
+                    before.iter().partition(|host| written.hosts[**host].has(role.as_str()));
+                [&others[..], &rest[..1], &rivals[..], &rest[1..]].concat()
+            }
+        }
+    }
+}
+
+/// The positions of the hosts in the inventory, once by their names and once by their addresses.
+struct Spellings([HashMap<String, usize>; 2]);
+
+impl Spellings {
+    fn new(written: &Cluster) -> Self {
+        let by = |word: fn(&ClusterHost) -> String| written.hosts.iter().map(word).zip(0..).collect();
+        Self([by(|host| host.name.to_string()), by(|host| host.address.to_string())])
+    }
+
+    /// For each spelling, the hosts in the order in which a text first names them.
+    fn lists(&self, text: &[u8]) -> [Vec<usize>; 2] {
+        let text = String::from_utf8_lossy(text);
+        self.0.each_ref().map(|positions| {
+            let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-');
+            let mut seen = BTreeSet::new();
+            words.filter_map(|word| positions.get(word).copied()).filter(|host| seen.insert(*host)).collect()
+        })
+    }
+}
+
+/// An installed host, with the lists of hosts in its files.
+struct Witness<'a> {
+    host: &'a ClusterHost,
+    position: usize,
+    receipt: &'a Receipt,
+    lists: Vec<(&'a HostPath, [Vec<usize>; 2])>,
+}
+
+/// What a witness says about an order.
+#[derive(Default)]
+struct Verdict {
+    /// The higher, the more of what it has would stay.
+    fit: isize,
+    changes: BTreeSet<Change>,
+}
+
+/// Some installed hosts of each kind, and all that have a duty.
+fn witnesses<'a>(
+    written: &'a Cluster,
+    hosts: &[(&'a Arc<DesiredHost>, &'a Facts)],
+    spellings: &Spellings,
+) -> Vec<Witness<'a>> {
+    let mut counts: BTreeMap<&[RoleName], usize> = BTreeMap::new();
+    let witness = |&(desired, facts): &(&'a Arc<DesiredHost>, &'a Facts)| {
+        let receipt = facts.receipt.as_ref()?;
+        let position = *written.places.get(&desired.host)?;
+        let host = &written.hosts[position];
+        let count = counts.entry(&desired.roles).or_default();
+        *count += 1;
+        if *count > WITNESSES && duties(written, host, receipt).is_empty() {
+            return None;
+        }
+        let lists = texts(desired, facts, receipt).map(|(path, text)| (path, spellings.lists(text)));
+        let lists = lists.filter(|(_, lists)| lists.iter().any(|list| list.len() > 1)).collect();
+        Some(Witness { host, position, receipt, lists })
+    };
+    hosts.iter().filter_map(witness).collect()
+}
+
+/// What the host has in the desired files and blocks. A file that was changed by hand says nothing.
+fn texts<'a>(
+    desired: &'a DesiredHost,
+    facts: &'a Facts,
+    receipt: &'a Receipt,
+) -> impl Iterator<Item = (&'a HostPath, &'a [u8])> {
+    let files = desired.files.iter().filter_map(|(path, file)| {
+        let now = facts.files.get(path)?;
+        let is_ours = receipt.unconfirmed || now.digest == receipt.files.get(path).copied();
+        let text = now
+            .content
+            .as_deref()
+            .or_else(|| (now.digest == Some(file.digest())).then(|| file.content.as_bytes()));
+        Some((path, text.filter(|_| is_ours)?))
+    });
+    files.chain(desired.blocks.keys().filter_map(|path| Some((path, &**facts.blocks.get(path)?))))
+}
+
+/// The roles of the host whose first host it was: it has applied their settings of the whole cluster, or the network policy.
+fn duties<'a>(cluster: &'a Cluster, host: &'a ClusterHost, receipt: &Receipt) -> Vec<&'a RoleName> {
+    let has_applied = |role: &&Role| {
+        let mut settings = role.units.iter().flat_map(|unit| &unit.settings);
+        settings.any(|setting| {
+            setting.scope == Scope::Cluster && receipt.settings.contains_key(&setting.name.value)
+        }) || !receipt.policy_groups.is_empty() && cluster.role_of_policy() == Some(&role.name)
+    };
+    cluster.roles_of(host).filter(has_applied).map(|role| &role.name).collect()
+}
+
+impl Witness<'_> {
+    /// Compares what the host has with what it would get from this cluster.
+    fn judge(&self, cluster: &Cluster, desired: &DesiredHost, spellings: &Spellings) -> Verdict {
+        let mut verdict = Verdict::default();
+        for (path, lists) in &self.lists {
+            let file = desired.files.get(*path).map(|file| &file.content);
+            let Some(text) = file.or(desired.blocks.get(*path).map(|block| &block.content)) else { continue };
+            for (there, wanted) in lists.iter().zip(spellings.lists(text.as_bytes())) {
+                if let Some(sequence) = other_sequence(there, &wanted) {
+                    verdict.fit -= 1;
+                    verdict.changes.insert(Change::Sequence(sequence));
+                }
+            }
+        }
+        for role in duties(cluster, self.host, self.receipt) {
+            if cluster.with_role(role.as_str()).next().is_some_and(|first| first.name != self.host.name) {
+                verdict.fit -= 1;
+                verdict.changes.insert(Change::First(self.position, role.clone()));
+            }
+        }
+        // Settings can name the host with a duty, as the rights in a service do.
+        for setting in desired.units.iter().flat_map(|unit| &unit.settings) {
+            verdict.fit += isize::from(self.receipt.settings.get(&setting.name) == Some(&setting.wanted));
+        }
+        verdict
+    }
+}
+
+/// The hosts that both lists have, in the sequence of the first, if that differs. Their common beginning is left out: a file can
+/// begin with its own host, or with the server that this prefers, in any order.
+fn other_sequence(there: &[usize], wanted: &[usize]) -> Option<Vec<usize>> {
+    let common = |list: &[usize], other: &[usize]| -> Vec<usize> {
+        let other: BTreeSet<&usize> = other.iter().collect();
+        list.iter().filter(|host| other.contains(host)).copied().collect()
+    };
+    let mut sequence = common(there, wanted);
+    let first_other =
+        sequence.iter().zip(common(wanted, there)).position(|(there, wanted)| *there != wanted)?;
+    Some(sequence.split_off(first_other))
+}
