@@ -16,6 +16,8 @@ pub mod program;
 pub mod proxy;
 mod regular;
 mod replace;
+mod scratch;
+mod thread;
 mod unfinished;
 
 pub use descriptors::{is_out_of_descriptors, raise_descriptor_limit};
@@ -25,4 +27,6 @@ pub use lock::Lock;
 pub use private::{Exposed, append_private, check_folder, is_own_and_writable, read_private};
 pub use regular::open_regular;
 pub use replace::{exchange, replace, save};
+pub use scratch::scratch_file;
+pub use thread::{NoThread, spawn};
 pub use unfinished::Unfinished;

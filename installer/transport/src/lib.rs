@@ -107,10 +107,16 @@ pub struct TransportError {
 enum Kind {
     /// There was none.
     Unreachable,
-    /// It ended by itself.
+    /// It ended by itself, or an upload stalled on it.
     Lost,
     /// An operation failed on it.
     Broken,
+}
+
+impl From<local::NoThread> for TransportError {
+    fn from(error: local::NoThread) -> Self {
+        Self::unreachable(error.to_string())
+    }
 }
 
 impl TransportError {

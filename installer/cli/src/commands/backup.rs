@@ -1,17 +1,18 @@
-//! `backup`: saves the data of a running cluster to a file on this machine.
+//! `backup`: saves the data of a running cluster to a file or to standard output.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
 
 use bytesize::ByteSize;
-use camino::{Utf8Path, Utf8PathBuf};
+use camino::Utf8PathBuf;
 
 use super::change::{Change, Terminal};
+use super::dash::{self, DASH};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, load, lock_owner};
 use crate::line::Answer;
-use crate::report::{Changes, Paint as _, eprintln, json_line, println};
+use crate::report::{Changes, Paint as _, copy_to_output, eprintln, json_line, println};
 use deploy::run::Run;
 use planner::archive::{Archive, Writer};
 
@@ -20,16 +21,22 @@ use planner::archive::{Archive, Writer};
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
-    /// The file to write. An existing one is replaced once the new one is complete.
+    /// The file to write, or `-` for standard output. An existing file is replaced once the new one is complete.
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     out: Utf8PathBuf,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
-    load::check_output(&args.hosts.inventory, "--out", Some(&args.out))?;
+    let is_streamed = args.out.as_str() == DASH;
+    let name = if is_streamed { "the backup on standard output" } else { args.out.as_str() };
+    if is_streamed {
+        dash::reserve_output(common)?;
+    }
+    load::check_output(&args.hosts.inventory, "--out", Some(&*args.out).filter(|_| !is_streamed))?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
-    let writer = Writer::create(&args.out, jiff::Timestamp::now())?;
+    let now = jiff::Timestamp::now();
+    let writer = if is_streamed { Writer::for_stream(now) } else { Writer::create(&args.out, now) }?;
     let reporter = prepared.reporter(common, "backup")?;
     let holder = lock_owner();
     let mut run =
@@ -41,18 +48,26 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let reports = run.reports();
     drop(run);
     reporter.flush();
+    if let Some(archive) = archive.as_ref().filter(|_| is_streamed) {
+        // The reader may be slow. The hosts are unlocked by now, and Ctrl-C need not wait for it.
+        prepared.interrupts.free(|| copy_to_output(archive.whole.clone())).map_err(|error| {
+            Failure::usage(format!(
+                "{name} is incomplete: {error}\nCorrect the program or the disk that receives it, and run again."
+            ))
+        })?;
+    }
     match &archive {
         Some(Archive { manifest, size, .. }) if common.json => {
             json_line(Answer::Backup { file: args.out.as_str(), size: *size, manifest });
         }
-        Some(archive) => show(&args.out, archive),
-        None => eprintln!("{} {} was not written", "error:".red().bold(), args.out),
+        Some(archive) => show(name, archive),
+        None => eprintln!("{} {name} was not written", "error:".red().bold()),
     }
     Ok(finish::finish("backup", reporter, &prepared, &reports, Changes::Made, begun))
 }
 
-fn show(file: &Utf8Path, archive: &Archive) {
-    println!("{} ({}) contains:", file.as_str().bold(), ByteSize(archive.size));
+fn show(name: &str, archive: &Archive) {
+    println!("{} ({}) contains:", name.bold(), ByteSize(archive.size));
     for part in &archive.manifest.parts {
         println!("  {} {} from {}: {}", "+".green(), part.role, part.host, part.contains);
     }

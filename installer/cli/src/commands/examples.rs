@@ -51,12 +51,14 @@ Examples:
   calico-mesos-install reboot inventory.toml --dry-run
   calico-mesos-install reboot inventory.toml --limit @agent
   calico-mesos-install reboot inventory.toml --yes --run 'dnf -y upgrade'
+  calico-mesos-install reboot inventory.toml --yes --if '! dnf needs-restarting -r'
 
 Agents are drained and come first, leaders last. The first host that fails stops the run.";
 
 pub(super) const BACKUP: &str = "\
 Examples:
   calico-mesos-install backup inventory.toml --out cluster.backup
+  calico-mesos-install backup inventory.toml --out - | age -R recipients.txt > cluster.backup.age
 
 No service is stopped. The command lists what the file contains, and what you must keep yourself.";
 
@@ -65,6 +67,7 @@ Examples:
   calico-mesos-install restore inventory.toml cluster.backup --dry-run
   calico-mesos-install restore inventory.toml cluster.backup
   calico-mesos-install restore inventory.toml cluster.backup --powered-off agent-3
+  age -d -i key.txt cluster.backup.age | calico-mesos-install restore inventory.toml - --yes
 
 New hosts are installed on the way. Existing data is set aside, and an interrupted restore can be repeated.";
 

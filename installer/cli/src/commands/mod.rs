@@ -9,6 +9,7 @@ mod cache;
 mod change;
 mod checks;
 mod completions;
+mod dash;
 mod data;
 mod examples;
 mod exit;
@@ -52,7 +53,7 @@ use std::time::Instant;
 
 use anstream::ColorChoice;
 use camino::Utf8PathBuf;
-use clap::{Parser, Subcommand, ValueHint};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueHint};
 use secrecy::SecretString;
 
 use crate::line::{Answer, Line, Summary};
@@ -133,7 +134,8 @@ impl Common {
     /// Like [`Common::reporter`], with a journal of the run.
     fn reporter_with(&self, journal: Option<Log>) -> Result<Reporter, Failure> {
         let log = self.log()?;
-        Ok(Reporter::new(Format::detect(self.json), self.verbose, log.into_iter().chain(journal).collect()))
+        let logs = log.into_iter().chain(journal).collect();
+        Reporter::new(Format::detect(self.json), self.verbose, logs).map_err(Failure::usage)
     }
 
     /// The log file, if the option is given.
@@ -184,7 +186,7 @@ pub enum Command {
     Verify(verify::Args),
     /// Show which connections the network policy allows, or import the policy of a running cluster.
     Policy(policy::Args),
-    /// Save the data of the running cluster to a file on this machine.
+    /// Save the data of the running cluster to a file or to standard output.
     #[command(after_long_help = examples::BACKUP)]
     Backup(backup::Args),
     /// Bring the cluster back with the data of a backup.
@@ -212,13 +214,16 @@ pub enum Command {
 
 /// Runs the tool with the arguments of this process and returns its exit status.
 pub fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let mut command = Cli::command();
+    let matches = command.get_matches_mut();
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut command).exit());
     match cli.common.color {
         Color::Auto => {}
         Color::Always => ColorChoice::Always.write_global(),
         Color::Never => ColorChoice::Never.write_global(),
     }
-    let status = run(&cli).map_or_else(Failure::show, ExitCode::from);
+    let status =
+        dash::check(&command, &matches).and_then(|()| run(&cli)).map_or_else(Failure::show, ExitCode::from);
     let Some(error) = crate::report::lost_output() else { return status };
     let lost =
         Failure::usage(format!("the command has ended, but its output cannot be written: {error}")).show();

@@ -20,6 +20,9 @@ use planner::plan::reboot::RebootOptions;
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
+    /// Run this shell command as root on each host first, also in a dry run. Status 0 gives the host its turn, 1 leaves it alone, and any other refuses the run.
+    #[arg(long = "if", value_name = "COMMAND", value_parser = NonEmptyStringValueParser::new())]
+    condition: Option<String>,
     /// Run this shell command as root on each host, after it is drained and before it reboots. A failure stops the run.
     #[arg(long, value_name = "COMMAND", value_parser = NonEmptyStringValueParser::new())]
     run: Option<String>,
@@ -52,14 +55,18 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     };
     change(common, &prepared, &how, |run| {
         prepared.require_certificates(run)?;
-        Ok(mission(&prepared, run, args))
+        mission(&prepared, run, args)
     })
 }
 
-fn mission<'a>(prepared: &'a Prepared, run: &Run<'_>, args: &Args) -> Reboot<'a> {
+fn mission<'a>(prepared: &'a Prepared, run: &mut Run<'_>, args: &Args) -> Result<Reboot<'a>, Failure> {
     let chosen = run.hosts.iter().filter(|host| !prepared.bystanders.contains(host.name()));
     let chosen = chosen.filter_map(|host| Some((host.desired().as_ref(), host.facts()?)));
     let options = RebootOptions { command: args.run.clone(), within: args.timeout };
     let own_boot = fs_err::read_to_string(BOOT_ID).ok().map(|id| id.trim().to_owned());
-    Reboot::new(&prepared.cluster, chosen, options, own_boot)
+    let mut mission = Reboot::new(&prepared.cluster, chosen, options, own_boot);
+    if let Some(condition) = &args.condition {
+        mission.only_if(condition, run)?;
+    }
+    Ok(mission)
 }

@@ -9,9 +9,8 @@ use planner::archive::ArchiveError;
 impl From<RunError> for Failure {
     fn from(error: RunError) -> Self {
         match error {
-            RunError::Repository(_) | RunError::NoPackage(_) | RunError::Threads(_) | RunError::Render(_) => {
-                Self::usage(error)
-            }
+            RunError::Repository(_) | RunError::NoPackage(_) | RunError::Render(_) => Self::usage(error),
+            RunError::Threads(cause) => Self::usage(local::NoThread::new(cause)),
             RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Cycle(_) => {
                 Self::new(Exit::Refused, error)
             }
@@ -29,7 +28,7 @@ impl From<RunError> for Failure {
 impl From<ArchiveError> for Failure {
     fn from(error: ArchiveError) -> Self {
         match error {
-            ArchiveError::Open(_) | ArchiveError::Write(..) => Self::usage(error),
+            ArchiveError::Open(_) | ArchiveError::Write(..) | ArchiveError::Scratch(_) => Self::usage(error),
             ArchiveError::Refused(..) => Self::new(Exit::Refused, error),
         }
     }

@@ -9,12 +9,11 @@ use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
-use super::{Common, Exit, Failure};
+use super::{Common, Exit, Failure, dash};
 use config::inventory::Selector;
 use config::resolve::Cluster;
 use deploy::mission::Restore;
 use model::HostName;
-use planner::archive::Archive;
 use planner::restore::Restoration;
 
 /// Arguments of `restore`.
@@ -22,7 +21,7 @@ use planner::restore::Restoration;
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
-    /// The file that `backup` has written.
+    /// The file that `backup` has written, or `-` for standard input.
     #[arg(value_hint = clap::ValueHint::FilePath)]
     file: Utf8PathBuf,
     #[command(flatten)]
@@ -41,14 +40,14 @@ pub struct Args {
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    let archive = Archive::open(&args.file)?;
+    let (archive, name) = dash::open_backup(&args.file, &args.hosts.inventory)?;
     let mut prepared = Prepared::load(common, &args.hosts)?;
     let skip = args.checks.skipped(&prepared.cluster.roles)?;
     prepared.adopt |= skip.contains("ownership");
     args.mixed.check(&prepared)?;
     let powered_off = args.powered_off(&prepared.cluster)?;
     if let Some(mismatch) = Restoration::new(&prepared.cluster, &archive, &prepared.run).mismatch() {
-        return Err(Failure::new(Exit::Refused, format!("{} {mismatch}", args.file)));
+        return Err(Failure::new(Exit::Refused, format!("{name} {mismatch}")));
     }
     let how = Change {
         command: "restore",

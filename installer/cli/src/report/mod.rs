@@ -21,8 +21,8 @@ pub use log::Log;
 pub use plan::show_plan;
 pub use screen::screen;
 pub(crate) use screen::{
-    Paint, eprint, eprintln, indented, lost_output, on_terminal, own, plain, print, println, show, show_raw,
-    tell,
+    Paint, copy_to_output, divert_output, eprint, eprintln, indented, lost_output, on_terminal, own, plain,
+    print, println, show, show_raw, tell,
 };
 pub use table::{
     Changes, HostStatus, show_apps, show_checks, show_earlier_runs, show_grid, show_hosts, show_paragraphs,
@@ -32,7 +32,7 @@ pub use transfers::Transfers;
 
 use std::io::IsTerminal as _;
 use std::sync::mpsc::RecvTimeoutError;
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crate::escape::escape_json;
@@ -97,14 +97,17 @@ trait Show: Send {
 
 impl Reporter {
     /// Starts showing events in `format` and writing them to `logs`. `verbosity` is the number of `-v` options.
-    pub fn new(format: Format, verbosity: u8, mut logs: Vec<Log>) -> Self {
+    ///
+    /// # Errors
+    /// No thread can be started.
+    pub fn new(format: Format, verbosity: u8, mut logs: Vec<Log>) -> Result<Self, local::NoThread> {
         let (events, messages) = Events::channel();
         let mut show: Box<dyn Show> = match format {
             Format::Terminal => Box::new(progress::Progress::default()),
             Format::Lines => Box::new(lines::Lines::new(verbosity)),
             Format::Json => Box::new(json::Json),
         };
-        let thread = thread::spawn(move || {
+        let thread = local::spawn("reporter", move || {
             loop {
                 let message = match messages.recv_timeout(SILENCE) {
                     Ok(message) => message,
@@ -130,8 +133,8 @@ impl Reporter {
                     }
                 }
             }
-        });
-        Self { events, format, _thread: Joined(Some(thread)) }
+        })?;
+        Ok(Self { events, format, _thread: Joined(Some(thread)) })
     }
 
     /// The output format.

@@ -2,8 +2,9 @@
 
 use std::fmt::Display;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
-use std::io::Error;
+use std::io::{Error, Read};
 use std::os::fd::AsFd;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, OnceLock};
 
 use anstream::{AutoStream, ColorChoice};
@@ -85,16 +86,40 @@ pub(crate) fn indented(text: &str, columns: usize) -> String {
 
 /// Prints on standard output, without colours if it is not a terminal. See [`print!`](crate::report::print).
 pub(crate) fn show(text: &str) {
+    if IS_DIVERTED.load(Ordering::SeqCst) {
+        return tell(text);
+    }
     let is_plain = AutoStream::choice(&std::io::stdout()) == ColorChoice::Never;
     show_raw(&if is_plain { plain(text) } else { screen(text) });
 }
 
 /// Prints a text that needs no escaping on standard output. A failure does not stop a run that is changing hosts.
 pub(crate) fn show_raw(text: &str) {
+    let written = match IS_DIVERTED.load(Ordering::SeqCst) {
+        true => write(std::io::stderr().lock(), text.as_bytes()),
+        false => write(std::io::stdout().lock(), text.as_bytes()),
+    };
     // The reader of a pipe may have seen enough.
-    if let Some(error) = write(std::io::stdout().lock(), text).err().filter(|error| *error != Errno::PIPE) {
+    if let Some(error) = written.err().filter(|error| *error != Errno::PIPE) {
         let _ = LOST.set(error);
     }
+}
+
+/// Whether standard output is reserved for [`copy_to_output`].
+static IS_DIVERTED: AtomicBool = AtomicBool::new(false);
+
+/// From now on, prints on standard error whatever is meant for standard output.
+pub(crate) fn divert_output() {
+    IS_DIVERTED.store(true, Ordering::SeqCst);
+}
+
+/// Copies a file to standard output. A reader that leaves early is an error here.
+pub(crate) fn copy_to_output(mut file: impl Read) -> Result<(), Error> {
+    let mut buffer = vec![0; 1 << 16];
+    while let count @ 1.. = file.read(&mut buffer)? {
+        write(std::io::stdout().lock(), &buffer[..count])?;
+    }
+    Ok(())
 }
 
 /// The first failure to write on standard output.
@@ -107,11 +132,10 @@ pub(crate) fn lost_output() -> Option<Error> {
 
 /// Prints on standard error. There is nowhere to report a failure.
 pub(crate) fn tell(text: &str) {
-    let _ = write(std::io::stderr().lock(), &on_terminal(text));
+    let _ = write(std::io::stderr().lock(), on_terminal(text).as_bytes());
 }
 
-fn write(stream: impl AsFd, text: &str) -> Result<(), Errno> {
-    let mut rest = text.as_bytes();
+fn write(stream: impl AsFd, mut rest: &[u8]) -> Result<(), Errno> {
     while !rest.is_empty() {
         match rustix::io::write(&stream, rest) {
             Ok(count) => rest = &rest[count..],

@@ -20,6 +20,9 @@ impl TryFrom<String> for LocalPath {
         if path.is_empty() {
             return Err("the path is empty: write a path, or leave the key out");
         }
+        if path.split('/').rfind(|name| !name.is_empty()) == Some("-") {
+            return Err("no file or folder is named `-`, and this key takes no pipe: write another path");
+        }
         if path.contains("://") {
             return Err("this is a URL: write the path of a file or folder on this machine");
         }

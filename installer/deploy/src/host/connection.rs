@@ -1,10 +1,10 @@
 //! The connection to a host, which is made again if it is lost.
 //!
 //! A command that changes the host goes on without its connection (`work.sh`), so its result is asked for before anything is
-//! repeated.
+//! repeated. A poor line may break any number of times, as long as the work advances in between.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::{HostError, Reconnect, store};
 use facts::{CACHE_DIR, Nonce, STATE_DIR};
@@ -38,6 +38,29 @@ const HEARTBEAT_SECONDS: u32 = 5;
 
 /// Prints the length of a file once no lost connection writes it any more.
 const LENGTH_SCRIPT: &str = r#"exec 7>>"$1" && flock -w 60 7 && wc -c <"$1""#;
+
+/// The number of new connections in a row that may achieve nothing.
+const RETRIES: u32 = 5;
+
+/// The time after which an upload that does not advance gets no further connection.
+const STANDSTILL: Duration = Duration::from_secs(2 * 60);
+
+/// A connection that has waited this long for a running command has done its part.
+const WAITED: Duration = Duration::from_secs(1);
+
+/// The time for which a command without a limit of its own is awaited on ever new connections.
+const LONGEST_WAIT: Duration = Duration::from_secs(3600);
+
+/// What a lost connection has interrupted.
+#[derive(Clone, Copy)]
+enum Interrupted<'c> {
+    /// A command that changes nothing.
+    Question,
+    /// The transfer of a file. It is long, so it is likely to meet an outage, and waits for the end of that.
+    Transfer,
+    /// A command that goes on. `rejoin` awaits its result, on new connections until the time `until`.
+    Work { rejoin: &'c Command, until: Instant },
+}
 
 /// A session, with the lock that the run holds through it.
 pub(super) struct Connection<'a> {
@@ -74,26 +97,49 @@ impl<'a> Connection<'a> {
 
     /// Takes the host's lock and runs `command` in the same round trip.
     pub(super) fn lock(&mut self, holder: &str, command: &Command) -> Result<Locked, HostError> {
-        let locked = match lock(self.session()?, holder, LOCK_SECONDS.0, Some(command)) {
-            Err(HostError::Transport(error)) if error.is_lost() => {
-                self.session = None;
-                lock(self.session()?, holder, LOCK_SECONDS.1, Some(command))?
+        let mut locked = lock(self.session()?, holder, LOCK_SECONDS.0, Some(command));
+        for _ in 0..RETRIES {
+            if !matches!(&locked, Err(HostError::Transport(error)) if error.is_lost()) {
+                break;
             }
-            locked => locked?,
-        };
+            self.session = None;
+            locked = lock(self.session()?, holder, LOCK_SECONDS.1, Some(command));
+        }
+        let locked = locked?;
         self.holder = Some(holder.to_owned());
         Ok(locked)
     }
 
     /// Runs a command that changes nothing.
     pub(super) fn run(&mut self, command: &Command) -> Result<Output, TransportError> {
-        match self.session()?.run(command) {
-            Err(error) if error.is_lost() => {
-                self.reconnect(error, |_| Ok(()))?;
-                self.session()?.run(command)
+        self.repeat(Interrupted::Question, |session, _| session.run(command))
+    }
+
+    /// Runs a command that moves a chunk of a file. `command` makes it from the number of connections that were lost with it.
+    pub(super) fn transfer(
+        &mut self,
+        mut command: impl FnMut(u32) -> Command,
+    ) -> Result<Output, TransportError> {
+        self.repeat(Interrupted::Transfer, |session, losses| session.run(&command(losses)))
+    }
+
+    /// Repeats `attempt` on a new connection whenever one is lost. Its second argument counts these losses.
+    fn repeat(
+        &mut self,
+        interrupted: Interrupted<'_>,
+        mut attempt: impl FnMut(&mut dyn Session, u32) -> Result<Output, TransportError>,
+    ) -> Result<Output, TransportError> {
+        for losses in 0..RETRIES {
+            let error = match attempt(self.session()?, losses) {
+                Err(error) if error.is_lost() => error,
+                result => return result,
+            };
+            // Without a result the command never started, or its result was on its way when the connection was lost.
+            if let Some(output) = self.reconnect(error, interrupted)? {
+                return Ok(output);
             }
-            result => result,
         }
+        attempt(self.session()?, RETRIES)
     }
 
     /// Runs a command that must not be repeated if the connection is lost.
@@ -135,62 +181,95 @@ impl<'a> Connection<'a> {
         if let Some(limit) = command.time_limit() {
             work = work.limit(limit);
         }
-        let error = match self.session()?.run(&work) {
-            Err(error) if error.is_lost() => error,
-            result => return result,
-        };
         let mut rejoin = Command::script(REJOIN_SCRIPT, [STATE_DIR, &id, &HEARTBEAT_SECONDS.to_string()]);
         if let Some(limit) = command.time_limit() {
             rejoin = rejoin.limit(limit);
         }
-        match self.reconnect(error, |session| Ok(result(session.run(&rejoin)?)))? {
-            Some(output) => Ok(output),
-            // It never started, or its result was on its way when the connection was lost.
-            None => self.session()?.run(&work),
-        }
+        let now = Instant::now();
+        let until =
+            now.checked_add(command.time_limit().unwrap_or(LONGEST_WAIT)).unwrap_or(now + LONGEST_WAIT);
+        self.repeat(Interrupted::Work { rejoin: &rejoin, until }, |session, _| session.run(&work))
     }
 
-    /// Uploads a file of `size` bytes, and continues where a lost connection left it.
+    /// Uploads a file of `size` bytes, and continues where a lost connection left it for as long as the file on the host grows.
     pub(super) fn upload(
         &mut self,
         upload: &Upload<'_>,
         size: u64,
         progress: &mut dyn FnMut(u64),
     ) -> Result<(), TransportError> {
-        let error = match self.session()?.upload(upload, progress) {
-            Err(error) if error.is_lost() => error,
-            result => return result,
-        };
-        self.reconnect(error, |_| Ok(()))?;
-        let length = self.session()?.run(&Command::script(LENGTH_SCRIPT, [upload.target.as_str()]))?;
-        let length = String::from_utf8_lossy(&length.stdout).trim().parse().ok();
-        let offset = length.filter(|length| *length <= size).unwrap_or(0);
-        self.session()?.upload(&Upload { offset, ..*upload }, progress)
-    }
-
-    /// Connects again after `error`, runs `first`, and takes the lock again if the run held it.
-    ///
-    /// # Errors
-    /// `error`, if any of that fails: the run must not continue without its lock.
-    fn reconnect<T>(
-        &mut self,
-        error: TransportError,
-        first: impl FnOnce(&mut dyn Session) -> Result<T, TransportError>,
-    ) -> Result<T, TransportError> {
-        let Ok(mut session) = (self.again)() else { return Err(error) };
-        let Ok(found) = first(&mut *session) else { return Err(error) };
-        if let Some(holder) = &self.holder {
-            match lock(&mut *session, holder, LOCK_SECONDS.1, None) {
-                Ok(Locked { left: None, .. }) => {}
-                // A command was killed, or the host has undone changes: that needs a new plan.
-                Ok(Locked { left: Some(left), .. }) => {
-                    return Err(TransportError::broken(format!("{error}\n{left}")));
-                }
-                Err(_) => return Err(error),
+        let ask_length = Command::script(LENGTH_SCRIPT, [upload.target.as_str()]);
+        let mut offset = upload.offset;
+        let mut farthest = offset;
+        let mut advanced = Instant::now();
+        let mut in_vain = 0;
+        loop {
+            let error = match self.session()?.upload(&Upload { offset, ..*upload }, progress) {
+                Err(error) if error.is_lost() => error,
+                result => return result,
+            };
+            let cause = error.to_string();
+            self.reconnect(error, Interrupted::Transfer)?;
+            let length = self.transfer(|_| ask_length.clone())?;
+            let length = String::from_utf8_lossy(&length.stdout).trim().parse().ok();
+            offset = length.filter(|length| *length <= size).unwrap_or(0);
+            if offset > farthest {
+                farthest = offset;
+                advanced = Instant::now();
+                in_vain = 0;
+                continue;
+            }
+            in_vain += 1;
+            // One loss proves nothing: the connection may have died while it was idle.
+            if in_vain > RETRIES || (in_vain > 1 && advanced.elapsed() > STANDSTILL) {
+                return Err(TransportError::broken(format!(
+                    "the upload stands still at {farthest} of {size} bytes, on {in_vain} connections in a row: {cause}"
+                )));
             }
         }
-        self.session = Some(session);
-        Ok(found)
+    }
+
+    /// Connects again after `error`, and takes the lock again if the run held it. Returns the result of interrupted work.
+    ///
+    /// # Errors
+    /// `error`, if that fails: the run must not continue without its lock.
+    fn reconnect(
+        &mut self,
+        error: TransportError,
+        interrupted: Interrupted<'_>,
+    ) -> Result<Option<Output>, TransportError> {
+        let mut rejoined = None;
+        let mut in_vain = 0;
+        while in_vain < RETRIES {
+            in_vain += 1;
+            let connected = (self.again)().map_err(HostError::from).and_then(|mut session| {
+                // Before the lock is taken, since that deletes the result.
+                if let (Interrupted::Work { rejoin, until }, None) = (interrupted, &rejoined) {
+                    let begun = Instant::now();
+                    let answer = session.run(rejoin);
+                    if begun.elapsed() >= WAITED && begun < until {
+                        in_vain = 0;
+                    }
+                    rejoined = Some(answer?);
+                }
+                let locked =
+                    self.holder.as_ref().map(|holder| lock(&mut *session, holder, LOCK_SECONDS.1, None));
+                Ok((session, locked.transpose()?.and_then(|locked| locked.left)))
+            });
+            match connected {
+                Ok((session, None)) => {
+                    self.session = Some(session);
+                    return Ok(rejoined.and_then(result));
+                }
+                // A command was killed, or the host has undone changes: that needs a new plan.
+                Ok((_, Some(left))) => return Err(TransportError::broken(format!("{error}\n{left}"))),
+                Err(HostError::Transport(again)) if again.is_lost() => {}
+                Err(HostError::Transport(again))
+                    if again.is_unreachable() && matches!(interrupted, Interrupted::Transfer) => {}
+                Err(_) => break,
+            }
+        }
+        Err(error)
     }
 }
 

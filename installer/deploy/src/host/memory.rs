@@ -59,6 +59,8 @@ pub struct Machine {
     pub done: Vec<String>,
     /// The questions that it was asked.
     pub asked: Vec<Question>,
+    /// The answers of the conditions that it knows.
+    pub conditions: BTreeMap<String, bool>,
     /// The number of opened sessions.
     pub connections: usize,
     /// The number of facts that were gathered.
@@ -188,6 +190,11 @@ impl Host for MemorySession<'_> {
         let mut machine = held(self.machine);
         machine.asked.extend_from_slice(questions);
         Ok(machine.ask(questions))
+    }
+
+    fn test(&mut self, condition: &str) -> Result<bool, HostError> {
+        let answer = held(self.machine).conditions.get(condition).copied();
+        answer.ok_or_else(|| HostError::Stopped("it ended with status 127".to_owned()))
     }
 
     fn perform(

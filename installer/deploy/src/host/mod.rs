@@ -60,6 +60,12 @@ pub trait Host: Send {
     /// The connection failed, or the answer is invalid.
     fn ask(&mut self, questions: &[Question], pause: Duration) -> Result<Vec<Answer>, HostError>;
 
+    /// Runs a command of the operator that changes nothing, and returns whether it says yes (status 0) or no (status 1).
+    ///
+    /// # Errors
+    /// The connection failed, or the command ended with another status.
+    fn test(&mut self, condition: &str) -> Result<bool, HostError>;
+
     /// Executes actions in order. Actions with a common script take one round trip.
     ///
     /// # Errors

@@ -28,6 +28,9 @@ use transport::{Command, Connector, Output, Session, Upload};
 /// The time limit for reading something from the host.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(60);
 
+/// The time limit of an operator's condition, which may have to download the metadata of repositories.
+const CONDITION_LIMIT: Duration = Duration::from_secs(5 * 60);
+
 /// The number of questions that a host asks at once. Each takes some processes until it is answered.
 const QUESTIONS: usize = 256;
 
@@ -182,7 +185,7 @@ impl<'c> RemoteHost<'c> {
     }
 
     fn stream<'s>(&'s mut self, path: &'s str) -> Stream<'s, 'c> {
-        Stream { connection: &mut self.connection, cancel: &self.cancel, path }
+        Stream::new(&mut self.connection, &self.cancel, path)
     }
 
     /// Confirms the last changes by a new connection, if the host would undo them.
@@ -259,6 +262,24 @@ impl Host for RemoteHost<'_> {
             pause = Duration::ZERO;
         }
         Ok(all)
+    }
+
+    fn test(&mut self, condition: &str) -> Result<bool, HostError> {
+        if self.cancel.is_cancelled() {
+            return Err(HostError::Interrupted);
+        }
+        // Only the end of standard error is kept, so the command may print any amount there.
+        let command =
+            Command::script(r#"exec bash -c "$1" </dev/null >&2"#, [condition]).limit(CONDITION_LIMIT);
+        let output = self.connection.run(&command)?;
+        match output.status {
+            0 => Ok(true),
+            1 => Ok(false),
+            status => Err(HostError::Stopped(format!(
+                "it ended with status {status}{}",
+                Tail::of("it said", &output.stderr)
+            ))),
+        }
     }
 
     fn perform(

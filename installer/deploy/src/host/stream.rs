@@ -1,7 +1,7 @@
 //! Moves the parts of backups between a host and the operator's machine.
 //!
 //! Each chunk is a command of its own, which can be repeated. So memory stays small, Ctrl-C takes effect soon, and a lost connection
-//! costs one chunk.
+//! costs one chunk. Chunks shrink until they fit between two breaks of a poor line.
 
 use std::io::Read as _;
 
@@ -12,8 +12,8 @@ use transport::Command;
 use super::connection::Connection;
 use super::{Cancel, HostError, Progress};
 
-/// The size of a chunk in bytes.
-const CHUNK: u64 = 4 << 20;
+/// The first and the smallest size of a chunk in bytes. All sizes are powers of two, so a position is a multiple of every later one.
+const CHUNK: (u64, u64) = (4 << 20, 16 << 10);
 
 /// Prints the chunk number `$3` of the file `$1`, whose chunks have `$2` bytes.
 const READ: &str = r#"exec dd if="$1" bs="$2" skip="$3" count=1 iflag=fullblock status=none"#;
@@ -25,13 +25,20 @@ exec dd of="$1" bs="$2" seek="$3" conv=notrunc status=none"#;
 
 /// The transfer of one file.
 pub(super) struct Stream<'s, 'c> {
-    pub(super) connection: &'s mut Connection<'c>,
-    pub(super) cancel: &'s Cancel,
+    connection: &'s mut Connection<'c>,
+    cancel: &'s Cancel,
     /// The file on the host.
-    pub(super) path: &'s str,
+    path: &'s str,
+    /// The size of a chunk in bytes.
+    chunk: u64,
 }
 
-impl Stream<'_, '_> {
+impl<'s, 'c> Stream<'s, 'c> {
+    /// The transfer of the file `path` on the host.
+    pub(super) fn new(connection: &'s mut Connection<'c>, cancel: &'s Cancel, path: &'s str) -> Self {
+        Self { connection, cancel, path, chunk: CHUNK.0 }
+    }
+
     /// Runs a command that makes the file and prints its size, and appends the file to `sink`.
     pub(super) fn download(
         &mut self,
@@ -43,14 +50,26 @@ impl Stream<'_, '_> {
         let size =
             String::from_utf8_lossy(&made.stdout).trim().parse::<u64>().ok().filter(|_| made.success());
         let size = size.ok_or_else(|| HostError::command(&make.what, &made))?;
-        for number in 0..size.div_ceil(CHUNK) {
-            let bytes = self.chunk(READ, number, Vec::new())?;
-            if bytes.len() as u64 != CHUNK.min(size - number * CHUNK) {
+        self.read(size, sink, progress)
+    }
+
+    /// Appends the file, which has `size` bytes, to `sink`.
+    fn read(
+        &mut self,
+        size: u64,
+        sink: &Sink,
+        progress: &mut dyn FnMut(Progress<'_>),
+    ) -> Result<(), HostError> {
+        let mut position = 0;
+        while position < size {
+            let bytes = self.chunk(READ, position, &[])?;
+            if bytes.len() as u64 != self.chunk.min(size - position) {
                 let path = self.path;
                 return Err(HostError::Stopped(format!("{path} has changed while it was read\nRun again.")));
             }
             sink.append(&bytes).map_err(|source| local("writing", source))?;
-            progress(Progress::Copied(number * CHUNK + bytes.len() as u64, size));
+            position += bytes.len() as u64;
+            progress(Progress::Copied(position, size));
         }
         Ok(())
     }
@@ -62,22 +81,40 @@ impl Stream<'_, '_> {
         progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), HostError> {
         let size = content.size();
-        for number in 0..size.div_ceil(CHUNK) {
-            let mut bytes = vec![0; CHUNK.min(content.size()) as usize];
-            content.read_exact(&mut bytes).map_err(|source| local("reading", source))?;
-            self.chunk(WRITE, number, bytes)?;
-            progress(Progress::Copied(size - content.size(), size));
+        let mut position = 0;
+        let mut unsent = Vec::new();
+        while position < size {
+            let room = self.chunk.saturating_sub(unsent.len() as u64);
+            content
+                .by_ref()
+                .take(room)
+                .read_to_end(&mut unsent)
+                .map_err(|source| local("reading", source))?;
+            self.chunk(WRITE, position, &unsent)?;
+            let sent = self.chunk.min(size - position);
+            unsent.drain(..sent as usize);
+            position += sent;
+            progress(Progress::Copied(position, size));
         }
         Ok(())
     }
 
-    /// Runs the script for a chunk, and returns its output.
-    fn chunk(&mut self, script: &str, number: u64, input: Vec<u8>) -> Result<Vec<u8>, HostError> {
+    /// Runs the script for the chunk at `position`, with as much of `input` as a chunk takes, and returns its output.
+    fn chunk(&mut self, script: &str, position: u64, input: &[u8]) -> Result<Vec<u8>, HostError> {
         if self.cancel.is_cancelled() {
             return Err(HostError::Interrupted);
         }
-        let command = Command::script(script, [self.path, &CHUNK.to_string(), &number.to_string()]);
-        let output = self.connection.run(&command.stdin(input).long_answer())?;
+        let output = self.connection.transfer(|losses| {
+            // The second loss shows that the chunk is too large even for a new connection.
+            if losses > 1 {
+                self.chunk = CHUNK.1.max(self.chunk / 4);
+            }
+            let number = position / self.chunk;
+            let input = &input[..input.len().min(self.chunk as usize)];
+            Command::script(script, [self.path, &self.chunk.to_string(), &number.to_string()])
+                .stdin(input)
+                .long_answer()
+        })?;
         if !output.success() {
             // The data must not get into a message.
             let output = transport::Output { stdout: Vec::new(), ..output };
@@ -89,4 +126,67 @@ impl Stream<'_, '_> {
 
 fn local(doing: &str, source: std::io::Error) -> HostError {
     HostError::Local { what: format!("{doing} the backup on this machine failed"), source }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+    use std::process::Stdio;
+
+    use planner::archive::Writer;
+    use transport::{Held, Output, Session, TransportError, Upload};
+
+    use super::*;
+
+    /// Runs commands on this machine, and is lost after so many bytes.
+    struct PoorLine(usize);
+
+    impl Session for PoorLine {
+        fn run(&mut self, command: &Command) -> Result<Output, TransportError> {
+            let (program, arguments) = command.words().split_first().unwrap();
+            let mut shell = std::process::Command::new(program);
+            let mut child =
+                shell.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+            let input = command.input();
+            child.stdin.take().unwrap().write_all(&input[..input.len().min(self.0)]).unwrap();
+            let ended = child.wait_with_output().unwrap();
+            let left = self.0.checked_sub(input.len() + ended.stdout.len());
+            self.0 = left.ok_or_else(|| TransportError::lost("the connection was lost"))?;
+            Ok(Output { status: ended.status.code().unwrap(), stdout: ended.stdout, stderr: Vec::new() })
+        }
+
+        fn upload(&mut self, _: &Upload<'_>, _: &mut dyn FnMut(u64)) -> Result<(), TransportError> {
+            Err(TransportError::broken("a stream uploads nothing"))
+        }
+
+        fn hold(&mut self, _: &Command) -> Result<Held, TransportError> {
+            Err(TransportError::broken("a stream takes no lock"))
+        }
+    }
+
+    fn line(bytes: usize) -> Connection<'static> {
+        Connection::new(Box::new(PoorLine(bytes)), Box::new(move || Ok(Box::new(PoorLine(bytes)))))
+    }
+
+    #[test]
+    fn a_file_passes_a_line_that_breaks_within_every_large_chunk() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name: &str| format!("{}/{name}", folder.path().display());
+        let numbers: String = (0..300_000).map(|number| format!("{number}\n")).collect();
+        fs_err::write(path("original"), &numbers).unwrap();
+        let cancel = Cancel::default();
+
+        let writer = Writer::for_stream(jiff::Timestamp::UNIX_EPOCH).unwrap();
+        let size = numbers.len() as u64;
+        Stream::new(&mut line(700_000), &cancel, &path("original"))
+            .read(size, writer.sink(), &mut |_| ())
+            .unwrap();
+        let content = writer.open_entry().unwrap();
+        Stream::new(&mut line(700_000), &cancel, &path("copy")).send(content.clone(), &mut |_| ()).unwrap();
+        assert!(fs_err::read_to_string(path("copy")).unwrap() == numbers);
+
+        let error =
+            Stream::new(&mut line(1000), &cancel, &path("copy")).send(content, &mut |_| ()).unwrap_err();
+        assert_eq!(error.to_string(), "the connection was lost");
+    }
 }

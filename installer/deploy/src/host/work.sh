@@ -39,7 +39,8 @@ wait "$worker"
 status=$?
 # bash 4 reports the end of a killed job on its standard error, where that would be taken for the command's message.
 exec 4>&2 2>/dev/null
-kill "$signs"
+# The signs end by themselves if the connection is lost. The result must then stay, even if there is no output to fail on.
+kill "$signs" || echo || exit
 # The files are deleted only after their contents were delivered.
 { [ ! -s "$work.out" ] || tail -c 65536 -- "$work.out"; } && { [ ! -s "$work.err" ] || tail -c 65536 -- "$work.err" >&4; } &&
     rm -f -- "$work.what" "$work.out" "$work.err" "$work.status" 2>&4

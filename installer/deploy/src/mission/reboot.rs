@@ -6,9 +6,10 @@ use std::sync::Arc;
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::resolve::Cluster;
-use facts::finding::Finding;
+use facts::finding::{Finding, Level};
 use facts::{Facts, leaders};
 use model::HostName;
+use model::diagnostic::with_causes;
 use planner::checks;
 use planner::plan::reboot::{self, RebootOptions};
 use planner::plan::{HostPlan, PlanError};
@@ -28,6 +29,8 @@ pub struct Reboot<'a> {
     leads: BTreeMap<HostName, usize>,
     /// The boot id of the machine that the tool runs on.
     own_boot: Option<String>,
+    /// The hosts on which the condition has failed to answer.
+    undecided: Vec<Finding>,
 }
 
 impl<'a> Reboot<'a> {
@@ -43,7 +46,34 @@ impl<'a> Reboot<'a> {
             boots.insert(desired.host.clone(), facts.boot_id.clone());
             leads.insert(desired.host.clone(), leaders(&desired.units, facts).len());
         }
-        Self { cluster, options, boots, leads, own_boot }
+        Self { cluster, options, boots, leads, own_boot, undecided: Vec::new() }
+    }
+
+    /// Runs `condition` on the chosen hosts, and keeps those for which it says yes. The others only count for quorums.
+    ///
+    /// # Errors
+    /// No threads are available. A condition that fails refuses the run later, with the other checks.
+    pub fn only_if(&mut self, condition: &str, run: &mut Run<'_>) -> Result<(), RunError> {
+        let answers = run.on_all(|host| {
+            let name = host.name().clone();
+            let connected = host.connection.as_mut().ok().filter(|_| self.boots.contains_key(&name))?;
+            Some((name, connected.host.test(condition)))
+        })?;
+        for (host, answer) in answers.into_iter().flatten() {
+            match answer {
+                Ok(true) => {}
+                Ok(false) => drop(self.boots.remove(&host)),
+                Err(error) => {
+                    let seen =
+                        format!("the command of `--if` says neither yes nor no: {}", with_causes(&error));
+                    let remedy = "Let it end with 0 if the host needs its turn, and with 1 if not.";
+                    self.undecided.push(
+                        Finding::new("condition", Some(&host), Level::Failed, seen).with_remedy(remedy),
+                    );
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -68,6 +98,9 @@ impl Mission for Reboot<'_> {
 
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
+        if !self.undecided.is_empty() {
+            return Ok(self.undecided.clone());
+        }
         let own_boot = self.own_boot.as_deref();
         let mut findings = checks::before_reboots(&run.input(), own_boot);
         if findings.iter().any(Finding::fails) && run.await_running_members(self)? {

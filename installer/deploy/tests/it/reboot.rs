@@ -31,12 +31,20 @@ impl Site {
 
     /// Patches and reboots the hosts whose names begin with `prefix`.
     fn reboot(&self, prefix: &str) -> Result<Done, RunError> {
+        self.reboot_if(prefix, None)
+    }
+
+    fn reboot_if(&self, prefix: &str, condition: Option<&str>) -> Result<Done, RunError> {
         self.bench.run(&self.desired, |run| {
             let chosen = run.hosts.iter().filter(|host| host.name().as_str().starts_with(prefix));
             let chosen = chosen.filter_map(|host| Some((host.desired().as_ref(), host.facts()?)));
             let options =
                 RebootOptions { command: Some("patch".to_owned()), within: Duration::from_secs(60) };
-            Reboot::new(&self.bench.cluster, chosen, options, None)
+            let mut mission = Reboot::new(&self.bench.cluster, chosen, options, None);
+            if let Some(condition) = condition {
+                mission.only_if(condition, run).unwrap();
+            }
+            mission
         })
     }
 
@@ -71,6 +79,40 @@ fn agents_are_drained_and_come_first_and_all_leaders_last() {
     );
     assert!(agent.lost.is_empty() && agent.boots == 1);
     assert!(agent.records.is_empty() && agent.receipt == receipt, "a reboot is no run to roll back");
+}
+
+#[test]
+fn only_hosts_whose_condition_holds_are_drained_and_rebooted() {
+    let site = Site::new(3, 1);
+    let answer = |host: &str, answer: bool| {
+        site.bench.hosts.host(host).conditions.insert("outdated".to_owned(), answer)
+    };
+    site.bench.hosts.host("a1").tasks = vec!["web.1".to_owned()];
+    for host in ["m1", "m2", "m3", "a1", "a2", "a3"] {
+        answer(host, false);
+    }
+    answer("a2", true);
+    let Err(RunError::Whole(findings)) = site.reboot_if("", Some("outdated")) else {
+        panic!("a4 has not answered")
+    };
+    assert_eq!(Vec::from_iter(findings.iter().map(|it| it.host.as_ref().unwrap().as_str())), ["a4"]);
+    assert!(site.bench.hosts.all().all(|host| host.done.is_empty()));
+    assert!(
+        site.reboot_if("m", Some("outdated")).unwrap().begun.is_empty(),
+        "a4 is not chosen, so it is not asked"
+    );
+
+    answer("a4", false);
+    answer("m2", true);
+    let done = site.reboot_if("", Some("outdated")).unwrap();
+    assert_eq!(turns(&done), ["a2", "m2"]);
+    assert_eq!(done.of("a1").outcome, Outcome::Unchanged);
+    assert_eq!(site.bench.hosts.host("a1").tasks, ["web.1"]);
+
+    // A member that is left alone still counts for its quorum.
+    site.bench.hosts.host("m3").units.get_mut("etcd.service").unwrap().active = "failed".to_owned();
+    let Err(RunError::Whole(findings)) = site.reboot_if("", Some("outdated")) else { panic!("m2 is needed") };
+    assert!(findings[0].seen.contains("no quorum"));
 }
 
 #[test]

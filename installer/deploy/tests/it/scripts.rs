@@ -467,6 +467,21 @@ fn the_same_run_is_told_the_result_of_a_command_whose_connection_was_lost() {
 }
 
 #[test]
+fn the_result_of_a_silent_command_outlasts_its_connection() {
+    let place = Place::new();
+    // It ends once it is the script's only child, which means that the signs of life have met the closed connection.
+    let silent = r#"shell=$(awk '/^PPid:/ { print $2 }' /proc/$PPID/status)
+        until [ "$(grep -lsx "PPid:.$shell" /proc/[0-9]*/status | wc -l)" = 1 ]; do sleep 0.1; done
+        exit 3"#;
+    let state = place.path("state");
+    let arguments = [state.as_str(), "-", "restart", "0.1", "the-id", "0", "sh", "-c", silent];
+    let mut child = place.shell(WORK, &arguments).spawn().unwrap();
+    child.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+    child.wait().unwrap();
+    assert_eq!(text(&place.run(REJOIN, &[state.as_str(), "the-id", "1"], "").stdout), "ended 3\n");
+}
+
+#[test]
 fn a_command_without_its_whole_input_does_not_start() {
     let place = Place::new();
     let (state, log) = (place.path("state"), place.path("log"));

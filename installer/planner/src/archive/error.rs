@@ -9,13 +9,20 @@ use model::LaterFormat;
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
     /// The file cannot be opened.
-    #[error("the backup cannot be opened: {0}\nName a file that `calico-mesos-install backup` has written.")]
+    #[error(
+        "the backup cannot be opened: {0}\nName a file that `calico-mesos-install backup` has written, or `-` for a pipe."
+    )]
     Open(io::Error),
     /// The file cannot be written.
     #[error(
-        "{0} cannot be written: {1}\nName a file in an existing folder that you can write to, with room for the data."
+        "{0} cannot be written: {1}\nName a file in an existing folder that you can write to, with room for the data. For a pipe, write `--out -`."
     )]
     Write(Utf8PathBuf, io::Error),
+    /// The temporary copy of a stream cannot be made.
+    #[error(
+        "the backup cannot be copied to a temporary file, where it is verified: {0}\nSet TMPDIR to a folder with room for the data."
+    )]
+    Scratch(io::Error),
     /// The file must not be restored.
     #[error("{0} {1}")]
     Refused(Utf8PathBuf, Flaw),
@@ -24,6 +31,11 @@ pub enum ArchiveError {
 /// What is wrong with the content of a file. The text continues its name.
 #[derive(Debug, thiserror::Error)]
 pub enum Flaw {
+    /// It has no bytes.
+    #[error(
+        "is empty\nIf it comes from another program, read the error of that one. Otherwise use another backup."
+    )]
+    Empty,
     /// It is some other file.
     #[error(
         "is no backup of calico-mesos-install, or its beginning is damaged\n\

@@ -1,7 +1,7 @@
 //! Opens and verifies the file of a backup.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read as _};
+use std::io::{self, BufRead as _, BufReader, Read, Write as _};
 use std::sync::Arc;
 
 use camino::Utf8Path;
@@ -23,6 +23,8 @@ pub struct Archive {
     pub manifest: Manifest,
     /// The size of the file in bytes.
     pub size: u64,
+    /// All its bytes.
+    pub whole: Section,
     /// The contents of the manifest's parts, in their order.
     contents: Vec<(Section, Digest)>,
 }
@@ -38,14 +40,36 @@ impl Archive {
         Self::verify(whole).map_err(|flaw| ArchiveError::Refused(path.to_owned(), flaw))
     }
 
+    /// Reads a stream to its end, and verifies all of it. It is kept in a file without a name; `name` stands for it in errors.
+    ///
+    /// # Errors
+    /// The stream cannot be read or kept, or has a [`Flaw`].
+    pub fn receive(name: &str, mut stream: impl Read) -> Result<Self, ArchiveError> {
+        let refused = |flaw: Flaw| ArchiveError::Refused(name.into(), flaw);
+        let mut first = Vec::new();
+        stream.by_ref().take(BLOCK).read_to_end(&mut first).map_err(|error| refused(error.into()))?;
+        // Some other stream may have no end, and must not fill the disk.
+        if first.len() as u64 == BLOCK && name_and_size(Header::from_byte_slice(&first)).is_none() {
+            return Err(refused(Flaw::NoBackup));
+        }
+        let file = Arc::new(local::scratch_file().map_err(ArchiveError::Scratch)?);
+        let mut stream = BufReader::with_capacity(1 << 16, first.as_slice().chain(stream));
+        while let bytes @ [_, ..] = stream.fill_buf().map_err(|error| refused(error.into()))? {
+            let count = bytes.len();
+            file.file().write_all(bytes).map_err(ArchiveError::Scratch)?;
+            stream.consume(count);
+        }
+        Self::verify(Section::new(&file, 0).map_err(ArchiveError::Scratch)?).map_err(refused)
+    }
+
     /// The parts, each with its content and the digest of that.
     pub fn parts(&self) -> impl Iterator<Item = (&Part, &(Section, Digest))> {
         self.manifest.parts.iter().zip(&self.contents)
     }
 
-    pub(super) fn verify(file: Section) -> Result<Self, Flaw> {
-        let size = file.size();
-        let mut entries = entries(file)?;
+    pub(super) fn verify(whole: Section) -> Result<Self, Flaw> {
+        let size = whole.size();
+        let mut entries = entries(whole.clone())?;
         let text = small(entries.get(MANIFEST).ok_or(Flaw::NoBackup)?)?;
         // First, because a later format may have other entries and other digests.
         Manifest::FORMAT.of_json(&text)?;
@@ -72,7 +96,7 @@ impl Archive {
         }
         match entries.into_keys().next() {
             Some(name) => Err(Flaw::Altered(format!("`{name}` does not belong to it"))),
-            None => Ok(Self { manifest, size, contents }),
+            None => Ok(Self { manifest, size, whole, contents }),
         }
     }
 }
@@ -80,8 +104,10 @@ impl Archive {
 /// The entries of a tar archive by name. Unlike the library's reader, this also looks at the bytes between and behind them.
 fn entries(mut rest: Section) -> Result<BTreeMap<String, Section>, Flaw> {
     let mut entries = BTreeMap::new();
-    if rest.size() < BLOCK {
-        return Err(Flaw::NoBackup);
+    match rest.size() {
+        0 => return Err(Flaw::Empty),
+        1..BLOCK => return Err(Flaw::NoBackup),
+        _ => {}
     }
     loop {
         let block = small(&rest.split(BLOCK)?)?;

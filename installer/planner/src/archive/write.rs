@@ -22,8 +22,8 @@ use super::section::{BLOCK, Section};
 pub struct Writer {
     /// The time at which it was begun.
     pub created: Timestamp,
-    path: Utf8PathBuf,
-    unfinished: Unfinished,
+    /// The path that it will replace, with its file. A backup for a stream has none.
+    named: Option<(Utf8PathBuf, Unfinished)>,
     sink: Sink,
     /// The position of that block.
     header_at: u64,
@@ -40,7 +40,8 @@ impl Sink {
     /// # Errors
     /// The file cannot be written.
     pub fn append(&self, bytes: &[u8]) -> io::Result<()> {
-        self.0.file().write_all(bytes)
+        // The error names the file, or the folder of one without a name.
+        (&*self.0).write_all(bytes)
     }
 
     fn append_zeros(&self, count: u64) -> io::Result<()> {
@@ -54,19 +55,36 @@ impl Writer {
     /// # Errors
     /// The file cannot be written.
     pub fn create(path: &Utf8Path, created: Timestamp) -> Result<Self, ArchiveError> {
-        let writer = Unfinished::create(path).and_then(|unfinished| {
-            let sink = Sink(Arc::new(unfinished.file().try_clone()?));
-            sink.append_zeros(BLOCK)?;
-            Ok(Self {
-                created,
-                path: path.to_owned(),
-                unfinished,
-                sink,
-                header_at: 0,
-                digests: String::new(),
-            })
-        });
-        writer.map_err(|error| ArchiveError::Write(path.to_owned(), error))
+        let failed = |error| ArchiveError::Write(path.to_owned(), error);
+        let unfinished = Unfinished::create(path).map_err(failed)?;
+        let file = unfinished.file().try_clone().map_err(failed)?;
+        Self::begin(file, Some((path.to_owned(), unfinished)), created)
+    }
+
+    /// Begins a backup that never gets a name, to be passed on as a stream once it is verified.
+    ///
+    /// # Errors
+    /// No temporary file can be written.
+    pub fn for_stream(created: Timestamp) -> Result<Self, ArchiveError> {
+        Self::begin(local::scratch_file().map_err(ArchiveError::Scratch)?, None, created)
+    }
+
+    fn begin(
+        file: fs_err::File,
+        named: Option<(Utf8PathBuf, Unfinished)>,
+        created: Timestamp,
+    ) -> Result<Self, ArchiveError> {
+        let writer =
+            Self { created, named, sink: Sink(Arc::new(file)), header_at: 0, digests: String::new() };
+        writer.sink.append_zeros(BLOCK).map_err(|error| writer.failed(error))?;
+        Ok(writer)
+    }
+
+    fn failed(&self, error: io::Error) -> ArchiveError {
+        match &self.named {
+            Some((path, _)) => ArchiveError::Write(path.clone(), error),
+            None => ArchiveError::Scratch(error),
+        }
     }
 
     /// Takes the contents of all parts.
@@ -74,23 +92,33 @@ impl Writer {
         &self.sink
     }
 
+    /// What the sink has got since the last part.
+    ///
+    /// # Errors
+    /// The file cannot be examined.
+    pub fn open_entry(&self) -> io::Result<Section> {
+        Section::new(&self.sink.0, self.header_at + BLOCK)
+    }
+
     /// Makes a part of all that the sink has got since the one before.
     ///
     /// # Errors
     /// The file cannot be written.
     pub fn end_part(&mut self, part: &Part) -> Result<(), ArchiveError> {
-        self.end_entry(&part.name()).map_err(|error| ArchiveError::Write(self.path.clone(), error))
+        self.end_entry(&part.name()).map_err(|error| self.failed(error))
     }
 
-    /// Completes the file, verifies it as a restore does, and gives it its name.
+    /// Completes the file, verifies it as a restore does, and gives it its name if it is to have one.
     ///
     /// # Errors
     /// The file cannot be written, or a restore would refuse it.
     pub fn finish(mut self, manifest: &Manifest) -> Result<Archive, ArchiveError> {
-        let path = self.path.clone();
-        let whole = self.end_archive(manifest).map_err(|error| ArchiveError::Write(path.clone(), error))?;
-        let archive = Archive::verify(whole).map_err(|flaw| ArchiveError::Refused(path.clone(), flaw))?;
-        self.unfinished.finish().map_err(|error| ArchiveError::Write(path, error))?;
+        let whole = self.end_archive(manifest).map_err(|error| self.failed(error))?;
+        let name = self.named.as_ref().map_or("the backup".into(), |(path, _)| path.clone());
+        let archive = Archive::verify(whole).map_err(|flaw| ArchiveError::Refused(name, flaw))?;
+        if let Some((path, unfinished)) = self.named {
+            unfinished.finish().map_err(|error| ArchiveError::Write(path, error))?;
+        }
         Ok(archive)
     }
 
@@ -104,7 +132,7 @@ impl Writer {
     }
 
     fn end_entry(&mut self, name: &str) -> io::Result<()> {
-        let content = Section::new(&self.sink.0, self.header_at + BLOCK)?;
+        let content = self.open_entry()?;
         self.digests += &digest_line(content.digest()?, name);
 
         let mut header = Header::new_gnu();

@@ -56,20 +56,20 @@ pub(super) fn sign(socket: &Utf8Path, public: &[u8], data: &[u8], flags: u32) ->
 }
 
 fn ask(socket: &Utf8Path, request: &[u8]) -> std::io::Result<Vec<u8>> {
-    let mut stream = UnixStream::connect(socket)?;
-    send(&mut stream, request)?;
-    receive(&mut stream)
+    let stream = UnixStream::connect(socket)?;
+    send(&stream, request)?;
+    receive(&stream)
 }
 
 /// Sends a message.
-pub(super) fn send(stream: &mut UnixStream, message: &[u8]) -> std::io::Result<()> {
+pub(super) fn send(mut stream: &UnixStream, message: &[u8]) -> std::io::Result<()> {
     let mut bytes = Vec::with_capacity(message.len() + 4);
     put(&mut bytes, message);
     stream.write_all(&bytes)
 }
 
 /// Receives a message.
-pub(super) fn receive(stream: &mut UnixStream) -> std::io::Result<Vec<u8>> {
+pub(super) fn receive(mut stream: &UnixStream) -> std::io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length) as usize;

@@ -3,23 +3,25 @@
 use std::sync::mpsc;
 use std::time::Instant;
 
+use crate::TransportError;
+
 /// Runs `work` in a thread and returns its result, or `None` once `until` has passed.
 ///
 /// For blocking calls without a timeout: name resolution, requests to an agent, file locks. A thread that hangs keeps
 /// everything moved into `work` until it ends.
+///
+/// # Errors
+/// No thread can be started.
 pub(super) fn bounded<T: Send + 'static>(
     until: Instant,
     work: impl FnOnce() -> T + Send + 'static,
-) -> Option<T> {
+) -> Result<Option<T>, TransportError> {
     let (sender, receiver) = mpsc::sync_channel(1);
-    std::thread::Builder::new()
-        .name("bounded".to_owned())
-        .spawn(move || {
-            // The receiver is gone if the limit has passed.
-            let _ = sender.send(work());
-        })
-        .ok()?;
-    receiver.recv_timeout(until.saturating_duration_since(Instant::now())).ok()
+    local::spawn("bounded", move || {
+        // The receiver is gone if the limit has passed.
+        let _ = sender.send(work());
+    })?;
+    Ok(receiver.recv_timeout(until.saturating_duration_since(Instant::now())).ok())
 }
 
 #[cfg(test)]
@@ -31,9 +33,9 @@ mod tests {
     #[test]
     fn the_result_or_nothing_in_time() {
         let soon = || Instant::now() + Duration::from_millis(50);
-        assert_eq!(bounded(soon() + Duration::from_secs(10), || 7), Some(7));
+        assert_eq!(bounded(soon() + Duration::from_secs(10), || 7).unwrap(), Some(7));
         let (sender, receiver) = mpsc::channel::<()>();
-        assert_eq!(bounded(soon(), move || receiver.recv()), None);
+        assert_eq!(bounded(soon(), move || receiver.recv()).unwrap(), None);
         drop(sender);
     }
 }

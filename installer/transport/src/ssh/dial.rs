@@ -106,7 +106,7 @@ impl Dialer {
                 }
                 Err(Greeting::Dropped) => {
                     let is_missing = proxy.as_mut().is_some_and(ProxyCommand::is_missing);
-                    if !is_missing && tries < MAX_TRIES && pause(tries, until) {
+                    if !is_missing && (tries < MAX_TRIES || endpoint.comes_back) && pause(tries, until) {
                         continue;
                     }
                     return Err(match &mut proxy {
@@ -183,7 +183,7 @@ impl Dialer {
                 endpoint.place()
             ))
         };
-        let found = bounded(until, move || name.to_socket_addrs().map(|found| found.collect::<Vec<_>>()))
+        let found = bounded(until, move || name.to_socket_addrs().map(|found| found.collect::<Vec<_>>()))?
             .ok_or_else(|| self.timed_out(endpoint, "its name was not resolved"))?
             .map_err(|error| failed().caused_by(error))?;
         let fits = |address: &SocketAddr| match endpoint.address_family {

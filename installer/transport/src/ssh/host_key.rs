@@ -166,7 +166,7 @@ impl Shown<'_> {
         let key = self.key.to_vec();
         let wait = file.clone();
         let verdict =
-            bounded(until, move || record::record(&file, &name, port, &key)).ok_or_else(|| {
+            bounded(until, move || record::record(&file, &name, port, &key))?.ok_or_else(|| {
                 TransportError::unreachable(format!(
                     "{wait} stayed locked by another program\nend the program that `fuser {wait}` shows"
                 ))

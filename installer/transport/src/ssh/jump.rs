@@ -151,7 +151,7 @@ impl JumpHosts {
         let made = dialer.dial_jump(self, before, jump, until).and_then(|link| {
             Pump::start(link).map_err(|error| {
                 TransportError::unreachable(format!(
-                    "cannot serve the connection to {}\nraise this user's limits (`ulimit -n`, `ulimit -u`)",
+                    "cannot serve the connection to {}\nraise this user's limits (`ulimit -n`, `ulimit -u`, `ulimit -v`)",
                     jump.place()
                 ))
                 .caused_by(error)

@@ -51,14 +51,14 @@ impl Keyring {
         &self,
         socket: &Utf8Path,
         until: Instant,
-    ) -> Option<std::io::Result<Arc<Vec<AgentKey>>>> {
+    ) -> Result<Option<std::io::Result<Arc<Vec<AgentKey>>>>, crate::TransportError> {
         let known = || self.agents.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(keys) = known().get(socket) {
-            return Some(Ok(Arc::clone(keys)));
+            return Ok(Some(Ok(Arc::clone(keys))));
         }
         let path = socket.to_owned();
-        let keys = bounded(until, move || agent::keys(&path))?;
-        Some(keys.map(|keys| Arc::clone(known().entry(socket.to_owned()).or_insert(Arc::new(keys)))))
+        let Some(keys) = bounded(until, move || agent::keys(&path))? else { return Ok(None) };
+        Ok(Some(keys.map(|keys| Arc::clone(known().entry(socket.to_owned()).or_insert(Arc::new(keys))))))
     }
 }
 

@@ -127,7 +127,7 @@ impl Attempts<'_> {
             self.tried.push("agent: none is running (SSH_AUTH_SOCK is not set)".to_owned());
             return Ok(false);
         };
-        let keys = match self.credentials.keyring.agent(socket, self.until) {
+        let keys = match self.credentials.keyring.agent(socket, self.until).map_err(LoginError::Failed)? {
             None => return Err(LoginError::TimedOut),
             Some(Ok(keys)) => keys,
             Some(Err(error)) => {
@@ -161,20 +161,25 @@ impl Attempts<'_> {
             return Ok(false);
         }
         let failed = |error: std::io::Error| {
-            let text = "cannot prepare the keys for logging in\nfree space in the temporary folder, or raise `ulimit -u`";
+            let text = "cannot prepare the keys for logging in\nfree space in the temporary folder";
             LoginError::Failed(descriptors::explain(TransportError::unreachable(text).caused_by(error)))
         };
-        let relay = Relay::running().map_err(failed)?;
+        let relay = Relay::running().map_err(|error| match error.downcast::<local::NoThread>() {
+            Ok(denied) => LoginError::Failed(denied.into()),
+            Err(error) => failed(error),
+        })?;
         identities.iter().for_each(|identity| relay.add(&identity.public, &identity.signer));
-        match offer::offer(self.link, &self.endpoint.user, Arc::clone(&relay), identities, self.until) {
+        let answer = offer::offer(self.link, &self.endpoint.user, Arc::clone(&relay), identities, self.until);
+        if let (Ok(offer::Answer::Unusable(_)), Some(shortage)) = (&answer, relay.shortage()) {
+            return Err(LoginError::Failed(shortage));
+        }
+        match answer {
             Ok(offer::Answer::Accepted) => Ok(true),
             Ok(offer::Answer::Refused(reasons)) => {
                 self.tried.extend(reasons);
                 Ok(false)
             }
-            Ok(offer::Answer::Unusable(_)) if relay.is_exhausted() => {
-                Err(LoginError::Failed(descriptors::none_left()))
-            }
+            Ok(offer::Answer::NotOffered(error)) => Err(LoginError::Failed(error)),
             Ok(offer::Answer::Unusable(message)) => Err(failed(std::io::Error::other(message))),
             Err(interrupted) => Err(self.interrupted(interrupted)),
         }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use camino::Utf8PathBuf;
 use rustix::fs::{Mode, OFlags};
@@ -45,6 +45,8 @@ pub(super) struct Relay {
     turn: Mutex<()>,
     /// Whether a connection was closed for want of a file descriptor.
     is_exhausted: AtomicBool,
+    /// Why a connection got no thread.
+    no_thread: OnceLock<local::NoThread>,
 }
 
 impl Relay {
@@ -67,9 +69,10 @@ impl Relay {
             listed: Mutex::default(),
             turn: Mutex::default(),
             is_exhausted: AtomicBool::new(false),
+            no_thread: OnceLock::new(),
         });
         let shared = Arc::clone(&relay);
-        std::thread::Builder::new().name("agent".to_owned()).spawn(move || shared.listen(&listener))?;
+        local::spawn("agent", move || shared.listen(&listener)).map_err(std::io::Error::other)?;
         Ok(Arc::clone(running.insert(relay)))
     }
 
@@ -90,9 +93,10 @@ impl Relay {
         list()
     }
 
-    /// Whether a connection was closed because the process had no file descriptor for it.
-    pub(super) fn is_exhausted(&self) -> bool {
-        self.is_exhausted.load(Ordering::SeqCst)
+    /// The error if a connection was closed because the process had no thread or no file descriptor for it.
+    pub(super) fn shortage(&self) -> Option<crate::TransportError> {
+        let no_thread = self.no_thread.get().map(|denied| denied.clone().into());
+        no_thread.or_else(|| self.is_exhausted.load(Ordering::SeqCst).then(super::descriptors::none_left))
     }
 
     fn signers(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, Signer>> {
@@ -100,10 +104,10 @@ impl Relay {
     }
 
     /// Answers requests until the connection ends.
-    fn serve(&self, mut stream: UnixStream) {
-        while let Ok(request) = agent::receive(&mut stream) {
+    fn serve(&self, stream: &UnixStream) {
+        while let Ok(request) = agent::receive(stream) {
             let answer = self.answer(&request).unwrap_or_else(|| vec![FAILURE]);
-            if agent::send(&mut stream, &answer).is_err() {
+            if agent::send(stream, &answer).is_err() {
                 return;
             }
         }
@@ -133,10 +137,12 @@ impl Relay {
                 Ok((stream, _)) => {
                     let relay = Arc::clone(&self);
                     // A request can wait for a token, and must not delay others. Without a thread the stream is closed,
-                    // which fails the login.
-                    let _ = std::thread::Builder::new()
-                        .name("signer".to_owned())
-                        .spawn(move || relay.serve(stream));
+                    // which fails the login; the second handle delays that until the cause is noted.
+                    let stream = Arc::new(stream);
+                    let served = Arc::clone(&stream);
+                    if let Err(denied) = local::spawn("signer", move || relay.serve(&served)) {
+                        self.no_thread.get_or_init(|| denied);
+                    }
                 }
                 Err(_) if spare.is_some() => {
                     self.is_exhausted.store(true, Ordering::SeqCst);

@@ -33,6 +33,9 @@ else
 fi
 exec cat"#;
 
+/// The longest silence of an upload. A new connection continues it, so little is lost by giving up early.
+const STALLED: Duration = Duration::from_secs(2 * 60);
+
 /// The number of output lines of a failed upload that its message repeats.
 const LAST_LINES: usize = 5;
 
@@ -69,24 +72,25 @@ impl SshSession {
         })
     }
 
-    /// Runs `command` with standard input from `input` and standard output to `stdout`; `what` names it in errors.
+    /// Runs `command` with standard input from `input` and standard output to `stdout`; `what` names it in errors, and `stalled`
+    /// makes the error of a silence.
     fn exchange(
         &mut self,
         what: &str,
         command: &Command,
         input: &mut dyn Read,
         stdout: &mut Vec<u8>,
-        (limit, answer): (&dyn Fn() -> Duration, u64),
+        patience: Patience<'_>,
+        stalled: fn(String) -> TransportError,
     ) -> Result<Finished, TransportError> {
         let link = self.link()?;
         let preamble = self.elevation.preamble();
         let mut input = preamble.expose_secret().as_bytes().chain(input);
-        let patience = Patience { limit, silence: self.limits.silence, answer };
         let finished = exchange::run(link, &self.elevation.line(command), &mut input, stdout, patience)
             .map_err(|broken| {
                 // The late output of this command would mix with that of the next one.
                 self.link = None;
-                self.broken(what, broken, patience)
+                self.broken(what, broken, patience, stalled)
             })?;
         self.begun(finished, stdout)
     }
@@ -99,7 +103,13 @@ impl SshSession {
         }
     }
 
-    fn broken(&self, what: &str, broken: ExchangeError, patience: Patience<'_>) -> TransportError {
+    fn broken(
+        &self,
+        what: &str,
+        broken: ExchangeError,
+        patience: Patience<'_>,
+        stalled: fn(String) -> TransportError,
+    ) -> TransportError {
         let place = self.endpoint.place();
         match broken {
             ExchangeError::Limit => TransportError::broken(format!(
@@ -107,7 +117,7 @@ impl SshSession {
                  see with `ps` on the host what it is waiting for, then run this again",
                 write_duration((patience.limit)())
             )),
-            ExchangeError::Silence(silence) => TransportError::broken(format!(
+            ExchangeError::Silence(silence) => stalled(format!(
                 "{what} on {place}: nothing was heard for {}; the host may be gone or the command stuck\n\
                  look whether the host is up, and with `ps` what the command or a login script is waiting for, then run this again",
                 write_duration(silence)
@@ -163,8 +173,10 @@ impl Session for SshSession {
         let spare = USUAL + pace.spare(&place, self.limits.command);
         // Few commands have a limit of their own, such as one that waits for tasks to end.
         let limit = command.time_limit().unwrap_or(limit.min(spare));
+        let patience = Patience { limit: &|| limit, silence: self.limits.silence, answer };
+        let input = &mut command.input();
         let finished =
-            self.exchange(&quoted(command), command, &mut command.input(), &mut stdout, (&|| limit, answer));
+            self.exchange(&quoted(command), command, input, &mut stdout, patience, TransportError::broken);
         pace.took(&place, begun.elapsed(), USUAL);
         let finished = finished?;
         Ok(Output { status: finished.status, stdout, stderr: finished.stderr })
@@ -195,7 +207,10 @@ impl Session for SshSession {
         let begun = Instant::now();
         pace.begin();
         let what = format!("the upload to {}", upload.target);
-        let finished = self.exchange(&what, &command, &mut source, &mut Vec::new(), (&limit, limits.answer));
+        let patience =
+            Patience { limit: &limit, silence: limits.silence.min(STALLED), answer: limits.answer };
+        let finished =
+            self.exchange(&what, &command, &mut source, &mut Vec::new(), patience, TransportError::lost);
         pace.took(&place, begun.elapsed(), pace.time_for(bytes));
         let finished = finished?;
         if finished.status != 0 {
@@ -226,7 +241,7 @@ impl Session for SshSession {
             }
             Err(broken) => {
                 self.link = None;
-                Err(self.broken(&quoted(command), broken, patience))
+                Err(self.broken(&quoted(command), broken, patience, TransportError::broken))
             }
         }
     }

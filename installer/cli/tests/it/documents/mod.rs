@@ -72,7 +72,7 @@ fn every_command_has_examples_and_every_example_is_right() {
                 "`{path}` has no examples in its help"
             );
             for example in examples {
-                let words = shlex::split(example.split(" > ").next().unwrap()).unwrap();
+                let words = shlex::split(example.replace(" | ", " > ").split(" > ").next().unwrap()).unwrap();
                 let parsed = Cli::try_parse_from(std::iter::once("tool".to_owned()).chain(words));
                 assert!(parsed.is_ok(), "{example}: {}", parsed.err().unwrap());
             }

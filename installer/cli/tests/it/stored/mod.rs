@@ -5,6 +5,7 @@ mod hosts;
 mod local;
 mod restores;
 mod sites;
+mod streams;
 
 use std::process::Command;
 

@@ -76,9 +76,11 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
         (rendered, mistakes)
     };
     let (mut hosts, mut mistakes) = (Vec::with_capacity(cluster.hosts.len()), Mistakes::new());
-    let chunks: Vec<_> = match cluster.hosts.len() > CHUNK {
-        true => cluster.hosts.par_chunks(CHUNK).map(render_some).collect(),
-        false => vec![render_some(&cluster.hosts)],
+    // Rayon's global pool would panic on a machine that denies threads.
+    let pool = (cluster.hosts.len() > CHUNK).then(|| rayon::ThreadPoolBuilder::new().build().ok());
+    let chunks: Vec<_> = match pool.flatten() {
+        Some(pool) => pool.install(|| cluster.hosts.par_chunks(CHUNK).map(render_some).collect()),
+        None => vec![render_some(&cluster.hosts)],
     };
     for (rendered, wrong) in chunks {
         hosts.extend(rendered);

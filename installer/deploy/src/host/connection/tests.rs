@@ -1,4 +1,5 @@
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
 use super::*;
@@ -101,18 +102,65 @@ fn a_step_that_was_killed_is_an_error() {
 }
 
 #[test]
-fn a_connection_that_is_lost_again_is_an_error() {
-    let (result, log) = with(vec![lost(), lost()], "", |connection| connection.run(&Command::new("true")));
-    assert_eq!((result.is_err(), log.join(" ")), (true, "other lock other".to_owned()));
+fn a_step_is_awaited_through_several_losses() {
+    let (result, log) = with(vec![lost(), lost(), lost(), said("ended 3\n")], "", work);
+    assert_eq!(
+        (result, log.join(" ")),
+        (Ok((3, String::new())), "work rejoin rejoin rejoin lock".to_owned())
+    );
 }
 
 #[test]
-fn an_upload_continues_where_it_was_cut() {
+fn a_connection_that_is_always_lost_is_an_error() {
+    let always = || std::iter::repeat_with(lost).take(100).collect();
+    let (result, log) = with(always(), "", |connection| connection.run(&Command::new("true")));
+    assert_eq!((result.is_err(), log.join(" ")), (true, ["other"; 6].join(" lock ")));
+    let (result, log) = with(always(), "", work);
+    assert_eq!((result.is_err(), log.len()), (true, 6));
+}
+
+/// Uploads 100 bytes. A connection is lost at each of these lengths; the next one completes the file.
+fn upload(lengths: &[u64]) -> (Result<(), String>, Vec<String>) {
     let target: HostPath = "/part".parse().unwrap();
     let source = fs_err::File::open("/dev/null").unwrap();
     let upload = Upload { source: &source, offset: 0, target: &target };
-    let (result, log) = with(vec![lost(), said("7\n"), said("")], "", |connection| {
-        connection.upload(&upload, 10, &mut |_| ())
-    });
+    let answers = lengths.iter().flat_map(|length| [lost(), said(&format!("{length}\n"))]).chain([said("")]);
+    with(answers.collect(), "", |connection| connection.upload(&upload, 100, &mut |_| ()))
+}
+
+#[test]
+fn an_upload_continues_where_it_was_cut_for_as_long_as_it_advances() {
+    let (result, log) = upload(&[7]);
     assert_eq!((result, log.join(" ")), (Ok(()), "upload from 0 lock length upload from 7".to_owned()));
+    let halting: Vec<u64> = (1..100).flat_map(|length| [length; 6]).collect();
+    let (result, log) = upload(&halting);
+    assert_eq!((result, log.last().unwrap().as_str()), (Ok(()), "upload from 99"));
+}
+
+#[test]
+fn an_upload_that_stands_still_or_goes_in_circles_fails() {
+    for lengths in [[7; 7], [7, 1, 2, 3, 7, 1000, 5]] {
+        let error = upload(&lengths).0.unwrap_err();
+        assert!(error.starts_with("the upload stands still at 7 of 100 bytes, on 6 connections"), "{error}");
+    }
+}
+
+#[test]
+fn only_a_transfer_waits_for_the_end_of_an_outage() {
+    let through = |failures: u32, interrupted: Interrupted<'_>| {
+        let answers: Answers = Arc::new(Mutex::new([lost(), said("")].into()));
+        let open = || Box::new(Noted { answers: Arc::clone(&answers), log: Arc::default(), left: "" });
+        let tries = AtomicU32::new(0);
+        let again = || -> Result<Box<dyn Session>, TransportError> {
+            match tries.fetch_add(1, Ordering::SeqCst) < failures {
+                true => Err(TransportError::unreachable("no route")),
+                false => Ok(open()),
+            }
+        };
+        let mut connection = Connection::new(open(), Box::new(again));
+        connection.repeat(interrupted, |session, _| session.run(&Command::new("true"))).is_ok()
+    };
+    assert!(through(4, Interrupted::Transfer));
+    assert!(!through(5, Interrupted::Transfer));
+    assert!(!through(1, Interrupted::Question));
 }

@@ -232,6 +232,10 @@ impl Host for Session<'_> {
         Ok(Vec::new())
     }
 
+    fn test(&mut self, condition: &str) -> Result<bool, HostError> {
+        panic!("no simulated run has a condition: {condition}")
+    }
+
     fn journal(&mut self, _unit: &UnitName) -> Option<String> {
         None
     }

@@ -224,7 +224,9 @@ fn a_host_that_vanishes_during_an_upload() {
             proxy.freeze();
         }
     };
-    let text = broken(session.upload(&upload, &mut freeze));
+    let stalled = session.upload(&upload, &mut freeze);
+    assert!(stalled.as_ref().is_err_and(TransportError::is_lost), "a new connection may continue it");
+    let text = broken(stalled);
     assert!(text.contains("nothing was heard for 3s"), "{text}");
     ends_at_once(session);
 }

@@ -8,5 +8,6 @@ mod limits;
 mod login;
 mod proxy;
 mod proxy_command;
+mod threads;
 mod tokens;
 mod transfers;

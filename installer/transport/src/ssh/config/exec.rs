@@ -53,10 +53,11 @@ fn run(command: &str) -> Result<bool, String> {
     let mut child = started.map_err(|error| format!("cannot be started: {error}"))?;
     let process = rustix::process::Pid::from_child(&child);
     let (ended, end) = mpsc::sync_channel(1);
-    std::thread::spawn(move || {
+    local::spawn("Match exec", move || {
         // The receiver is gone if the limit has passed.
         let _ = ended.send(child.wait().is_ok_and(|status| status.success()));
-    });
+    })
+    .map_err(|denied| format!("cannot be awaited: {denied}"))?;
     end.recv_timeout(LIMIT).map_err(|_| {
         // It may have ended by itself in this moment.
         let _ = rustix::process::kill_process(process, rustix::process::Signal::KILL);

@@ -6,6 +6,7 @@ use std::time::Instant;
 use camino::Utf8Path;
 
 use super::{is_refusal, refusal};
+use crate::TransportError;
 use crate::ssh::bounded::bounded;
 use crate::ssh::keyring::Identity;
 use crate::ssh::link::{Interrupted, Link, wait_on};
@@ -19,6 +20,8 @@ pub(super) enum Answer {
     Refused(Vec<String>),
     /// The process's own agent does not answer, with libssh2's message.
     Unusable(String),
+    /// This machine lacks the means to offer them.
+    NotOffered(TransportError),
 }
 
 /// Offers `identities` in turn; `relay` signs for them.
@@ -33,12 +36,14 @@ pub(super) fn offer(
     until: Instant,
 ) -> Result<Answer, Interrupted> {
     let (session, valve, user) = (link.session().clone(), Arc::clone(link.valve()), user.to_owned());
-    bounded(until, move || try_all(&session, &valve, &user, &relay, &identities, until)).unwrap_or_else(
-        || {
+    match bounded(until, move || try_all(&session, &valve, &user, &relay, &identities, until)) {
+        Ok(Some(answer)) => answer,
+        Ok(None) => {
             link.abandon();
             Err(Interrupted::TimedOut)
-        },
-    )
+        }
+        Err(error) => Ok(Answer::NotOffered(error)),
+    }
 }
 
 fn try_all(

@@ -1,0 +1,97 @@
+//! The path `-`, which stands for standard input or output and never for a file.
+
+use std::io::IsTerminal as _;
+use std::os::fd::AsFd;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use clap::ArgMatches;
+
+use super::{Common, Failure};
+use planner::archive::Archive;
+
+/// The path of a standard stream.
+pub(super) const DASH: &str = "-";
+
+/// The arguments that are only read. Their commands decide what `-` means.
+const INPUTS: [&str; 3] = ["inventory", "file", "plan"];
+
+/// The command and the argument with which `-` is standard output.
+const STREAMED: (&str, &str) = ("backup", "out");
+
+/// Refuses every path among the arguments of `command` that could lead to a file or folder named `-`. Whoever types it expects a
+/// pipe, and would leave secrets in a file unawares.
+pub(super) fn check(command: &clap::Command, matches: &ArgMatches) -> Result<(), Failure> {
+    for argument in command.get_arguments().filter(|it| !INPUTS.contains(&it.get_id().as_str())) {
+        let id = argument.get_id().as_str();
+        let is_streamed = |path: &Utf8Path| path.as_str() == DASH && (command.get_name(), id) == STREAMED;
+        let mut paths = matches.try_get_many::<Utf8PathBuf>(id).ok().flatten().into_iter().flatten();
+        if let Some(path) = paths.find(|path| has_dash(path) && !is_streamed(path)) {
+            let option = argument.get_long().map_or_else(|| id.to_uppercase(), |long| format!("--{long}"));
+            return Err(Failure::usage(format!(
+                "`{option} {path}` is refused: no file or folder is named `-`, and only `backup --out -` writes to standard output\n\
+                 Name another path."
+            )));
+        }
+    }
+    let inner =
+        matches.subcommand().and_then(|(name, matches)| Some((command.find_subcommand(name)?, matches)));
+    inner.map_or(Ok(()), |(command, matches)| check(command, matches))
+}
+
+/// Whether the path, or a folder that would be created for it, is named `-`.
+fn has_dash(path: &Utf8Path) -> bool {
+    path.ancestors().any(|it| it.file_name() == Some(DASH) && (it == path || !it.is_dir()))
+}
+
+/// Opens and verifies the backup `file`, which may be standard input. Also returns its name for messages.
+pub(super) fn open_backup<'f>(
+    file: &'f Utf8Path,
+    inventory: &Utf8Path,
+) -> Result<(Archive, &'f str), Failure> {
+    if file.as_str() != DASH {
+        return Ok((Archive::open(file)?, file.as_str()));
+    }
+    if inventory.as_str() == DASH {
+        return Err(Failure::usage(
+            "the inventory and the backup cannot both come from standard input\nName a file for the inventory.",
+        ));
+    }
+    let stdin = std::io::stdin();
+    if stdin.is_terminal() {
+        return Err(Failure::usage(
+            "`-` would read the backup from a terminal\nPipe it in from a program such as age or gpg, or name a file.",
+        ));
+    }
+    let name = "the backup on standard input";
+    Ok((Archive::receive(name, stdin.lock())?, name))
+}
+
+/// Reserves standard output for a backup. All other output goes to standard error from now on.
+pub(super) fn reserve_output(common: &Common) -> Result<(), Failure> {
+    let stdout = std::io::stdout();
+    if stdout.is_terminal() {
+        return Err(Failure::usage(
+            "`--out -` would write the backup to a terminal\nPipe it into a program such as age or gpg, or name a file.",
+        ));
+    }
+    crate::report::divert_output();
+    let refusal = |what: &str| format!("{what} is the same as standard output, and would damage the backup");
+    if is_same(&stdout, std::io::stderr()) {
+        return Err(Failure::usage(format!("{}\nLeave out `2>&1`.", refusal("standard error"))));
+    }
+    if common.log_file.as_ref().is_some_and(|log| is_at(&stdout, rustix::fs::stat(log.as_str()))) {
+        return Err(Failure::usage(format!("{}\nName another file.", refusal("--log-file"))));
+    }
+    Ok(())
+}
+
+fn is_same(stream: impl AsFd, other: impl AsFd) -> bool {
+    is_at(stream, rustix::fs::fstat(other))
+}
+
+/// Whether a stream leads to this file or pipe. A device such as /dev/null keeps nothing, so it can be shared.
+fn is_at(stream: impl AsFd, place: rustix::io::Result<rustix::fs::Stat>) -> bool {
+    let (Ok(stream), Ok(place)) = (rustix::fs::fstat(stream), place) else { return false };
+    let is_device = rustix::fs::FileType::from_raw_mode(place.st_mode).is_char_device();
+    stream.st_dev == place.st_dev && stream.st_ino == place.st_ino && !is_device
+}

@@ -1,0 +1,81 @@
+//! The path `-`: backups in pipes, and no file of that name.
+
+use std::io::Write as _;
+use std::process::{Command, Output, Stdio};
+
+use crate::stored::{Folder, path};
+
+/// A cluster whose only host refuses connections.
+const INVENTORY: &str = "[cluster]\nname = \"other\"\nrelease = \"lab\"\ncontainerizers = [\"mesos\"]\n\
+                         [packages]\nprovided = [\"etcd\"]\n[[hosts]]\nname = \"a\"\naddress = \"192.0.2.1\"\nroles = [\"etcd\"]\n\
+                         ssh = { address = \"127.0.0.1\", port = 1 }\n";
+
+fn stored() -> Vec<u8> {
+    fs_err::read(path("backups", "format-1.backup")).unwrap()
+}
+
+/// Runs a line of shell in which `tool` is the tool, and checks that it leaves no file named `-` and no temporary one.
+fn shell(line: &str, input: &[u8]) -> (Output, String) {
+    let folder = Folder::new();
+    folder.write("inventory.toml", INVENTORY);
+    fs_err::create_dir(folder.path("tmp")).unwrap();
+    fs_err::os::unix::fs::symlink(env!("CARGO_BIN_EXE_calico-mesos-install"), folder.path("tool")).unwrap();
+    let mut sh = Command::new("sh");
+    sh.args(["-c", &format!("PATH=$PWD:$PATH; {line}")]).current_dir(folder.path(""));
+    sh.env("XDG_STATE_HOME", folder.path("state")).env("TMPDIR", folder.path("tmp"));
+    let mut child = sh.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    // The tool may refuse before it has read everything.
+    let _ = child.stdin.take().unwrap().write_all(input);
+    let output = child.wait_with_output().unwrap();
+    assert!(!folder.path("-").exists(), "{line}");
+    assert_eq!(fs_err::read_dir(folder.path("tmp")).unwrap().count(), 0, "{line}");
+    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    (output, said)
+}
+
+#[track_caller]
+fn assert_refused(line: &str, input: &[u8], status: i32, why: &str) {
+    let (output, said) = shell(line, input);
+    assert!(output.status.code() == Some(status) && said.contains(why), "{line}: {output:?}");
+}
+
+#[test]
+fn a_failed_backup_writes_nothing_to_standard_output() {
+    for options in ["", "--json"] {
+        let (output, said) = shell(&format!("tool backup inventory.toml --out - {options}"), b"");
+        assert!(!output.status.success() && output.stdout.is_empty(), "{output:?}");
+        assert_eq!(said.contains(r#""type":"summary""#), options == "--json", "{said}");
+    }
+}
+
+#[test]
+fn nothing_shares_standard_output_with_a_backup() {
+    let backup = "tool backup inventory.toml --out -";
+    assert_refused(&format!("{backup} >&2"), b"", 2, "standard error is the same as standard output");
+    assert_refused(&format!("{backup} --log-file /dev/stdout"), b"", 2, "--log-file is the same");
+    assert_refused("tool backup inventory.toml --out /dev/stdout", b"", 2, "write `--out -`");
+    assert_refused(&format!("TMPDIR=missing {backup}"), b"", 2, "Set TMPDIR");
+}
+
+#[test]
+#[ignore = "needs script"]
+fn a_terminal_is_refused() {
+    for words in ["backup inventory.toml --out -", "restore inventory.toml -"] {
+        let (output, _) = shell(&format!("script -qec 'tool {words}' /dev/null >&2"), b"");
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(2) && said.contains("a terminal"), "{output:?}");
+    }
+}
+
+#[test]
+fn a_stream_that_is_not_whole_is_refused_before_any_host_is_asked() {
+    let whole = stored();
+    let restore = "tool restore inventory.toml - --yes";
+    assert_refused(restore, &whole, 4, "another cluster: of `lab`");
+    for length in [512, whole.len() / 2, whole.len() - 1024, whole.len() - 1] {
+        assert_refused(restore, &whole[..length], 4, "standard input is cut off");
+    }
+    assert_refused(restore, b"", 4, "standard input is empty");
+    assert_refused(&format!("yes | {restore}"), b"", 4, "standard input is no backup");
+    assert_refused("tool restore - - --yes", &whole, 2, "cannot both");
+}
