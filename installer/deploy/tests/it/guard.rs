@@ -78,3 +78,13 @@ fn the_inventory_can_do_without_it() {
     bench.apply(&sshd("Port 22\n"), &packages);
     assert_eq!(bench.hosts.host("a").done, ["create /etc/ssh/sshd_config"]);
 }
+
+/// A member that counted as healthy would let another one restart, which the quorum needs.
+#[test]
+fn a_guarded_plan_still_names_the_unhealthy_members() {
+    let (bench, packages) = Bench::settled();
+    bench.hosts.host("a").units.get_mut(&unit(0)).unwrap().active = "failed".to_owned();
+    let done = bench.apply(&sshd("Port 22\n"), &packages);
+    assert!(done.plans[0].steps.iter().any(|step| matches!(step.action, Action::Arm(_))));
+    assert_eq!(Vec::from_iter(&done.plans[0].unhealthy), [&unit(0)]);
+}

@@ -444,3 +444,11 @@ fn packages_that_are_not_what_was_built_are_refused_before_anything_is_changed()
     assert!(matches!(refused, RunError::Packages(_)), "{refused}");
     assert_eq!(bench.states(), before);
 }
+
+#[test]
+fn a_removed_file_restarts_only_the_unit_that_has_read_it() {
+    let (bench, packages) = Bench::settled();
+    assert!(bench.apply(&three(&[(4, 0)]), &packages).all_well());
+    let done = bench.apply(&three(&[]), &packages);
+    assert_eq!(Vec::from_iter(done.plans[0].restarts()), [&unit(1)]);
+}

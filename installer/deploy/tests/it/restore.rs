@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use config::desired::DesiredHost;
+use data::Data;
 use deploy::host::memory::MemoryHost;
 use deploy::mission::{Converge, Restore};
 use deploy::run::RunError;
@@ -224,4 +225,102 @@ fn the_plan_lists_only_connections_that_are_known_to_change() {
     let step = policy_step(&done);
     assert!(step.effects.is_empty() && !step.diff.contains('→'), "{}", step.diff);
     assert!(step.diff.contains("+inbound allow tcp from netgroup web to ports 5432"), "{}", step.diff);
+}
+
+#[test]
+fn the_first_member_starts_alone_and_the_scheduler_last() {
+    let done = Site::new().restore(&[]).unwrap();
+    let place = |step: &str| done.begun.iter().position(|begun| begun.starts_with(step)).expect(step);
+    for (first, then) in [
+        ("m1: wait for etcd.service", "m1: start zookeeper.service"),
+        ("m1: wait for etcd.service", "m2: start etcd.service"),
+        ("a1: wait for mesos-slave.service", "m1: enable marathon.service"),
+        ("a1: wait for mesos-slave.service", "m1: start marathon.service"),
+    ] {
+        assert!(place(first) < place(then), "{first}, {then}: {:#?}", done.begun);
+    }
+    let steps = done.plans.iter().flat_map(|plan| &plan.steps);
+    let starts = steps.filter(|step| step.action.to_string() == "start etcd.service");
+    let joins = Vec::from_iter(starts.map(|step| step.reason.contains("joins m1")));
+    assert_eq!(joins[1..], [true, true]);
+}
+
+#[test]
+fn the_operator_is_told_what_differs_from_the_backup() {
+    let mut site = Site::new();
+    let done = site.restore(&[]).unwrap();
+    let is_said = |done: &Done, text: &str| done.findings.iter().any(|finding| finding.seen.contains(text));
+    assert!(is_said(&done, "returns to its state of 1970-01-01"));
+    assert!(!is_said(&done, "is of release") && !is_said(&done, "has no data of"), "{:#?}", done.findings);
+    let mut steps = done.plans.iter().flat_map(|plan| &plan.steps);
+    assert!(steps.any(|step| step.reason == "the backup may have another value"));
+
+    site.archive.manifest.release = "0.27".to_owned();
+    assert!(is_said(&site.restore(&[]).unwrap(), "is of release 0.27"));
+    assert_eq!(Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch(), None);
+    site.archive.manifest.cluster = "other".to_owned();
+    let mismatch = Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch();
+    assert!(mismatch.unwrap().contains("another cluster"));
+}
+
+#[test]
+fn members_that_are_stopped_count_as_unhealthy_for_the_order() {
+    let done = Site::new().restore(&[]).unwrap();
+    let master = done.plans.iter().find(|plan| plan.host.as_str() == "m1").unwrap();
+    assert!(
+        master.unhealthy.iter().any(|unit| unit.as_str() == "zookeeper.service"),
+        "{:?}",
+        master.unhealthy
+    );
+}
+
+/// Hosts with these names, whose role has data of its own on each, and a file among that data.
+fn stores(names: &[&str]) -> (Bench, Vec<DesiredHost>) {
+    let mut data = Data::built_in();
+    data.insert("templates/store/myid", "1");
+    data.insert(
+        "roles/store.toml",
+        r#"description = "A store"
+        data = ["/var/lib/store"]
+        backup.contains = "all files"
+        files = [{ template = "store/myid", path = "/var/lib/store/myid" }]"#,
+    );
+    let mut inventory =
+        r#"cluster = { name = "demo", release = "lab", containerizers = ["mesos"] }"#.to_owned();
+    for (number, name) in (1..).zip(names) {
+        inventory += &format!("\n[[hosts]]\nname = '{name}'\naddress = '10.0.0.{number}'\nroles = ['store']");
+    }
+    let (mut bench, desired) = Bench::installed_from(&inventory, &data);
+    bench.skip = checks::all(&bench.cluster.roles).into_iter().map(|check| &*check.name.leak()).collect();
+    (bench, desired)
+}
+
+#[test]
+fn data_of_a_host_returns_to_that_host_or_to_its_only_successor() {
+    for (saved, restored, expected) in [
+        (&["a", "b"][..], &["b", "a"][..], &["saved on a", "saved on b"][..]),
+        (&["a"], &["c"], &["saved on a"]),
+        (&["a"], &["a", "c"], &["saved on a", "own"]),
+        (&["a", "b"], &["b"], &["saved on b"]),
+    ] {
+        let (old, desired) = stores(saved);
+        for name in saved {
+            old.hosts.host(name).data.in_use.insert(role("store"), format!("saved on {name}"));
+        }
+        let archive = old.back_up(&desired);
+        let (bench, desired) = stores(restored);
+        for mut host in bench.hosts.all() {
+            host.receipt = None;
+            host.data.in_use.insert(role("store"), "own".to_owned());
+        }
+        let restoration = Restoration::new(&bench.cluster, &archive, "run");
+        let done =
+            bench.run(&desired, |_| Restore { converge: APPLY, restoration, powered_off: BTreeSet::new() });
+        assert!(done.unwrap().all_well());
+        let data = Vec::from_iter(bench.hosts.all().map(|host| host.data.in_use[&role("store")].clone()));
+        assert_eq!(data, expected, "from {saved:?} to {restored:?}");
+
+        let steps = bench.hosts.all().next().unwrap().done.join(", ");
+        assert!(steps.contains("load the data of store, create /var/lib/store/myid"), "{steps}");
+    }
 }

@@ -14,8 +14,13 @@ use super::Bench;
 impl Bench {
     /// The hosts of an inventory as `apply` leaves them, and their desired states.
     pub(crate) fn installed(inventory: &str) -> (Self, Vec<DesiredHost>) {
-        let mut bench = Self::with(inventory);
-        let templates = Templates::load(&Data::built_in(), &bench.cluster.roles).unwrap();
+        Self::installed_from(inventory, &Data::built_in())
+    }
+
+    /// The same with the roles in `data`.
+    pub(crate) fn installed_from(inventory: &str, data: &Data) -> (Self, Vec<DesiredHost>) {
+        let mut bench = Self::of(inventory, data);
+        let templates = Templates::load(data, &bench.cluster.roles).unwrap();
         // Hundreds of runs render the same few lists of members.
         let known: Mutex<BTreeMap<String, Vec<Arc<DesiredHost>>>> = Mutex::default();
         bench.render = Box::new(move |cluster, round| {
