@@ -88,6 +88,7 @@ pub struct Cli {
 
 /// Options of all commands.
 #[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Global options")]
 pub struct Common {
     /// Print events as newline-delimited JSON on standard output; the last line is a summary.
     #[arg(long, global = true)]

@@ -193,7 +193,11 @@ pub(crate) fn checks(data: &Data) -> String {
 }
 
 pub(crate) fn exit_statuses() -> String {
-    let mut page = head("Exit statuses", "The same for every command.\n\n| status | meaning |\n|---|---|");
+    let mut page = head(
+        "Exit statuses",
+        "The same for every command, except for a question to `policy`: there 0 means allowed, 1 denied, and 2 also that the answer\n\
+         depends on addresses.\n\n| status | meaning |\n|---|---|",
+    );
     for exit in Exit::ALL {
         writeln!(page, "| {} | {} |", exit as u8, cell(exit.meaning())).unwrap();
     }
