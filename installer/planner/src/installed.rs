@@ -15,14 +15,14 @@ use config::receipt::Receipt;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::{Role, Scope};
 use facts::Facts;
-use model::{HostName, HostPath, RoleName};
+use model::{HostName, HostPath, RoleName, SettingName};
 
 /// The most hosts with the same roles whose files are read. /etc/hosts of each host names all of them, so reading every one
 /// would take quadratic time.
 const WITNESSES: usize = 15;
 
-/// The most changes that are tried, since each renders all hosts. A shuffled cluster needs one for each ensemble and duty at most.
-const TRIES: usize = 16;
+/// The most changes that are tried, since each renders all hosts. A shuffled cluster mostly needs one for each ensemble and duty.
+const TRIES: usize = 24;
 
 /// Renders the hosts of the run; `None` if that fails.
 pub type Render<'a> = &'a dyn Fn(&Cluster) -> Option<Vec<Arc<DesiredHost>>>;
@@ -62,35 +62,44 @@ fn in_their_order(
     };
     let mut verdicts = judge(written, &Vec::from_iter(hosts.iter().map(|(desired, _)| Arc::clone(desired))));
     let mut order: Vec<usize> = (0..written.hosts.len()).collect();
+    let fits = |verdicts: &[Verdict]| Vec::from_iter(verdicts.iter().map(|verdict| verdict.fit));
+    let mut best_fits = fits(&verdicts);
     let mut best = None;
-    let mut tried = BTreeSet::new();
-    while let Some(change) = most_wanted(&verdicts, &tried).filter(|_| tried.len() < TRIES) {
-        let changed = change.apply(&order, written);
-        tried.insert(change);
+    let mut tried = BTreeSet::from([order.clone()]);
+    while tried.len() <= TRIES {
+        let mut orders = most_wanted(&verdicts).into_iter().map(|change| change.apply(&order, written));
+        let Some(changed) = orders.find(|changed| !tried.contains(changed)) else { break };
+        tried.insert(changed.clone());
         let Ok(cluster) = written.in_order(&changed) else { continue };
         let Some(rendered) = render(&cluster) else { continue };
         let new = judge(&cluster, &rendered);
-        let votes = new.iter().zip(&verdicts).map(|(new, old)| (new.fit - old.fit).signum());
-        if votes.sum::<isize>() > 0 {
+        let votes: isize = new.iter().zip(&best_fits).map(|(new, best)| (new.fit - best).signum()).sum();
+        if votes > 0 {
+            best_fits = fits(&new);
+            best = Some(cluster);
+        }
+        // A tie is no result, but the way to a better order can lead through it.
+        if votes >= 0 {
             order = changed;
             verdicts = new;
-            best = Some(cluster);
         }
     }
     best
 }
 
-/// The change that the most hosts ask for. Of equals the longest, which may settle the others too.
-fn most_wanted(verdicts: &[Verdict], tried: &BTreeSet<Change>) -> Option<Change> {
+/// The changes that hosts ask for, the most frequent first. Of equals the longest is first, which may settle the others too.
+fn most_wanted(verdicts: &[Verdict]) -> Vec<&Change> {
     let mut votes: BTreeMap<&Change, usize> = BTreeMap::new();
-    for change in
-        verdicts.iter().flat_map(|verdict| &verdict.changes).filter(|change| !tried.contains(*change))
-    {
+    for change in verdicts.iter().flat_map(|verdict| &verdict.changes) {
         *votes.entry(change).or_default() += 1;
     }
+    if !votes.is_empty() {
+        votes.extend(verdicts.iter().flat_map(|verdict| &verdict.hints).map(|hint| (hint, 1)));
+    }
     let length = |change: &Change| if let Change::Sequence(hosts) = change { hosts.len() } else { 0 };
-    let first = votes.into_iter().min_by_key(|(change, votes)| Reverse((*votes, length(change))));
-    first.map(|(change, _)| change.clone())
+    let mut changes: Vec<&Change> = votes.keys().copied().collect();
+    changes.sort_by_key(|change| Reverse((votes[*change], length(change))));
+    changes
 }
 
 /// A change of the order. Hosts are given by their positions in the inventory.
@@ -155,6 +164,8 @@ struct Verdict {
     /// The higher, the more of what it has would stay.
     fit: isize,
     changes: BTreeSet<Change>,
+    /// Changes that are worth a try only if the order is wrong anyway.
+    hints: Vec<Change>,
 }
 
 /// Some installed hosts of each kind, and all that have a duty.
@@ -227,6 +238,16 @@ impl Witness<'_> {
             if cluster.with_role(role.as_str()).next().is_some_and(|first| first.name != self.host.name) {
                 verdict.fit -= 1;
                 verdict.changes.insert(Change::First(self.position, role.clone()));
+            }
+        }
+        // A member that would lose a setting may have been the first, which lists that begin with a preferred server do not show.
+        let is_lost = |name: &SettingName| {
+            let mut settings = desired.units.iter().flat_map(|unit| &unit.settings);
+            self.receipt.settings.contains_key(name) && settings.all(|setting| setting.name != *name)
+        };
+        for role in cluster.roles_of(self.host).filter(|role| role.ensemble.is_some()) {
+            if role.units.iter().flat_map(|unit| &unit.settings).any(|setting| is_lost(&setting.name.value)) {
+                verdict.hints.push(Change::First(self.position, role.name.clone()));
             }
         }
         // Settings can name the host with a duty, as the rights in a service do.

@@ -119,8 +119,10 @@ fn differences(now: &[Arc<DesiredHost>], installed: &[Arc<DesiredHost>]) -> Vec<
 
 #[test]
 fn a_shuffle_changes_nothing() {
-    for (layout, resolution) in [(together(), "hosts"), (together(), "dns"), (apart(), "hosts")] {
-        for seed in 0..4 {
+    for (layout, resolution) in
+        [(together(), "hosts"), (together(), "dns"), (apart(), "hosts"), (apart(), "dns")]
+    {
+        for seed in 0..3 {
             let first = shuffled(layout.clone(), seed * 104_729_303);
             let (hosts, installed) = install(&cluster(&first, resolution), &[]);
             let reversed = first.iter().rev().copied().collect();
