@@ -57,7 +57,7 @@ def isolate(args):
     if model.endpoints(tree, host=host, orchestrator=ORCHESTRATOR, workload=container):
         raise Failed("This container has already been configured with Calico Networking.")
     gateway = model.own_address(tree, host)
-    profiles = profiles_of(hostname, gateway, args.get("netgroups", []))
+    profiles = profiles_of(hostname, first_address(), args.get("netgroups", []))
     for profile in profiles:
         model.write_profile(etcd.create, profile)
     names = [profile["id"] for profile in profiles]
@@ -68,6 +68,13 @@ def isolate(args):
     except (Failed, OSError):
         program.remove_pair(endpoint.interface)
         raise
+
+
+def first_address() -> str:
+    """Returns the address that the real plugin takes for the host's, whichever the agent has."""
+    interfaces = json.loads(program.run("ip", "-4", "-json", "address"))
+    others = (interface for interface in interfaces if interface.get("ifname") not in ("lo", "docker0"))
+    return next(str(address["local"]) for interface in others for address in interface.get("addr_info", []))
 
 
 def profiles_of(hostname, address, groups):
@@ -85,7 +92,7 @@ def connect(pid, interface, addresses, gateway):
     if os.stat(space).st_ino == os.stat("/proc/self/ns/net").st_ino:
         raise Failed(f"the process {pid} has the network of the host")
     program.make_pair(interface, "eth0", "netns", str(pid))
-    commands = ["link set lo up", "link set eth0 up", *(f"addr add {address}/32 dev eth0" for address in addresses)]
+    commands = ["link set eth0 up", *(f"addr add {address}/32 dev eth0" for address in addresses)]
     commands += [f"route add {gateway} dev eth0 scope link", f"route add default via {gateway} dev eth0"]
     inside = ("nsenter", f"--net={space}", "ip")
     program.run(*inside, "-batch", "-", text="\n".join(commands))

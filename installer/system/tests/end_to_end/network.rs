@@ -16,7 +16,7 @@ set -e
 export $(grep ^ETCD_ /etc/sysconfig/calico)
 etcd() { curl -sS "http://$ETCD_AUTHORITY/v2/keys/$1?recursive=true"; }
 container() { docker run -d --name "$1" --net "$2" -v /usr:/usr:ro tiny python3 -m http.server 8000 >/dev/null; }
-plugin() { printf '{"command":"%s","args":%s}' "$1" "$2" | /calico/calico_mesos; }
+plugin() { printf '{"command":"%s","args":%s}' "$1" "$2" | "${3:-/calico/calico_mesos}"; }
 field() { python3 -c "import json,sys; print(json.load(sys.stdin)$1)"; }
 # A task: a process with a network of its own, which the plugin connects. $1: its name, $2: its groups in JSON
 task() {
@@ -26,7 +26,7 @@ task() {
     host=$(hostname)
     ip=$(plugin allocate "{\"hostname\":\"$host\",\"uid\":\"$1\",\"num_ipv4\":1,\"num_ipv6\":0}" | field "['ipv4'][0]")
     plugin isolate "{\"hostname\":\"$host\",\"container_id\":\"$1\",\"pid\":$pid,\"ipv4_addrs\":[\"$ip\"],\"netgroups\":$2}" \
-        | grep -q '"error": null'
+        "${isolator:-/usr/local/libexec/calico-mesos-install/mesos-isolator}" | grep -q '"error": null'
     mkdir -p /run/tasks
     echo "$pid" >"/run/tasks/$1"
     echo "$ip"

@@ -38,6 +38,7 @@ fn calico() {
     felix_and_the_plugin_use_the_kernels_host_name(&lab);
     felix_ends_with_a_loose_rp_filter_and_is_restarted_silently(&lab);
     an_address_is_reserved_until_cleanup(&lab, &here);
+    the_plugin_leaves_the_loopback_down_and_opens_the_first_address(&lab);
 
     lab.run("reset", &["--yes"]).exit(0);
     lab.assert_nothing_of_calico("agent-1");
@@ -251,4 +252,29 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
         "No endpoint found",
     );
     lab.run("verify", &[]).exit(0);
+}
+
+/// The program that net-modules calls in its place makes up for both.
+fn the_plugin_leaves_the_loopback_down_and_opens_the_first_address(lab: &Lab) {
+    let (own, first) = (format!("{}/32", lab.address(102)), "198.51.100.1/32");
+    // Addresses of a narrower scope are listed first.
+    lab.on("agent-1", &format!("ip address add {first} dev eth0 scope link"));
+    let profile = "v1/policy/profile/default_agent-1";
+    on(
+        lab,
+        "agent-1",
+        &format!("curl -sSf -X DELETE http://$ETCD_AUTHORITY/v2/keys/calico/{profile}?recursive=true"),
+    );
+    let has_loopback = |task: &str| {
+        let script = format!("nsenter -t $(cat /run/tasks/{task}) -n ip link show up dev lo");
+        !lab.on("agent-1", &script).is_empty()
+    };
+    let opened = || value(lab, &format!("{profile}/rules"))["outbound_rules"].clone();
+    let allow = |network: &str| json!({"action": "allow", "dst_net": network});
+
+    on(lab, "agent-1", "isolator=/calico/calico_mesos; task bare '[]'");
+    assert_eq!((has_loopback("bare"), opened()), (false, json!([allow(first)])));
+    on(lab, "agent-1", "task whole '[]'");
+    assert_eq!((has_loopback("whole"), opened()), (true, json!([allow(first), allow(&own)])));
+    lab.on("agent-1", &format!("ip address delete {first} dev eth0"));
 }

@@ -1,0 +1,93 @@
+#!/usr/bin/python3 -I
+# Written by calico-mesos-install: change the inventory, not this file.
+"""Passes a call of net-modules on to Calico's plugin, and completes the network of a new task. Runs with Python 3.6 and later.
+
+The plugin leaves the task's loopback down, without which it reaches neither 127.0.0.1 nor its own address, and passes no health check.
+It also opens only the host's first address to the task, which need not be that of the agent.
+"""
+
+import http.client
+import json
+import subprocess
+import sys
+import urllib.parse
+from typing import Any, Dict, List, Optional
+
+Json = Dict[str, Any]
+
+MODULES = "/calico/modules.json"
+SETTINGS = "/etc/sysconfig/calico"
+PROFILES = "/v2/keys/calico/v1/policy/profile"
+# The key of a rule that names the other side, by direction.
+PEER = {"inbound_rules": "src_net", "outbound_rules": "dst_net"}
+
+
+def plugin() -> str:
+    """Returns the path of the plugin. net-modules passes no arguments, and calls the plugin itself for addresses."""
+    with open(MODULES, encoding="utf-8") as file:
+        parameters = json.load(file)["libraries"][0]["modules"][0]["parameters"]
+    return str({parameter["key"]: parameter["value"] for parameter in parameters}["ipam_command"])
+
+
+def setting(name: str) -> str:
+    with open(SETTINGS, encoding="utf-8") as file:
+        pairs = [line.strip().partition("=") for line in file]
+    return {key: value for key, _, value in pairs}[name]
+
+
+def etcd(method: str, path: str, value: Optional[Json] = None) -> Json:
+    """Returns the JSON that the key has afterwards."""
+    body = None if value is None else urllib.parse.urlencode({"value": json.dumps(value)})
+    connection = http.client.HTTPConnection(setting("ETCD_AUTHORITY"), timeout=20)
+    connection.request(method, path, body, {"Content-Type": "application/x-www-form-urlencoded"})
+    response = connection.getresponse()
+    if response.status >= 300:
+        raise OSError(f"etcd answers {method} {path} with status {response.status}")
+    return dict(json.loads(json.load(response)["node"]["value"]))
+
+
+def raise_loopback(pid: int) -> None:
+    subprocess.run(["nsenter", f"--net=/proc/{pid}/ns/net", "ip", "link", "set", "lo", "up"], check=True)
+
+
+def lacks(rules: List[Json], wanted: Json) -> bool:
+    """Whether the rule is missing among rules of its own form. Any others are an operator's, and stay as they are."""
+    has_same_form = all(rule.keys() == wanted.keys() and rule["action"] == "allow" for rule in rules)
+    return bool(rules) and has_same_form and wanted not in rules
+
+
+def open_agent(hostname: str) -> None:
+    """Adds the agent's address to the profile that all tasks of the host have."""
+    path = f"{PROFILES}/default_{hostname}/rules"
+    profile = etcd("GET", path)
+    is_changed = False
+    for direction, peer in PEER.items():
+        wanted = {"action": "allow", peer: setting("IP") + "/32"}
+        if lacks(profile.get(direction, []), wanted):
+            profile[direction].append(wanted)
+            is_changed = True
+    if is_changed:
+        etcd("PUT", path, profile)
+
+
+def answer(text: bytes) -> bytes:
+    """Returns the plugin's output unchanged, which is empty if it has crashed."""
+    output = subprocess.run([plugin()], input=text, stdout=subprocess.PIPE, check=False).stdout
+    call = json.loads(text)
+    if call["command"] == "isolate" and output and not json.loads(output).get("error"):
+        raise_loopback(call["args"]["pid"])
+        open_agent(call["args"]["hostname"])
+    return output
+
+
+def main() -> None:
+    try:
+        output = answer(sys.stdin.buffer.read())
+    except (OSError, LookupError, ValueError, http.client.HTTPException, subprocess.CalledProcessError) as error:
+        output = json.dumps({"error": f"the task's network cannot be set up: {type(error).__name__}: {error}"}).encode()
+    # net-modules reads the output, and not the exit status.
+    sys.stdout.buffer.write(output)
+
+
+if __name__ == "__main__":
+    main()
