@@ -7,10 +7,25 @@ as_user() {
     setpriv --reuid="$(id -u "$1")" --regid="$(id -g "$1")" --clear-groups "${@:2}"
 }
 
+# copy_etcd_data URL DATA_DIR WAL_DIR LIMIT: copies the data of the running member into the current folder; LIMIT is a duration.
+# `etcdctl snapshot save` has only the keys of API version 3. Those of version 2 are in the files *.snap and in the log, from which
+# `etcdctl backup` would drop entries. etcd starts from the three if each is at least as new as the one before, as after a crash.
+copy_etcd_data() {
+    mkdir -p member/snap member/wal && chown -R etcd: . || return
+    as_user etcd find "$2/member/snap" -name '*.snap' -exec cp -t member/snap {} + || return
+    etcd_ctl "$1" --command-timeout="$4" snapshot save member/snap/db || return
+    # The command appends a SHA-256 digest to the database.
+    truncate -s -32 member/snap/db && chown etcd: member/snap/db || return
+    # This request goes through the log, which thereby says on disk that all in the database is committed.
+    ask_etcd "$1/v2/keys/?quorum=true" >/dev/null || return
+    as_user etcd cp "$3"/*.wal member/wal
+}
+
 # with_private_etcd URL FUNCTION [OPTION…]: runs etcd on the data in the current folder, and calls the function with the URL.
-# Both have a network of their own, so they reach neither the running member nor its peers.
+# Both have a network of their own, so they reach neither the running member nor its peers. `setpriv` with libcap-ng up to 0.7.10
+# looks itself up in /proc, which must therefore be that of the new processes.
 with_private_etcd() {
-    unshare --net --pid --fork bash -c "$(declare -f); \"\$@\"" bash run_private_etcd "$@"
+    unshare --net --pid --fork --mount-proc bash -c "$(declare -f); \"\$@\"" bash run_private_etcd "$@"
 }
 
 run_private_etcd() {

@@ -7,6 +7,9 @@ const MASTERS: [&str; 5] = ["master-1", "master-2", "master-3", "master-4", "mas
 const HERE: &str = r#"a=$(hostname -I | cut -d ' ' -f 1); cd /etc/etcd/tls
 v2() { ETCDCTL_API=2 etcdctl --no-sync --endpoints=https://$a:2379 --ca-file=ca.pem --cert-file=cert.pem --key-file=key.pem "$@"; }
 v3() { ETCDCTL_API=3 etcdctl --endpoints=https://$a:2379 --cacert=ca.pem --cert=cert.pem --key=key.pem "$@"; }"#;
+/// Counts to 5 as Calico writes: each value replaces that of a certain index.
+const COUNT: &str = r#"v2 set /count 0 && for n in 1 2 3 4 5; do
+v2 set --swap-with-index "$(v2 -o extended get /count | sed -n 's/^Modified-Index: //p')" /count $n || exit; done"#;
 /// Prints the content of znodes, and writes them first if told to.
 const ZNODES: &str = r#"import sys
 from kazoo.client import KazooClient
@@ -31,6 +34,7 @@ fn members_come_and_go_and_all_data_stays() {
     lab.keep_masters(&all, 1);
     lab.apply().exit(0);
     lab.write_data("before");
+    lab.on("master-1", &format!("{HERE}; {COUNT}"));
     let tasks = lab.launch_workload();
 
     // The registry has nothing that a new one would lose, so the operator need not agree to that.
@@ -40,6 +44,7 @@ fn members_come_and_go_and_all_data_stays() {
     assert_eq!(sets, 4, "two backups, the users of etcd and the old registry: {run}");
     let backup = "/var/lib/calico-mesos-install/backup";
     lab.on("master-1", &format!("ls {backup}/{{etcd,zookeeper,registry}}-with-master-2-with-master-3"));
+    the_copy_of_etcd_is_exact(&lab, &format!("{backup}/etcd-with-master-2-with-master-3"));
     lab.assert_data(&["before"], &MASTERS[..3]);
     assert_eq!(lab.apply().exit(0).totals(), [0, 4, 0, 0, 0]);
 
@@ -119,6 +124,19 @@ fn members_come_and_go_and_all_data_stays() {
     lab.on("master-2", &format!("ls {backup}/registry-with-master-1-with-master-3/replicated_log"));
     a_member_moves_with_its_data(&mut lab);
     lab.await_tasks(2);
+}
+
+/// Opens the copy in a network of its own.
+fn the_copy_of_etcd_is_exact(lab: &Lab, copy: &str) {
+    let read = "cd /etc/etcd/tls; url=https://127.0.0.1:2379; ip link set lo up
+        etcd --data-dir=/root/copy --force-new-cluster --enable-v2 --listen-client-urls=$url --advertise-client-urls=$url \
+            --client-cert-auth --trusted-ca-file=ca.pem --cert-file=cert.pem --key-file=key.pem \
+            --enable-grpc-gateway=false >/root/copy.log 2>&1 &
+        curl -sSf --retry 60 --retry-delay 1 --retry-all-errors -m 5 --cacert ca.pem --cert cert.pem --key key.pem \
+            $url/v2/keys/count?quorum=true 2>/dev/null";
+    let said = lab
+        .on("master-1", &format!("cp -a {copy} /root/copy && unshare --net --pid --fork bash -c '{read}'"));
+    assert!(said.contains(r#""value":"5""#), "{said}");
 }
 
 /// The third master gets another address, and starts again as after a boot.
