@@ -33,6 +33,13 @@ read_from() {
 
 journal() { timeout 120 journalctl --no-pager --quiet --all --output=short-iso --since="-${seconds}s" "$@"; }
 
+read -r begins _ < <(timeout 60 journalctl --no-pager --quiet --output=short-iso 2>/dev/null)
+if [ -n "$begins" ] && [ "$(date -d "$begins" +%s)" -gt $(($(date +%s) - seconds)) ]; then
+    remedy='If the host is older, raise SystemMaxUse in /etc/systemd/journald.conf'
+    [ -d /var/log/journal ] || remedy='It is lost at each reboot; to keep it, run: mkdir /var/log/journal && journalctl --flush'
+    record missing "the journal begins at $begins, later than asked. $remedy"
+fi
+
 for path in "${configs[@]}"; do
     [ ! -f "$path" ] || excerpt config "$path" "$((left / 8))" read_from 0 "$path"
 done

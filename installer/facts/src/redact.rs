@@ -4,6 +4,7 @@
 //! passwords and private keys are removed as well.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
@@ -13,6 +14,7 @@ use secrecy::ExposeSecret as _;
 use crate::Facts;
 use config::desired::DesiredHost;
 use config::resolve::Cluster;
+use data::Data;
 
 /// What stands in the place of a secret.
 const MARK: &str = "[redacted]";
@@ -38,6 +40,22 @@ const FORMS: [&str; 7] = [
 
 static PATTERNS: LazyLock<Vec<Regex>> =
     LazyLock::new(|| FORMS.iter().filter_map(|form| Regex::new(form).ok()).collect());
+
+/// What has one of these forms in the tool's own templates, such as `Authorization: Basic $login`. It is public.
+static OWN: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let data = Data::built_in();
+    let mut own = BTreeSet::new();
+    for template in data.below("templates").filter_map(|path| data.bytes(path).ok()) {
+        let text = String::from_utf8_lossy(template);
+        own.extend(
+            PATTERNS.iter().flat_map(|form| form.find_iter(&text)).map(|found| found.as_str().to_owned()),
+        );
+    }
+    own
+});
+
+/// A name that is made of words and numbers. Fewer than one in a million generated secrets look like that.
+static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new("^([A-Z]?[a-z]{3,}|[0-9_-])+$").ok());
 
 /// A long word. The line of a certificate counts as one, so that no part of it looks like a generated secret.
 static LONG_WORD: LazyLock<Option<Regex>> =
@@ -68,10 +86,12 @@ impl Redactor {
         for (path, file) in desired.files.iter().filter(|(_, file)| file.secret) {
             let there = facts.files.get(path).and_then(|now| now.content.as_deref());
             let there = String::from_utf8_lossy(there.unwrap_or_default());
+            let there = without_certificates(&there);
             let words = there.split(|c: char| c.is_whitespace() || "\"':=@".contains(c));
             let others = words.filter(|word| !file.content.contains(word)).take(1000);
             // The lines around a key must stay, so that other keys are recognised.
-            let lines = file.content.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+            let content = without_certificates(&file.content);
+            let lines = content.lines().map(str::trim).filter(|line| !line.starts_with('#'));
             let telling = lines.chain(others).filter(|text| text.len() >= TELLING && !text.contains("-----"));
             known.extend(telling.map(str::to_owned));
         }
@@ -92,8 +112,15 @@ impl Redactor {
                 text = text.replace(secret, MARK);
             }
         }
+        let hide = |found: &Captures<'_>| {
+            let part = |name: &str| found.name(name).map_or("", |part| part.as_str());
+            match OWN.contains(&found[0]) {
+                true => found[0].to_owned(),
+                false => format!("{}{MARK}{}", part("before"), part("after")),
+            }
+        };
         for pattern in PATTERNS.iter() {
-            text = pattern.replace_all(&text, format!("${{before}}{MARK}${{after}}")).into_owned();
+            text = pattern.replace_all(&text, hide).into_owned();
         }
         let Some(long_word) = &*LONG_WORD else { return text };
         let judge = |word: &Captures<'_>| if looks_generated(&word[0]) { MARK } else { &word[0] }.to_owned();
@@ -101,10 +128,19 @@ impl Redactor {
     }
 }
 
-/// Whether a word has the form of a generated secret. Ids and names of that length have hardly any letters of one of the two cases.
+/// A secret file without the certificates in it, which are public.
+fn without_certificates(text: &str) -> String {
+    let parts = text.split("-----END CERTIFICATE-----");
+    parts.filter_map(|part| part.split("-----BEGIN CERTIFICATE-----").next()).collect()
+}
+
+/// Whether a word has the form of a generated secret. Ids of that length have hardly any letters of one of the two cases.
 fn looks_generated(word: &str) -> bool {
     let count = |is_it: fn(&u8) -> bool| word.bytes().filter(is_it).count();
-    word.len() == GENERATED && count(u8::is_ascii_uppercase) > 2 && count(u8::is_ascii_lowercase) > 2
+    word.len() == GENERATED
+        && count(u8::is_ascii_uppercase) > 2
+        && count(u8::is_ascii_lowercase) > 2
+        && !NAME.as_ref().is_some_and(|name| name.is_match(word))
 }
 
 /// The ways in which programs write a secret: as it is, in JSON, in a URL, and in base64.
@@ -138,6 +174,22 @@ mod tests {
                 redactor.redact(&BASE64_STANDARD_NO_PAD.encode(format!("{user}:{secret}"))).contains(MARK)
             );
         }
+    }
+
+    #[test]
+    fn scripts_of_the_tool_and_long_names_stay_readable() {
+        let data = Data::built_in();
+        let redactor = Redactor::of(Vec::new());
+        for template in ["marathon-watchdog/watchdog", "marathon/default", "mesos/zookeeper-rights"] {
+            let script = data.text(format!("templates/{template}")).unwrap();
+            assert_eq!(redactor.redact(script.text()), script.text());
+        }
+        let name = "MarathonSchedulerService-watcherProcessor-1";
+        assert_eq!((name.len(), redactor.redact(name).as_str()), (GENERATED, name));
+        assert_eq!(
+            redactor.redact("MESOSPHERE_HTTP_CREDENTIALS=`a:b"),
+            "MESOSPHERE_HTTP_CREDENTIALS=[redacted]"
+        );
     }
 
     #[test]

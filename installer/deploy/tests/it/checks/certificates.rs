@@ -64,3 +64,16 @@ fn a_new_authority_is_not_put_beside_the_one_that_services_trust() {
     same.facts("m1").files.insert(etcd.parse().unwrap(), there);
     assert_eq!(same.findings(), "");
 }
+
+#[test]
+fn logs_keep_a_certificate_that_a_secret_file_has_too() {
+    let folder = tempfile::tempdir().unwrap();
+    let three =
+        INVENTORY.replace("\"m1\", address = \"10.0.0.1\"", "\"m{1..3}\", address = \"10.0.0.{1..3}\"");
+    let bench = Bench::secured(&three, folder.path().to_str().unwrap());
+    let master = bench.desired.iter().find(|desired| desired.host.as_str() == "m1").unwrap();
+    let redactor = facts::redact::Redactor::for_host(&bench.cluster, master, &bench.facts["m1"]);
+    let file = |path: &str| &*master.files[&path.parse::<model::HostPath>().unwrap()].content;
+    assert_eq!(redactor.redact(file("/etc/etcd/tls/cert.pem")), file("/etc/etcd/tls/cert.pem"));
+    assert_eq!(redactor.redact(file("/etc/etcd/tls/key.pem").lines().nth(1).unwrap()), "[redacted]");
+}
