@@ -20,9 +20,10 @@ Json = Dict[str, Any]
 SETTINGS = "/etc/sysconfig/calico"
 ROOT = "/calico/v1"
 PROFILES = ROOT + "/policy/profile"
+NETWORKS = "/docker/network/v1.0/network"
 NETWORK = "network "
 DRIVER = "calico"
-# Seconds for each request. The tool waits 20 for both of a read.
+# Seconds for each request. The tool waits 20 for all of a read.
 TIMEOUTS = {"read": 8, "write": 60}
 
 
@@ -98,10 +99,20 @@ def read_profiles(with_tasks: bool) -> Dict[str, Json]:
     return profiles
 
 
+def has_networks_of_docker() -> bool:
+    """Whether etcd has networks that every Docker must list."""
+    answer = etcd("GET", NETWORKS + "?quorum=true")
+    return any(value and not json.loads(value).get("inDelete") for _, value in values(answer["node"] if answer else {}))
+
+
 def read_networks() -> Tuple[Dict[str, str], Dict[str, str]]:
     """Returns the names of Calico's networks by id, and why each other name cannot be used."""
     by_name: Dict[str, List[Json]] = {}
-    for network in docker("GET", "/networks"):
+    listed = docker("GET", "/networks")
+    # A Docker that does not reach etcd lists its local networks, and reports no error.
+    if all(network["Scope"] != "global" for network in listed) and has_networks_of_docker():
+        raise Failed("Docker lists none of the networks that it has in etcd: see `journalctl -u docker`")
+    for network in listed:
         by_name.setdefault(network["Name"], []).append(network)
     names, unusable = {}, {}
     for name, (network, *others) in by_name.items():

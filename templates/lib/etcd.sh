@@ -15,6 +15,18 @@ ask_etcd() {
     fi
 }
 
+# ask_any_member URL,… PATH: `http_ask` with the certificates of the host's clients, for one member after another until one answers
+# or ten seconds are over. Sets $answering_member to its URL.
+ask_any_member() {
+    local end=$((SECONDS + 10)) asked=' '
+    for answering_member in ${1//,/ }; do
+        [[ $asked != *" $answering_member "* && $SECONDS -lt $end ]] || continue
+        asked+="$answering_member "
+        HTTP_TIMEOUT=3 http_ask "$answering_member$2" /etc/calico/tls && return
+    done
+    return 1
+}
+
 # etcd_ctl URL ARGUMENT…: runs etcdctl for version 3 of the API, on a member.
 etcd_ctl() {
     local tls_options=()

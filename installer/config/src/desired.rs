@@ -3,10 +3,12 @@
 //! Pure data, independent of the host's connection and current state.
 
 mod mirrors;
+mod pattern;
 mod system;
 mod text;
 
 pub use mirrors::Mirrors;
+pub use pattern::Pattern;
 pub use system::{Caller, Opening, SystemSetting, SystemSettingError};
 pub use text::Text;
 
@@ -164,6 +166,9 @@ pub struct ManagedFile {
     /// Whether it is written right before the restart of the unit that reads it, and not earlier.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_restart: bool,
+    /// The parts that running units can do without.
+    #[serde(skip)]
+    pub added_without_restart: Option<Pattern>,
 }
 
 impl ManagedFile {
@@ -179,8 +184,15 @@ impl ManagedFile {
             note: None,
             only_with: None,
             waits_for_restart: false,
+            added_without_restart: None,
         };
         Some((path.parse().ok()?, file))
+    }
+
+    /// Whether a unit that has read the content `old` must restart for this one.
+    pub fn outdates(&self, old: &[u8]) -> bool {
+        let (Some(added), Ok(old)) = (&self.added_without_restart, str::from_utf8(old)) else { return true };
+        added.removed_from(&self.content) != old && added.removed_from(old) != *self.content
     }
 
     /// The digest of the content.

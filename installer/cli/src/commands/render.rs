@@ -167,6 +167,7 @@ mod tests {
     fn hosts(files: &[(&str, &str)]) -> Vec<DesiredHost> {
         let file = |content: &str| ManagedFile {
             waits_for_restart: false,
+            added_without_restart: None,
             content: content.into(),
             owner: "root".to_owned(),
             group: "root".to_owned(),

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::requires::Pattern;
+use crate::desired::Pattern;
 use data::release::PackageCondition;
 use model::VarName;
 use model::diagnostic::Spanned;

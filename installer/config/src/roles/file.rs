@@ -5,6 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::desired::Pattern;
 use data::release::PackageCondition;
 use model::diagnostic::{Document, Mistake, Spanned};
 use model::{AccountName, ContainerizerName, HostPath, HostPathError, Mode, UnitName, VarName};
@@ -48,6 +49,9 @@ pub struct RoleFile {
     /// Whether it is for another program than the role's units, so that a change restarts none of them. Its path must be fixed.
     #[serde(default)]
     pub restarts_nothing: bool,
+    /// A regular expression for text that a later version of the template has added, and that running units can do without. If the
+    /// file on the host differs only by having or lacking these parts, no unit restarts for it.
+    pub added_without_restart: Option<Pattern>,
     /// With `each`: the text before the key of entries that are `true`, for programs that take options without a
     /// value. Entries that are `false` are left out.
     #[schemars(extend("examples" = ["?"]))]

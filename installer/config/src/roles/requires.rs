@@ -6,6 +6,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::desired::Pattern;
 use model::diagnostic::{Spanned, commas};
 use model::{
     CheckName, ContainerizerName, FactName, HostPath, PackageName, RoleName, UnitName, VarName, Version,
@@ -179,47 +180,6 @@ pub struct LastingFile {
     #[serde(default)]
     pub only_with_peers: bool,
 }
-
-/// A regular expression.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(try_from = "String")]
-pub struct Pattern(#[schemars(with = "String")] regex::Regex);
-
-impl Pattern {
-    /// Whether the expression matches a part of the text.
-    pub fn is_match(&self, text: &str) -> bool {
-        self.0.is_match(text)
-    }
-
-    /// What the first group of the expression matches.
-    pub fn group<'t>(&self, text: &'t str) -> Option<&'t str> {
-        Some(self.0.captures(text)?.get(1)?.as_str())
-    }
-
-    /// The text of the expression.
-    pub fn as_str(&self) -> &str {
-        self.0.as_str()
-    }
-}
-
-impl TryFrom<String> for Pattern {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().to_owned();
-        regex::Regex::new(&text).map(Self).map_err(|error| {
-            format!("`{text}` is not a regular expression, {}: write one as in \"^[0-9]+$\"", why(error))
-        })
-    }
-}
-
-impl PartialEq for Pattern {
-    fn eq(&self, other: &Self) -> bool {
-        self.as_str() == other.as_str()
-    }
-}
-
-impl Eq for Pattern {}
 
 /// The subject of a requirement.
 #[derive(Debug, Clone, Copy)]

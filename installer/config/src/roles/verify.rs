@@ -4,8 +4,8 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::requires::Pattern;
 use super::{PortRef, TimeRef};
+use crate::desired::Pattern;
 use model::diagnostic::Spanned;
 use model::{CheckName, ContainerizerName, PackageName, RoleName, VarName};
 

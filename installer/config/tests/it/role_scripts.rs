@@ -3,10 +3,15 @@
 
 mod answers;
 mod boot;
+mod dead_members;
 mod distributions;
+mod firewalld;
+mod forwarding;
+mod journal;
 mod marathon;
 mod programs;
 mod proxies;
+mod watchdog;
 
 use std::fs::Permissions;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -458,7 +463,7 @@ fn an_agent_has_rejoined_when_the_elected_master_lists_it_as_active() {
         (r#"{"active":false,"id":"5f-1b-S1"},{"active":true,"id":"5f-1b-S2"}"#, false),
         ("", false),
     ] {
-        let leader = master(&[("/slaves", agents)]);
+        let leader = master(&[("/slaves", &format!(r#"{{"slaves":[{agents}]}}"#)), ("/state", "{}")]);
         for asked in [follower(Some(&leader)), leader] {
             assert_eq!(rejoined(&place, &host, &asked).is_empty(), is_back, "{agents}");
         }

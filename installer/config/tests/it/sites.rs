@@ -191,7 +191,11 @@ fn external_services_are_used_like_installed_ones() {
     let relay = |inventory| file(inventory, "agent-1", "/etc/systemd/system/etcd-relay.service").unwrap();
     assert!(relay(EXTERNAL).contains(" --port=379 http://10.9.0.3:4001\n"), "{}", relay(EXTERNAL));
     let docker = "/etc/systemd/system/docker.service.d/calico-mesos.conf";
-    assert!(file(EXTERNAL, "agent-1", docker).unwrap().contains("--cluster-store=etcd://10.9.0.3:4001 "));
+    assert!(
+        file(EXTERNAL, "agent-1", docker)
+            .unwrap()
+            .contains("--cluster-store=etcd://10.9.0.3:4001${OTHER_ETCD_MEMBERS} ")
+    );
     // An installed etcd beside an external ZooKeeper.
     let own = EXTERNAL.replace("[external.etcd]\nendpoints = [\"http://10.9.0.3:4001\"]\n", "");
     assert!(relay(&own).contains(" --port=379 http://10.0.0.1:2379\n"), "{}", relay(&own));

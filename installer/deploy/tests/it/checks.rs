@@ -1,10 +1,12 @@
 //! The checks before a run. Each case breaks one fact of otherwise correct hosts.
 
 mod certificates;
+mod docker_store;
 mod ensembles;
 mod leaving;
 mod network;
 mod numbers;
+mod policy_host;
 mod replacing;
 mod software;
 mod team;

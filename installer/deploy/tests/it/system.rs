@@ -138,6 +138,26 @@ fn containers_get_no_system_settings() {
 }
 
 #[test]
+fn a_port_is_closed_after_its_service_has_left_it() {
+    let host = with(full());
+    let first = apply(&host, &desired("mesos_agent_port = 6051"));
+    let guard = first.steps.iter().find(|step| matches!(step.action, Action::Arm(_))).unwrap();
+    assert_eq!(guard.reason.matches("firewalld").count(), 1, "{}", guard.reason);
+
+    let is_open = || {
+        let firewall = host.hosts.host("a").system.firewall.clone().unwrap();
+        firewall.now.contains("6051/tcp@calico-mesos-install")
+    };
+    let moved = desired("mesos_agent_port = 7051");
+    host.hosts.host("a").sick.push("mesos-slave.service".parse().unwrap());
+    let failed = host.run(std::slice::from_ref(&moved), |_| Converge { repository: None }).unwrap();
+    assert!(!failed.all_well() && is_open(), "{failed:?}");
+    host.hosts.host("a").sick.clear();
+    apply(&host, &moved);
+    assert!(!is_open());
+}
+
+#[test]
 fn a_port_that_was_open_before_us_stays_open_and_ours_is_closed() {
     let host = with(full());
     apply(&host, &desired("mesos_agent_port = 6051"));

@@ -312,6 +312,7 @@ impl Record {
             let Some(now) = inventory.files.get(path) else { continue };
             file.secret |= now.secret;
             file.waits_for_restart |= now.waits_for_restart;
+            file.added_without_restart.clone_from(&now.added_without_restart);
         }
         let package = |name: &PackageName, provided| DesiredPackage {
             name: name.clone(),

@@ -340,6 +340,15 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Facts(policy::policy),
     },
     BuiltIn {
+        name: "policy-host",
+        about: "the host that applies the network policy takes part in the run",
+        looks_at: "the inventory, `--limit`, and the hosts that answer",
+        why: "changed rules would not be in force",
+        remedy: "run again with that host, or take it out of the inventory",
+        level: Level::Warned,
+        judge: Judge::Facts(policy::host),
+    },
+    BuiltIn {
         name: "images",
         about: "all hosts run the same image under the same name",
         looks_at: "the digests that the hosts recorded when they pulled the images",

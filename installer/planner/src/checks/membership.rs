@@ -48,8 +48,8 @@ pub(super) fn has_peers(input: &Input<'_>, role: &Role) -> bool {
     input.rosters().iter().all(|roster| roster.role.name != role.name || roster.old().len() != 1)
 }
 
-/// An ensemble that would begin anew, although a host that was not asked or has lost the role may have its data. If all data
-/// is lost, that is only a warning.
+/// An ensemble that would begin anew, although a host that was not asked or has lost the role may have its data, or although a
+/// backup may have it. The loss of data that no backup has is only a warning.
 fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let (role, unasked) = (&ensemble.role.name, ensemble.unreachable());
     let unasked: Vec<&str> = unasked.iter().map(|member| member.name.as_str()).collect();
@@ -86,8 +86,13 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
             && in_receipt(subject.facts, ensemble.role).next().is_some()
     };
     let emptied = input.hosts.iter().find(was_member).map(|subject| {
-        let seen = format!("no member of {role} has its data any more, so the ensemble begins anew, empty");
-        subject.problem(Level::Warned, seen, "To keep the data, run `restore` instead (docs/backup.md).")
+        let seen = format!("no member of {role} has its data any more, so the ensemble would begin anew, empty");
+        if ensemble.role.backup.as_ref().is_some_and(|backup| backup.omits.is_none()) {
+            let remedy = "Run `restore` with a backup (docs/backup.md). To begin without the data, add `--skip-check membership`.";
+            subject.problem(Level::Failed, seen, remedy)
+        } else {
+            subject.warn(seen, "If that data is still somewhere, put it back before the run.")
+        }
     });
     former.chain(emptied).collect()
 }

@@ -40,6 +40,8 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
         return plan;
     };
     let HostPlan { host, steps, unhealthy } = plan;
+    kept.sort();
+    kept.dedup();
     let names = few(&kept);
     // Only units that nothing waits for: the others keep their place in the order across hosts.
     let units = desired.units.iter().filter(|unit| {
@@ -77,6 +79,8 @@ fn replaced(action: &Action) -> Option<Kept> {
         Action::RemoveFile(file) => &file.path,
         Action::RestoreFile(file) => &file.path,
         Action::SetSystem(set) => return of_system(&set.setting),
+        // Its service has left the port by then.
+        Action::UnsetSystem(unset) if unset.follows_restarts() => return None,
         Action::UnsetSystem(unset) => return of_system(&unset.setting),
         Action::WriteBlock(block) => &block.path,
         Action::RemoveBlock(block) => &block.path,

@@ -87,8 +87,10 @@ pub fn plan(
     let reloads = system::reloads(desired, facts, &written);
     steps.extend(written);
     steps.extend(reloads);
-    steps.extend(system::steps(desired, facts));
+    let mut settings = system::steps(desired, facts, &restarts);
+    steps.extend(settings.extract_if(.., |step| !step.action.follows_restarts()));
     steps.extend(restarts);
+    steps.extend(settings);
     steps.extend(policy::step(desired, facts));
     Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }

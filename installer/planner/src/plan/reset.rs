@@ -131,7 +131,11 @@ fn of_system(address: IpAddr, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
     let step = |action: Action| Step::new(action, "an earlier run applied it");
     let block = |path: &HostPath| RemoveBlock { path: path.clone(), restarts: Payload::default() };
     let address = Payload::new(address);
-    let unset = |setting: &SystemSetting| UnsetSystem { setting: setting.clone(), address: address.clone() };
+    let unset = |setting: &SystemSetting| UnsetSystem {
+        setting: setting.clone(),
+        address: address.clone(),
+        is_in_use: Payload::default(),
+    };
     let blocks = receipt.blocks.iter().filter(|path| facts.blocks.contains_key(*path));
     let settings = receipt.system.iter().rev().filter(|setting| facts.system.has(setting));
     blocks

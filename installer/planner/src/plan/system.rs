@@ -2,8 +2,8 @@
 
 use camino::Utf8Path;
 
-use super::{Action, Payload, Reload, SetSystem, Step, UnsetSystem};
-use config::desired::{DesiredHost, MODULES_FILE, SystemSetting};
+use super::{Action, Payload, Reload, SetSystem, Step, UnsetSystem, restarts};
+use config::desired::{DesiredHost, MODULES_FILE, ManagedUnit, Opening, SystemSetting};
 use facts::{Effect, Facts};
 use model::HostPath;
 
@@ -38,8 +38,9 @@ pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> V
     steps
 }
 
-/// The steps that apply missing settings, and revert settings of earlier runs that are no longer required.
-pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
+/// The steps that apply missing settings, and revert settings of earlier runs that are no longer required. `of_units` are the
+/// plan's steps for units.
+pub(super) fn steps(desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> Vec<Step> {
     let possible = desired.system.iter().filter(|setting| !labels_nothing(setting, desired, facts));
     let set = possible.filter_map(|setting| match facts.system.effect(setting) {
         Effect::Missing(reason) => {
@@ -49,11 +50,29 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
         Effect::InEffect | Effect::NotHere => None,
     });
     let unset = left_behind(desired, facts).map(|setting| {
-        let (setting, address) = (setting.clone(), Payload::new(desired.address));
-        let action = Action::UnsetSystem(UnsetSystem { setting, address });
+        let action = Action::UnsetSystem(UnsetSystem {
+            setting: setting.clone(),
+            address: Payload::new(desired.address),
+            is_in_use: Payload::new(is_in_use(setting, desired, facts, of_units)),
+        });
         Step::new(action, "no role of this host requires it any more")
     });
     set.chain(unset).collect()
+}
+
+/// Whether the setting opens a port that a unit leaves by its restart: one of its files names the port, and will no longer.
+fn is_in_use(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> bool {
+    let SystemSetting::Open { what: Opening::Port { ports, .. }, .. } = setting else { return false };
+    let Some(port) = ports.only().map(|port| port.to_string()) else { return false };
+    let names_port =
+        |text: &[u8]| text.split(|byte| !byte.is_ascii_digit()).any(|number| number == port.as_bytes());
+    let loses_port = |path: &HostPath| {
+        let old = facts.files.get(path).and_then(|now| now.content.as_deref());
+        let new = desired.files.get(path).map(|file| file.content.as_bytes());
+        old.is_some_and(names_port) && !new.is_some_and(names_port)
+    };
+    let is_restarted = |unit: &&ManagedUnit| of_units.iter().any(|step| restarts(step, &unit.name));
+    desired.units.iter().filter(is_restarted).flat_map(|unit| &unit.reads).any(loses_port)
 }
 
 /// Whether the setting is the label of a missing path that neither a file nor a new package can bring.

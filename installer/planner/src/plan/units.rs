@@ -3,7 +3,7 @@
 use super::cleanup::stop_with_cleanup;
 use super::{
     Action, AwaitHealthy, Enable, PackageChange, Payload, PlanError, ReloadSystemd, Restart, Set, Start,
-    Step, Stop,
+    Step, Stop, WriteFile,
 };
 use crate::ensemble::{self, Move};
 use config::desired::{DesiredHost, FirstStart, ManagedUnit, Setting};
@@ -196,7 +196,7 @@ fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: 
     }
     for step in files {
         match &step.action {
-            Action::WriteFile(file) if reads(unit, &file.path) => {
+            Action::WriteFile(file) if reads(unit, &file.path) && outdates(file, facts) => {
                 reasons.push(format!("{} changes", file.path))
             }
             Action::RemoveFile(file) if reads(unit, &file.path) || has_read(unit, facts, &file.path) => {
@@ -206,6 +206,12 @@ fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: 
         }
     }
     reasons
+}
+
+/// Whether the units that have read the present file must restart for the written one.
+fn outdates(write: &WriteFile, facts: &Facts) -> bool {
+    let old = facts.files.get(&write.path).and_then(|now| now.content.as_deref());
+    old.zip(write.file.get().ok()).is_none_or(|(old, new)| new.outdates(old))
 }
 
 /// Files of an earlier run that the unit read, that are no longer required and already missing. No step removes them,

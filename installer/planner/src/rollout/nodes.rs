@@ -126,6 +126,11 @@ impl<'a> Work<'a> {
                 self.moves.entry((name, role, kind)).or_default().push(id);
             }
         }
+        let follows = |index: &usize| plan.steps[*index].action.follows_restarts();
+        let closing: Vec<usize> = (first..plan.steps.len()).filter(follows).collect();
+        if !closing.is_empty() {
+            self.graph.push(host, closing);
+        }
         if let Some(step) = plan.steps.iter().position(|step| matches!(step.action, Action::SetPolicy(_))) {
             self.policy = Some(self.graph.push(host, vec![step]));
         }

@@ -45,6 +45,7 @@ fn form_quorums(lab: &Lab) {
     }
     assert_eq!(lab.registered_agents(3), ["agent-1"]);
     assert_quorums(lab);
+    crate::dead_member::harms_no_agent(lab);
     lab.launch_workload();
     lab.assert_asking_changes_nothing(&["master-1", "agent-1"]);
     lab.assert_starts_at_most("master-1", 90);

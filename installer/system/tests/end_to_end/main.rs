@@ -18,6 +18,7 @@ mod checks;
 mod cluster;
 mod contracts;
 mod credentials;
+mod dead_member;
 mod docker;
 mod draining;
 mod ensemble;

@@ -149,6 +149,7 @@ impl<'a> Work<'_, 'a> {
             note,
             only_with: file.only_with.clone(),
             waits_for_restart: file.waits_for_restart,
+            added_without_restart: file.added_without_restart.clone(),
         };
         let Some((old, other)) = self.files.get_mut(&path) else {
             self.files.insert(path, (new, origin));

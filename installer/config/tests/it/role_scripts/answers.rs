@@ -405,11 +405,9 @@ fn docker_is_unhealthy_if_a_working_etcd_does_not_hear_from_it() {
     ] {
         let stats = json!({"leaderInfo": {"uptime": uptime}}).to_string();
         let services = Services::new(form, vec![(registered, "{}".to_owned()), ("/stats/self", stats)]);
-        let options =
-            format!("--cluster-store=etcd://127.0.0.1:{} --cluster-advertise=10.0.0.5:2376", services.port);
-        let daemon = Daemon::start(&services.place, "dockerd", &options);
+        let daemon = Daemon::start(&services.place, "dockerd", "--cluster-advertise=10.0.0.5:2376");
         services.place.main_process(daemon.0.id());
-        let said = services.ask(&script("docker/health", "")).unwrap();
+        let said = services.ask(&script("docker/health", "ETCD=http://127.0.0.1:1,http://$MEMBER")).unwrap();
         assert_eq!(said == "it is not cut off", is_healthy, "{registered} {uptime}: {said}");
     }
 }

@@ -340,6 +340,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
     let role = |index: usize| PACKAGES[index].parse().unwrap();
     let managed = |content: &u8| ManagedFile {
         waits_for_restart: false,
+        added_without_restart: None,
         content: format!("content {content}\n").into(),
         owner: "root".to_owned(),
         group: "root".to_owned(),

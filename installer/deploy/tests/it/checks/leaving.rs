@@ -294,13 +294,19 @@ fn no_ensemble_begins_anew_beside_its_former_members() {
 }
 
 #[test]
-fn an_ensemble_that_has_lost_all_data_begins_anew_with_a_warning() {
+fn an_ensemble_that_has_lost_all_data_is_refused_if_a_backup_can_have_it() {
     let mut bench = Bench::new();
     bench.fact("m1", "zookeeper_member", "empty");
     assert_eq!(bench.findings(), "");
     let receipt = bench.facts("m1").receipt.insert(Receipt::new("t", "m1".parse().unwrap()));
     receipt.units.push("zookeeper.service".parse().unwrap());
-    assert!(bench.findings().contains("no member of zookeeper has its data"), "{}", bench.findings());
+    receipt.units.push("mesos-master.service".parse().unwrap());
+    bench.fact("m1", "mesos_master_member", "empty");
+    let findings = bench.findings();
+    let refusal =
+        findings.lines().find(|line| line.starts_with("fail membership m1: no member of zookeeper"));
+    assert!(refusal.is_some_and(|line| line.contains("Run `restore`")), "{findings}");
+    assert!(findings.contains("warn membership m1: no member of mesos-master"), "{findings}");
 }
 
 /// The hosts as they are rendered with the existing members.

@@ -350,7 +350,12 @@ impl Action {
 
     /// Whether the action comes before those that start units.
     pub(crate) fn precedes_units(&self) -> bool {
-        self.starts_unit().is_none() && !matches!(self, Self::SetPolicy(_))
+        self.starts_unit().is_none() && !matches!(self, Self::SetPolicy(_)) && !self.follows_restarts()
+    }
+
+    /// Whether it comes when all units of its host have restarted.
+    pub(crate) fn follows_restarts(&self) -> bool {
+        matches!(self, Self::UnsetSystem(unset) if unset.follows_restarts())
     }
 
     /// The unit that the action helps to start.

@@ -62,7 +62,10 @@ no_access() {
             firewall-cmd -q --permanent --zone="$in" --remove-rich-rule="$rule" || exit
         done || return
     done
-    ! has_set --permanent || firewall-cmd -q --permanent --delete-ipset="$access_set"
+    ! has_set --permanent || firewall-cmd -q --permanent --delete-ipset="$access_set" || return
+    # firewalld keeps the last version of each file that it changes, and the running ipset until a reload.
+    grep -ls "ipset=\"$access_set\"" /etc/firewalld/zones/*.xml.old | xargs rm -f "/etc/firewalld/ipsets/$access_set.xml.old"
+    ! has_set || firewall-cmd -q --reload
 }
 
 # Prints the policy's regular expression for a path and everything below it. In sed's bracket expression `[` must not

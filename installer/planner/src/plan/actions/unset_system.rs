@@ -23,6 +23,16 @@ pub struct UnsetSystem {
     /// The host's address, which determines its firewall zone.
     #[serde(skip)]
     pub address: Payload<IpAddr>,
+    /// Whether it closes a port that a service uses until its restart.
+    #[serde(skip)]
+    pub is_in_use: Payload<bool>,
+}
+
+impl UnsetSystem {
+    /// Whether it waits for the restarts of its host, and is left out if one of them fails.
+    pub(crate) fn follows_restarts(&self) -> bool {
+        self.is_in_use.get() == Ok(&true)
+    }
 }
 
 impl fmt::Display for UnsetSystem {

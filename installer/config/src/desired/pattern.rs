@@ -1,0 +1,50 @@
+//! Regular expressions in role files.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// A regular expression.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(try_from = "String")]
+pub struct Pattern(#[schemars(with = "String")] regex::Regex);
+
+impl Pattern {
+    /// Whether the expression matches a part of the text.
+    pub fn is_match(&self, text: &str) -> bool {
+        self.0.is_match(text)
+    }
+
+    /// What the first group of the expression matches.
+    pub fn group<'t>(&self, text: &'t str) -> Option<&'t str> {
+        Some(self.0.captures(text)?.get(1)?.as_str())
+    }
+
+    /// The text without the parts that the expression matches.
+    pub fn removed_from(&self, text: &str) -> String {
+        self.0.replace_all(text, "").into_owned()
+    }
+
+    /// The text of the expression.
+    pub fn as_str(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
+impl TryFrom<String> for Pattern {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().to_owned();
+        regex::Regex::new(&text).map(Self).map_err(|error| {
+            format!("`{text}` is not a regular expression, {}: write one as in \"^[0-9]+$\"", why(error))
+        })
+    }
+}
+
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Self) -> bool {
+        self.as_str() == other.as_str()
+    }
+}
+
+impl Eq for Pattern {}

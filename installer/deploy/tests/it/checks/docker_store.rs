@@ -1,0 +1,81 @@
+//! Docker knows all members of etcd, and restarts only if it could lose them.
+
+use super::{Bench, INVENTORY};
+use config::desired::DesiredHost;
+use deploy::host::memory::MemoryHost;
+use facts::FactsQuery;
+use model::HostPath;
+use planner::plan::plan;
+
+const DROP_IN: &str = "/etc/systemd/system/docker.service.d/calico-mesos.conf";
+
+/// That file as release 0.3.0 wrote it for the first agent.
+const RELEASED: &str = "\
+# Written by calico-mesos-install: change the inventory, not this file.
+[Service]
+# The empty line takes away what the package says. Without `-H` Docker listens on its usual socket, also where there is no
+# docker.socket, or where the host's daemon.json has `hosts`.
+ExecStart=
+ExecStart=/usr/bin/dockerd --cluster-store=etcd://MEMBER:2379 --cluster-store-opt=kv.cacertfile=/etc/calico/tls/ca.pem \
+--cluster-store-opt=kv.certfile=/etc/calico/tls/cert.pem --cluster-store-opt=kv.keyfile=/etc/calico/tls/key.pem \
+--cluster-advertise=10.0.0.11:2376
+";
+
+/// The first agent of a cluster with TLS, whose masters have these names and addresses.
+fn agent(folder: &tempfile::TempDir, masters: &[(&str, u8)]) -> DesiredHost {
+    let host = |(name, place): &(&str, u8)| {
+        format!(r#"{{ name = "{name}", address = "10.0.0.{place}", roles = ["master"] }},"#)
+    };
+    let hosts: String = masters.iter().map(host).collect();
+    let inventory = INVENTORY.replace(&host(&("m1", 1)), &hosts);
+    let bench = Bench::secured(&inventory, folder.path().to_str().unwrap());
+    let mut agent = bench.desired.into_iter().find(|desired| desired.host.as_str() == "a1").unwrap();
+    agent.packages.clear();
+    agent
+}
+
+fn path(text: &str) -> HostPath {
+    text.parse().unwrap()
+}
+
+fn restarts_docker(before: &DesiredHost, after: &DesiredHost) -> bool {
+    let host = MemoryHost::settled(before, "t", [10, 0, 0, 11].into());
+    let plan = plan(after, &host.facts(&FactsQuery::about(after)), None).unwrap();
+    assert!(plan.changes() > 0);
+    plan.restarts().any(|unit| unit.as_str() == "docker.service")
+}
+
+/// The member that the drop-in names.
+fn own_member(agent: &DesiredHost) -> &str {
+    let (_, rest) = agent.files[&path(DROP_IN)].content.split_once("etcd://").unwrap();
+    rest.split_once(':').unwrap().0
+}
+
+#[test]
+fn docker_is_restarted_only_if_its_own_member_changes() {
+    let folder = tempfile::tempdir().unwrap();
+    let three = [("m1", 1), ("m2", 2), ("m3", 3)];
+    let before = agent(&folder, &three);
+    let members = &before.files[&path("/etc/docker/etcd-members")].content;
+    for (name, _) in three {
+        let is_own = name == own_member(&before);
+        assert_eq!(members.contains(&format!(",{name}:2379")), !is_own, "{}", &**members);
+        let moved = three.map(|(other, place)| (other, if other == name { 9 } else { place }));
+        assert_eq!(restarts_docker(&before, &agent(&folder, &moved)), is_own, "{name} moves");
+        let alone: Vec<_> = three.into_iter().filter(|(other, _)| *other == name).collect();
+        assert_eq!(restarts_docker(&before, &agent(&folder, &alone)), !is_own, "only {name} stays");
+    }
+}
+
+#[test]
+fn an_update_of_the_tool_and_its_rollback_do_not_restart_docker() {
+    let now = agent(&tempfile::tempdir().unwrap(), &[("m1", 1), ("m2", 2), ("m3", 3)]);
+    let released = |member: &str| {
+        let mut agent = now.clone();
+        agent.files.get_mut(&path(DROP_IN)).unwrap().content = RELEASED.replace("MEMBER", member).into();
+        agent
+    };
+    assert!(!restarts_docker(&released(own_member(&now)), &now));
+    assert!(!restarts_docker(&now, &released(own_member(&now))));
+    assert!(restarts_docker(&released("other"), &now));
+}
