@@ -18,7 +18,9 @@ def stages(tool, scale, folder, count):
     inventory = folder / "many.toml"
     inventory.write_text(light.inventory(count))
     runs = {"validate": cost(tool, "validate", inventory)}
-    for line in call(scale, "stages", inventory).splitlines():
+    few = folder / "few.toml"
+    few.write_text(light.inventory(100))
+    for line in [*call(scale, "stages", inventory).splitlines(), call(scale, "tasks", few).strip()]:
         what, took, memory = line.split("\t")
         runs[what] = {"seconds": float(took), "memory": int(memory)}
     return {"hosts": count, "runs": runs}

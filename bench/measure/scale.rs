@@ -2,7 +2,8 @@
 //!
 //! `scale stages INVENTORY` prints the duration and the peak memory of each stage up to the checks, with hosts on which
 //! nothing is to do. `scale answers INVENTORY DIR` writes what each of these hosts would answer to the query for its facts,
-//! without the first and the last line, which depend on the query.
+//! without the first and the last line, which depend on the query. `scale tasks INVENTORY` prints the same figures for judging
+//! 10,000 tasks from the answers of Marathon and the master.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -16,11 +17,14 @@ use config::resolve::Cluster;
 use config::roles::Catalogue;
 use data::Data;
 use facts::finding::Level;
-use facts::{Facts, FactsQuery, Nonce};
+use facts::proof::{Asked, Proof};
+use facts::{Answer, Facts, FactsQuery, Nonce, Question};
 use model::diagnostic::Mistakes;
 use planner::checks::{self, Input, Subject};
 use planner::memory::MemoryHost;
 use planner::plan;
+use serde_json::json;
+use services::apps::health;
 
 /// The allocator of the tool.
 #[global_allocator]
@@ -33,7 +37,10 @@ fn main() -> Result<(), Failure> {
     match &arguments[..] {
         [command, inventory] if command == "stages" => stages(inventory.as_ref()),
         [command, inventory, folder] if command == "answers" => answers(inventory.as_ref(), folder.as_ref()),
-        _ => Err("usage: scale stages INVENTORY | scale answers INVENTORY DIR".into()),
+        [command, inventory] if command == "tasks" => tasks(inventory.as_ref()),
+        _ => {
+            Err("usage: scale stages INVENTORY | scale tasks INVENTORY | scale answers INVENTORY DIR".into())
+        }
     }
 }
 
@@ -59,6 +66,50 @@ fn answers(inventory: &Utf8Path, folder: &Utf8Path) -> Result<(), Failure> {
         fs_err::write(folder.join(place.address.to_string()), records.join("\n") + "\n")?;
     }
     Ok(())
+}
+
+/// The answers about 1,000 applications of ten tasks, with the fields of Marathon 1.1.5 and Mesos 0.28.2.
+fn answers_about_tasks() -> [Answer; 2] {
+    let (time, agent) = ("2030-01-01T00:00:00.000Z", "9c1c7b5e-3f5a-4a4e-8d3b-0a1b2c3d4e5f-S1");
+    let (mut apps, mut known) = (Vec::new(), Vec::new());
+    for app in 0..1000 {
+        let ids: Vec<String> =
+            (0..10).map(|task| format!("app-{app}.c232ab0{task}-9414-11ec-b3c8-9f6bdeced846")).collect();
+        let listed = ids.iter().map(|id| {
+            json!({"id": id, "slaveId": agent, "host": "agent-1", "state": "TASK_RUNNING", "startedAt": time, "stagedAt": time,
+                "ports": [31000], "version": time, "ipAddresses": [{"ipAddress": "192.168.0.1", "protocol": "IPv4"}],
+                "appId": format!("/app-{app}"), "healthCheckResults": [{"alive": true, "firstSuccess": time, "taskId": id}]})
+        });
+        apps.push(
+            json!({"id": format!("/app-{app}"), "instances": 10, "tasks": Vec::from_iter(listed)})
+                .to_string(),
+        );
+        known.extend(ids.iter().map(|id| {
+            let network = json!({"ip_address": "192.168.0.1", "ip_addresses": [{"ip_address": "192.168.0.1"}]});
+            let status = json!({"state": "TASK_RUNNING", "timestamp": 1.9e9, "container_status": {"network_infos": [network]}});
+            json!({"id": id, "name": "app", "framework_id": agent, "executor_id": "", "slave_id": agent, "state": "TASK_RUNNING",
+                "resources": {"cpus": 0.1, "disk": 0, "mem": 32, "ports": "[31000-31000]"}, "statuses": [status],
+                "discovery": {"visibility": "FRAMEWORK", "name": "app", "ports": {"ports": [{"number": 31000, "protocol": "tcp"}]}}})
+            .to_string()
+        }));
+    }
+    let apps = format!(r#"{{"apps":[{}]}}"#, apps.join(","));
+    let state = format!(r#"{{"elected_time":1,"frameworks":[{{"tasks":[{}]}}]}}"#, known.join(","));
+    [apps, state].map(|body| Answer::Bytes(format!("HTTP/1.1 200 OK\r\n\r\n{body}").into_bytes()))
+}
+
+fn tasks(inventory: &Utf8Path) -> Result<(), Failure> {
+    let (cluster, hosts) = load(inventory)?;
+    let (host, desired) = cluster.hosts.first().zip(hosts.first()).ok_or("the inventory has no master")?;
+    let questions: Vec<Question> = health::questions(&cluster, host, desired);
+    let answers = questions.into_iter().zip(answers_about_tasks()).collect();
+    let asked = Asked { host, desired, packages: &Default::default(), answers };
+    let begun = Instant::now();
+    let findings = health::checks(&Proof { cluster: &cluster, hosts: vec![asked] });
+    if !findings.iter().any(|finding| finding.ok && finding.seen.contains("10000 running tasks")) {
+        return Err(format!("the tasks were not judged: {findings:?}").into());
+    }
+    Ok(writeln!(std::io::stdout(), "tasks\t{:.3}\t{}", begun.elapsed().as_secs_f64(), peak()?)?)
 }
 
 fn stages(inventory: &Utf8Path) -> Result<(), Failure> {

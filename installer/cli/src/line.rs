@@ -14,6 +14,7 @@ use planner::archive::Manifest;
 use policy::{Reach, Reason, Verdict};
 use services::apps::AppDefinition;
 use services::apps::api::Task;
+use services::apps::health::Condition;
 
 /// A line of `--json`.
 #[derive(Serialize, JsonSchema)]
@@ -91,7 +92,7 @@ pub enum Answer<'a> {
         outcome: Option<AppOutcome>,
         /// The error, if the command failed for it.
         error: Option<&'a str>,
-        /// The state of its tasks, or the error; none for `list`.
+        /// The state of its tasks, the difference to its file, or the error; for `list`, the cause of its condition.
         text: Option<&'a str>,
         /// Its tasks, if known.
         tasks: Option<&'a [Task]>,
@@ -105,6 +106,8 @@ pub enum Answer<'a> {
         deploying: Option<bool>,
         /// The failure of its last failed task.
         failure: Option<&'a str>,
+        /// How it is; only for `list`.
+        condition: Option<Condition>,
     },
     /// `apps render`: the definition of an app.
     Definition {
@@ -222,6 +225,10 @@ pub enum AppOutcome {
     Failed,
     /// Its tasks were stopped.
     Removed,
+    /// In a dry run: it would be created or changed.
+    Differs,
+    /// In a dry run: it equals its definition.
+    Unchanged,
 }
 
 impl std::fmt::Display for AppOutcome {
@@ -232,6 +239,8 @@ impl std::fmt::Display for AppOutcome {
             Self::Waiting => "waiting",
             Self::Failed => "failed",
             Self::Removed => "removed",
+            Self::Differs => "differs",
+            Self::Unchanged => "unchanged",
         })
     }
 }

@@ -120,6 +120,11 @@ impl DesiredHost {
         }
         check
     }
+
+    /// The unit that runs tasks, even if the host is to lose it.
+    pub fn unit_with_tasks(&self) -> Option<&ManagedUnit> {
+        self.units.iter().chain(&self.left).find(|unit| unit.tasks.is_some())
+    }
 }
 
 /// A package to be installed.

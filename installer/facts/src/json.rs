@@ -1,5 +1,6 @@
 //! JSON from hosts.
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 /// The most lists and objects in a text. In memory each takes a hundred times its characters. The state of a master with ten
@@ -11,6 +12,11 @@ const LONGEST: usize = 16 << 20;
 
 /// Parses a text from a host; `None` if it is not JSON, or would take too much memory.
 pub fn json(text: &str) -> Option<Value> {
+    json_as(text)
+}
+
+/// Like [`json`], and keeps only what a type has.
+pub fn json_as<T: DeserializeOwned>(text: &str) -> Option<T> {
     let count = text.bytes().filter(|byte| [b'{', b'['].contains(byte)).count();
     (count <= MOST && text.len() <= LONGEST).then(|| serde_json::from_str(text).ok())?
 }

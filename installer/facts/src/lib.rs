@@ -46,7 +46,7 @@ mod unknown;
 pub use environment::{Environment, Listener, ModuleState, Network, Process};
 pub use health::{leaders, problems};
 pub use images::ImageDigests;
-pub use json::json;
+pub use json::{json, json_as};
 pub use logs::{Excerpt, Logs, LogsQuery};
 pub use parse::parse;
 pub use paths::{BOOT_ID, CACHE_DIR, RESTORE_MARK, STATE_DIR};

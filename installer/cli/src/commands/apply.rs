@@ -7,6 +7,7 @@ use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
+use super::volumes::VolumeArgs;
 use super::{Common, Exit, Failure, journals, saved_plan};
 use crate::line::Answer;
 use crate::report::{json_line, println, show_addresses};
@@ -31,11 +32,14 @@ pub struct Args {
     resume: bool,
     #[command(flatten)]
     mixed: MixedBuildsArgs,
+    #[command(flatten)]
+    volumes: VolumeArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let mut prepared = Prepared::load(common, &args.hosts)?;
-    let skip = args.checks.skipped(&prepared.cluster.roles)?;
+    let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
+    skip.extend(args.volumes.skipped());
     prepared.adopt |= skip.contains("ownership");
     args.mixed.check(&prepared)?;
     if args.resume {

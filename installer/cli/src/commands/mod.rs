@@ -44,6 +44,7 @@ mod ssh;
 mod status;
 mod validate;
 mod verify;
+mod volumes;
 
 pub use exit::{Exit, Failure};
 

@@ -9,6 +9,7 @@ use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
+use super::volumes::VolumeArgs;
 use super::{Common, Exit, Failure, finish, load, saved_plan};
 use crate::report::Changes;
 use deploy::run::Run;
@@ -28,13 +29,16 @@ pub struct Args {
     detailed_exitcode: bool,
     #[command(flatten)]
     mixed: MixedBuildsArgs,
+    #[command(flatten)]
+    volumes: VolumeArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
     load::check_output(&args.hosts.inventory, "--out", args.out.as_deref())?;
     let mut prepared = Prepared::load(common, &args.hosts)?;
-    let skip = args.checks.skipped(&prepared.cluster.roles)?;
+    let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
+    skip.extend(args.volumes.skipped());
     prepared.adopt |= skip.contains("ownership");
     args.mixed.check(&prepared)?;
     let reporter = prepared.reporter(common, "plan")?;

@@ -7,6 +7,7 @@ use clap::builder::NonEmptyStringValueParser;
 use super::change::{Change, change};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
+use super::volumes::VolumeArgs;
 use super::{Common, Exit, Failure};
 use config::inventory::Drain;
 use deploy::mission::Reboot;
@@ -38,6 +39,8 @@ pub struct Args {
     /// Reboot hosts without asking for confirmation.
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    volumes: VolumeArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
@@ -51,6 +54,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         yes: args.yes,
         dry_run: args.dry_run,
         shows_own_plan: true,
+        skip: args.volumes.skipped().into_iter().collect(),
         ..Change::default()
     };
     change(common, &prepared, &how, |run| {

@@ -9,6 +9,7 @@ use super::checks::CheckArgs;
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::mixed_builds::MixedBuildsArgs;
+use super::volumes::VolumeArgs;
 use super::{Common, Exit, Failure, dash};
 use config::inventory::Selector;
 use config::resolve::Cluster;
@@ -37,12 +38,15 @@ pub struct Args {
     powered_off: Option<String>,
     #[command(flatten)]
     mixed: MixedBuildsArgs,
+    #[command(flatten)]
+    volumes: VolumeArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let (archive, name) = dash::open_backup(&args.file, &args.hosts.inventory)?;
     let mut prepared = Prepared::load(common, &args.hosts)?;
-    let skip = args.checks.skipped(&prepared.cluster.roles)?;
+    let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
+    skip.extend(args.volumes.skipped());
     prepared.adopt |= skip.contains("ownership");
     args.mixed.check(&prepared)?;
     let powered_off = args.powered_off(&prepared.cluster)?;

@@ -5,6 +5,7 @@ use std::time::Instant;
 use super::change::{Change, change};
 use super::host_args::HostArgs;
 use super::hosts::Prepared;
+use super::volumes::VolumeArgs;
 use super::{Common, Exit, Failure, finish, journals};
 use crate::line::{Answer, Summary};
 use crate::report::{Format, eprintln, json_line, print, println, show_earlier_runs, show_summary};
@@ -28,6 +29,8 @@ pub struct Args {
     /// Change hosts without asking for confirmation.
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    volumes: VolumeArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
@@ -35,7 +38,12 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if args.list {
         return list(common, &prepared);
     }
-    let how = Change { command: "rollback", yes: args.yes, ..Change::default() };
+    let how = Change {
+        command: "rollback",
+        yes: args.yes,
+        skip: args.volumes.skipped().into_iter().collect(),
+        ..Change::default()
+    };
     change(common, &prepared, &how, |run| mission(&prepared, run, args.to.as_deref()))
 }
 

@@ -16,7 +16,7 @@ use deploy::run::{HostRun, Run};
 use facts::finding::Finding;
 use facts::problems;
 use facts::redact::Redactor;
-use model::diagnostic::with_causes;
+use model::diagnostic::{quantity, with_causes};
 use model::{HostName, UnitName};
 
 /// An unhealthy service that is younger than this may be between two crashes.
@@ -42,19 +42,24 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     } else {
         print!("{}", status.text(&prepared));
     }
-    let hosts = status.hosts;
-    let totals = Totals::count(hosts.iter().map(|(_, status)| outcome(status)));
+    let totals = Totals::count(status.reports().map(|report| report.outcome));
+    let (hosts, failed) = (status.hosts, status.of_applications.iter().filter(|it| it.fails()).count());
     let drift = |status: &Result<HostStatus, String>| status.as_ref().ok()?.drift.as_ref().ok().copied();
     let changes = hosts.iter().filter_map(|(_, status)| drift(status)).sum();
     let summary = Summary::new("status", totals, changes, begun);
-    show_summary_as(format, &summary, &count_services(&hosts, changes));
-    Ok(finish::exit(&prepared, totals.all_well()))
+    let mut text = count_services(&hosts, changes);
+    if failed > 0 {
+        text.push_str(&format!(", {} with tasks", quantity(failed, "problem")));
+    }
+    show_summary_as(format, &summary, &text);
+    Ok(finish::exit(&prepared, totals.all_well() && failed == 0))
 }
 
 /// The services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
     hosts: Vec<(HostName, Result<HostStatus, String>)>,
     findings: Vec<Finding>,
+    of_applications: Vec<Finding>,
 }
 
 impl ClusterStatus {
@@ -70,18 +75,29 @@ impl ClusterStatus {
             }
             (host.name().clone(), status)
         })?;
-        Ok(Self { hosts, findings: run.standing() })
+        Ok(Self { hosts, findings: run.standing(), of_applications: run.problems_of_applications()? })
     }
 
     /// The status for people.
     pub(super) fn text(&self, prepared: &Prepared) -> String {
         let address_of = |host: &str| prepared.address_of(host);
-        show_services(&self.hosts, &address_of) + &show_findings(&self.findings, &address_of)
+        let findings = [&*self.findings, &self.of_applications].concat();
+        show_services(&self.hosts, &address_of) + &show_findings(&findings, &address_of)
+    }
+
+    fn reports(&self) -> impl Iterator<Item = HostReport> {
+        self.hosts.iter().map(|(name, status)| {
+            let mut report = report(name, status);
+            if self.of_applications.iter().any(|it| it.fails() && it.host.as_ref() == Some(name)) {
+                report.outcome = Outcome::Failed;
+            }
+            report
+        })
     }
 
     fn events(&self) -> impl Iterator<Item = Event> {
-        let hosts = self.hosts.iter().map(|(name, status)| Event::Host(report(name, status)));
-        hosts.chain(self.findings.iter().cloned().map(Event::Check))
+        let findings = self.findings.iter().chain(&self.of_applications);
+        self.reports().map(Event::Host).chain(findings.cloned().map(Event::Check))
     }
 }
 

@@ -15,6 +15,8 @@ use facts::finding::{Edge, Finding, Level};
 use model::HostName;
 use model::diagnostic::{commas, elapsed, quantity, shortened};
 use services::apps::api::AppState;
+use services::apps::health::Condition;
+use services::apps::view::View;
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
@@ -197,16 +199,21 @@ pub fn show_runs(runs: &[Run]) -> String {
 }
 
 /// A table of applications with the state of their tasks.
-pub fn show_apps(apps: &[AppState]) -> String {
+pub fn show_apps(view: &View) -> String {
     let mut table = table(["app", "tasks", "running", "state"]);
-    for app in apps {
-        let state = match app.is_done() {
-            true => "running".green(),
-            false => "waiting".yellow(),
+    let mut causes = String::new();
+    for app in &view.apps {
+        let (condition, cause) = view.condition(app);
+        let state = match condition {
+            Condition::Running => condition.to_string().green(),
+            Condition::Waiting => condition.to_string().yellow(),
+            _ => condition.to_string().red(),
         };
-        table.add_row([app.id.clone(), app.instances.to_string(), app.running.to_string(), state]);
+        let AppState { id, instances, running, .. } = app.into();
+        causes.extend(cause.map(|cause| format!("{id}: {cause}\n")));
+        table.add_row([id, instances.to_string(), running.to_string(), state]);
     }
-    format!("{table}\n")
+    format!("{table}\n{causes}")
 }
 
 /// The findings of `verify`, one a line, failed ones last.

@@ -180,8 +180,8 @@ fn answers() {
         if let Ok(json) = Call::apps().read(input) {
             let _ = (
                 Info::read(&json),
-                AppState::read(&json).sentence(),
-                AppState::read(&json["app"]).sentence(),
+                AppState::read(&json).map(|app| app.sentence()).unwrap_or_default(),
+                AppState::read(&json["app"]).map(|app| app.sentence()).unwrap_or_default(),
             );
         }
         let hosts = asked.iter().map(|(host, desired, questions)| {

@@ -1,5 +1,6 @@
 //! The findings of `verify` for given answers of services.
 
+mod applications;
 mod ending;
 mod tasks;
 
@@ -316,7 +317,9 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
         ":2379/v2/stats/self",
         ":5050/metrics/snapshot",
         ":5050/state",
+        ":8080/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure",
         ":8080/v2/leader",
+        "date +%s",
         "dns",
         "member list",
     ];
@@ -428,7 +431,7 @@ fn marathon_lb_must_have_the_applications_of_its_groups() {
         ]
     "#;
     let asked = |name: &str| -> Vec<String> { World::of(text).questions(name).iter().map(label).collect() };
-    let (apps, config) = ("/v2/apps?embed=apps.tasks", "/_haproxy_getconfig");
+    let (apps, config) = ("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", "/_haproxy_getconfig");
     assert!(asked("m1").contains(&apps.to_owned()) && asked("lb").contains(&config.to_owned()));
     let judged = |of_marathon: Value, of_balancer: Answer| {
         let mut world = World::of(text);

@@ -16,6 +16,7 @@ mod wait;
 
 pub use error::{HostError, telling_lines, until_last_failure};
 pub use guard::Reconnect;
+pub(crate) use procedure::look;
 pub use remote::{RemoteHost, RemoteHosts};
 pub use wait::{Reminder, await_healthy};
 

@@ -1,24 +1,37 @@
 //! Executes procedures of components on a host.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use facts::{Answer, Question};
 use model::HostName;
 use planner::plan::Invocation;
-use services::components::{OnHost, Procedure, Stop};
+use services::components::{Drains, OnHost, Procedure, Stop};
 use transport::Command;
 
 use super::{Cancel, Connect, Host, HostError, Progress};
 
-/// A host that runs commands.
-pub(super) trait Work: Host {
-    /// Runs a command that changes the host and must succeed.
-    fn invoke(&mut self, invocation: &Invocation) -> Result<(), HostError>;
+/// Runs a command that changes a host and must succeed.
+type Invoke<H> = fn(&mut H, &Invocation) -> Result<(), HostError>;
+
+/// Lets `work` ask a host and the others. It cannot change them.
+pub(crate) fn look<T>(
+    host: &mut dyn Host,
+    others: &dyn Connect,
+    cancel: &Cancel,
+    work: impl FnOnce(&mut dyn OnHost) -> T,
+) -> T {
+    let refuse = |_: &mut _, _: &Invocation| Err(HostError::Internal);
+    let mut silent = |_: Progress<'_>| {};
+    let mut on = AtWork::new(host, refuse, Some(others), Arc::default(), cancel.clone(), &mut silent);
+    work(&mut on)
 }
 
 /// A host on which a procedure is being executed.
-pub(super) struct AtWork<'h> {
-    host: &'h mut dyn Work,
+pub(super) struct AtWork<'h, H: ?Sized> {
+    host: &'h mut H,
+    invoke: Invoke<H>,
+    drains: Arc<Drains>,
     /// Connects to the other hosts of the cluster.
     others: Option<&'h dyn Connect>,
     /// The last other host.
@@ -30,14 +43,26 @@ pub(super) struct AtWork<'h> {
     error: Option<HostError>,
 }
 
-impl<'h> AtWork<'h> {
+impl<'h, H: Host + ?Sized> AtWork<'h, H> {
     pub(super) fn new(
-        host: &'h mut dyn Work,
+        host: &'h mut H,
+        invoke: Invoke<H>,
         others: Option<&'h dyn Connect>,
+        drains: Arc<Drains>,
         cancel: Cancel,
         progress: &'h mut dyn FnMut(Progress<'_>),
     ) -> Self {
-        Self { host, others, other: None, cancel, progress, begun: Instant::now(), error: None }
+        Self {
+            host,
+            invoke,
+            drains,
+            others,
+            other: None,
+            cancel,
+            progress,
+            begun: Instant::now(),
+            error: None,
+        }
     }
 
     /// The answers of another host; `None` if it cannot be reached.
@@ -70,7 +95,7 @@ impl<'h> AtWork<'h> {
     }
 }
 
-impl OnHost for AtWork<'_> {
+impl<H: Host + ?Sized> OnHost for AtWork<'_, H> {
     fn ask(&mut self, questions: &[Question], pause: Duration) -> Result<Vec<Answer>, Stop> {
         let answers = match self.cancel.is_cancelled() {
             true => Err(HostError::Interrupted),
@@ -103,12 +128,16 @@ impl OnHost for AtWork<'_> {
     }
 
     fn run(&mut self, what: &str, command: Command) -> Result<(), Stop> {
-        let done = self.host.invoke(&Invocation::new(what, command));
+        let done = (self.invoke)(self.host, &Invocation::new(what, command));
         self.keep(done)
     }
 
     fn waits(&mut self, what: &str, reason: &str) {
         (self.progress)(Progress::Waits(what, reason));
+    }
+
+    fn drains(&self) -> Arc<Drains> {
+        Arc::clone(&self.drains)
     }
 
     fn elapsed(&self) -> Duration {

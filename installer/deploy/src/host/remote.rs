@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use super::connection::{Connection, Locked, nonce};
 use super::error::Tail;
 use super::guard::{Armed, Reconnect};
-use super::procedure::{AtWork, Work};
+use super::procedure::AtWork;
 use super::reboot::reboot;
 use super::store::{self, RECORDS};
 use super::stream::Stream;
@@ -23,6 +23,7 @@ use facts::{
 };
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
 use planner::plan::{Action, Invocation, NoPayload, Remote, ScriptRecord, Transfer, cached_name};
+use services::components::Drains;
 use transport::{Command, Connector, Output, Session, Upload};
 
 /// The time limit for reading something from the host.
@@ -52,6 +53,7 @@ pub struct RemoteHosts<C> {
     run: String,
     cancel: Cancel,
     kept: Kept,
+    drains: Arc<Drains>,
 }
 
 /// The number of sessions that stay open after a host has answered. A session takes memory and file descriptors, and most
@@ -64,7 +66,7 @@ type Kept = Arc<()>;
 impl<C: Connector> RemoteHosts<C> {
     /// Hosts behind `connector`; backups are kept under the name `run`.
     pub fn new(connector: C, run: impl Into<String>, cancel: Cancel) -> Self {
-        Self { connector, run: run.into(), cancel, kept: Kept::default() }
+        Self { connector, run: run.into(), cancel, kept: Kept::default(), drains: Arc::default() }
     }
 }
 
@@ -73,7 +75,8 @@ impl<C: Connector> Connect for RemoteHosts<C> {
         let (session, name) = (self.connector.connect(host)?, host.clone());
         let reconnect = Box::new(move || self.connector.reconnect(&name));
         let host = RemoteHost::new(session, reconnect, &self.run, self.cancel.clone());
-        Ok(Box::new(RemoteHost { others: Some(self), kept: Arc::clone(&self.kept), ..host }))
+        let (kept, drains) = (Arc::clone(&self.kept), Arc::clone(&self.drains));
+        Ok(Box::new(RemoteHost { others: Some(self), kept, drains, ..host }))
     }
 }
 
@@ -92,6 +95,7 @@ pub struct RemoteHost<'c> {
     run: String,
     cancel: Cancel,
     kept: Kept,
+    drains: Arc<Drains>,
 }
 
 impl<'c> RemoteHost<'c> {
@@ -109,6 +113,7 @@ impl<'c> RemoteHost<'c> {
             run,
             cancel,
             kept,
+            drains: Arc::default(),
         }
     }
 
@@ -208,7 +213,8 @@ impl<'c> RemoteHost<'c> {
     }
 }
 
-impl Work for RemoteHost<'_> {
+impl RemoteHost<'_> {
+    /// Runs a command that changes the host and must succeed.
     fn invoke(&mut self, invocation: &Invocation) -> Result<(), HostError> {
         let Invocation { what, command, starts, is_apart } = invocation;
         let output = self.connection.work(what, command, *is_apart)?;
@@ -331,8 +337,8 @@ impl Host for RemoteHost<'_> {
                 }
                 Remote::Procedure(procedure) => {
                     let cancel = self.cancel.clone();
-                    let others = self.others;
-                    AtWork::new(self, others, cancel, progress).complete(procedure)
+                    let (others, drains) = (self.others, Arc::clone(&self.drains));
+                    AtWork::new(self, Self::invoke, others, drains, cancel, progress).complete(procedure)
                 }
                 Remote::Record(record) => {
                     let is_same = |next: &Remote<'_>| matches!(next, Remote::Record(next) if next.command == record.command);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::resolve::ClusterHost;
 use facts::finding::Finding;
@@ -12,6 +13,7 @@ use planner::plan::{HostPlan, PlanError};
 use planner::restore::Restoration;
 use planner::rollout::{Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
+use services::apps::volumes::Threat;
 
 use super::Converge;
 use crate::host::HostError;
@@ -85,6 +87,10 @@ impl Mission for Restore<'_> {
 
     fn remaining(&self, target: &Target, facts: &Facts) -> Result<HostPlan, PlanError> {
         self.converge.plan(target, facts)
+    }
+
+    fn threat(&self, _plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
+        desired.unit_with_tasks().map(|_| Threat::Forgotten(self.restoration.created()))
     }
 
     fn order(&self, hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {

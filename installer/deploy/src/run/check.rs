@@ -74,9 +74,11 @@ impl Run<'_> {
         let has_update = self.skips("update") || findings.iter().any(|finding| finding.name == "update");
         findings.extend(checks::run_always(&self.input(), !has_update));
         match mission.leaves_hosts_out() {
-            true => self.leave_out(findings, operator),
-            false => self.all_or_nothing(findings, operator),
+            true => self.leave_out(findings, operator)?,
+            false => self.all_or_nothing(findings, operator)?,
         }
+        let findings = [self.threatened_volumes(mission)?, self.refused_drains()?].concat();
+        self.all_or_nothing(findings, operator)
     }
 
     /// Excludes the hosts with problems. Refuses to continue if the cluster has a problem, or no host remains.

@@ -55,6 +55,8 @@ pub struct HostRun<'a> {
     pub(super) unknown: Vec<String>,
     /// Why its plan will not be completed, even if no step fails.
     pub(super) stops_early: Option<String>,
+    /// The tasks that wait for it during its drain, because their volumes are on it.
+    pub(super) resident: Vec<String>,
 }
 
 /// A connected host.
@@ -118,6 +120,7 @@ impl<'a> HostRun<'a> {
             deferred: None,
             unknown: Vec::new(),
             stops_early: None,
+            resident: Vec::new(),
         }
     }
 

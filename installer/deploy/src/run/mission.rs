@@ -13,6 +13,7 @@ use model::HostName;
 use planner::plan::{self, HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
+use services::apps::volumes::Threat;
 
 /// The desired state of one host.
 #[derive(Debug, Clone)]
@@ -120,6 +121,11 @@ pub trait Mission: Sync {
     /// Whether it ends tasks on purpose, so that none are moved before.
     fn ends_tasks(&self) -> bool {
         false
+    }
+
+    /// What the plan of a host does to the persistent volumes on it, unless that is what the operator has asked for.
+    fn threat(&self, plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
+        plan::threat(plan, desired).filter(|_| !self.ends_tasks())
     }
 
     /// Whether packages that are already in a host's upload folder may be missing on this machine.

@@ -2,6 +2,7 @@
 //! --hosts` use the first half.
 
 mod agree;
+mod applications;
 mod backup;
 mod check;
 mod confirm;
@@ -128,6 +129,7 @@ impl<'a> Run<'a> {
                 }
                 self.execute(mission)?;
                 self.confirm(mission)?;
+                self.await_resident_tasks();
                 self.report_missed_mirrors(operator);
             }
             if !self.has_next(mission)? {

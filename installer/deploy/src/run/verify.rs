@@ -9,9 +9,10 @@ use model::{RoleName, UnitName};
 
 use super::{HostRun, Mission, Run, RunError};
 use crate::event::Event;
-use config::desired::ManagedUnit;
+use config::desired::{DesiredHost, ManagedUnit};
+use config::resolve::{Cluster, ClusterHost};
 use facts::finding::Finding;
-use facts::{FactsQuery, problems};
+use facts::{FactsQuery, Question, problems};
 use planner::plan::{AwaitHealthy, HostPlan, Payload};
 use services::verify::{self, Asked, Proof};
 
@@ -53,7 +54,7 @@ impl Run<'_> {
         self.await_started(mission, |_| true)?;
         let (begun, mut pause) = (Instant::now(), Duration::ZERO);
         loop {
-            let found = self.ask_services(pause)?;
+            let found = self.ask_services(pause, verify::questions, verify::checks)?;
             let mut findings: Vec<Finding> = self.hosts.iter().flat_map(of_host).collect();
             let settling = verify::settling(self.options.cluster, &found);
             let may_wait = findings.iter().all(|finding| finding.ok) && !self.options.cancel.is_cancelled();
@@ -213,12 +214,20 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Asks the services about each other, on all hosts concurrently, after a `pause` on each host. A host that cannot be
-    /// asked is excluded.
-    fn ask_services(&mut self, pause: Duration) -> Result<Vec<Finding>, RunError> {
+    /// Asks all hosts their `questions` concurrently, after a `pause` on each, and judges the answers. A host that cannot be asked is
+    /// excluded.
+    pub(super) fn ask_services<T>(
+        &mut self,
+        pause: Duration,
+        questions: fn(&Cluster, &ClusterHost, &DesiredHost) -> Vec<Question>,
+        judge: fn(&Proof<'_>) -> T,
+    ) -> Result<T, RunError> {
         let cluster = self.options.cluster;
         self.on_all(|host| {
-            host.questions = verify::questions(cluster, host.resolved, host.desired());
+            host.questions = questions(cluster, host.resolved, host.desired());
+            if host.questions.is_empty() && pause.is_zero() {
+                return;
+            }
             if let Err(error) = host.ask(pause) {
                 host.connection = Err(error);
             }
@@ -228,7 +237,7 @@ impl Run<'_> {
             let packages = &host.facts()?.packages;
             Some(Asked { host: host.resolved, desired: host.desired(), packages, answers })
         });
-        Ok(verify::checks(&Proof { cluster, hosts: asked.collect() }))
+        Ok(judge(&Proof { cluster, hosts: asked.collect() }))
     }
 }
 

@@ -46,7 +46,7 @@ pub use preview::preview;
 pub use reset::{found_data, reset};
 pub use revocation::with_revocation;
 pub use step::{HostPlan, Step};
-pub use tasks::with_drain;
+pub use tasks::{threat, with_drain};
 pub use units::unhealthy;
 pub use unknown::take_unknown;
 pub use update::with_update;

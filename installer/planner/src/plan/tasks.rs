@@ -8,6 +8,7 @@ use config::resolve::Cluster;
 use facts::Facts;
 use model::diagnostic::few;
 use model::{FactName, UnitName};
+use services::apps::volumes::{self, Threat};
 use services::components::{self, ServiceOnHost};
 
 /// Starts a unit unless it is running: its tasks may have been none that had to be moved.
@@ -26,8 +27,53 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
         } else {
             of_stopped_unit(unit, tasks, facts, &mut steps);
         }
+        end_strays(unit, &mut steps);
     }
     HostPlan { unhealthy, ..HostPlan::new(name, steps) }
+}
+
+/// What a plan does to the persistent volumes of a host's tasks; `None` if they outlast it.
+pub fn threat(plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
+    let unit = desired.unit_with_tasks()?;
+    let steps = &plan.steps;
+    if leaves_volumes(unit, steps) {
+        return Some(Threat::Left);
+    }
+    let reboots = steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
+    ((reboots || gets_new_identity(unit, steps)) && !is_drained(steps)).then_some(Threat::Undrained)
+}
+
+fn gets_new_identity(unit: &ManagedUnit, steps: &[Step]) -> bool {
+    unit.identity.iter().any(|identity| !identity::changes(steps, identity).is_empty())
+}
+
+fn is_drained(steps: &[Step]) -> bool {
+    steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
+}
+
+/// Has the start of a service that gets a new identity without a drain end the tasks that it would no longer find.
+fn end_strays(unit: &ManagedUnit, steps: &mut [Step]) {
+    let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str());
+    let Some(script) = component.and_then(|component| component.end_strays()) else { return };
+    if !gets_new_identity(unit, steps) || is_drained(steps) {
+        return;
+    }
+    for step in steps {
+        match &mut step.action {
+            Action::Restart(restart) if restart.unit == unit.name => restart.meanwhile = Payload::new(script),
+            Action::Start(start) if start.unit == unit.name => {
+                start.first = Payload::new(Some(format!("{script}start")));
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Whether a service stops for good, or begins in another folder than that of its volumes.
+fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
+    let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
+    let stays_stopped = steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts);
+    stays_stopped || !identity::changed(steps, &[volumes::FOLDER_SETTING.to_owned()]).is_empty()
 }
 
 /// A reason for which a restart ends tasks.
@@ -76,7 +122,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str());
     let procedure = component
         .filter(|_| cluster.rollout.drain != inventory::Drain::Never)
-        .and_then(|component| component.move_tasks(place, lists));
+        .and_then(|component| component.move_tasks(place, lists, !leaves_volumes(unit, steps)));
     let Some(procedure) = procedure else {
         for Ended { by, listed_by, .. } in &ended {
             let step = steps.iter_mut().find(|step| restarts(step, by) || stops(step, by));

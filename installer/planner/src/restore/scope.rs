@@ -29,6 +29,11 @@ pub struct Restoration<'a> {
 }
 
 impl<'a> Restoration<'a> {
+    /// The time at which the backup was begun.
+    pub fn created(&self) -> jiff::Timestamp {
+        self.manifest.created
+    }
+
     /// The restore of `archive` by the run with the name `run`.
     pub fn new(cluster: &'a Cluster, archive: &'a Archive, run: &'a str) -> Self {
         let mut restored: BTreeMap<_, _> =

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
-use serde::Serialize;
+use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
 
-use super::{AppDefinition, version};
+use super::version;
+use super::view::{self, App};
 use facts::http_answer;
 use model::Version;
 
@@ -50,9 +51,9 @@ impl Call {
         Self::get("/v2/info")
     }
 
-    /// Requests all apps.
+    /// Requests all apps with their tasks.
     pub fn apps() -> Self {
-        Self::get("/v2/apps")
+        Self::get(view::APPS)
     }
 
     /// Requests an app with its tasks.
@@ -60,10 +61,9 @@ impl Call {
         Self::get(&format!("/v2/apps{id}"))
     }
 
-    /// Creates or updates an app; with `force`, even during a deployment.
-    pub fn put(app: &AppDefinition, force: bool) -> Self {
-        let query = if force { "?force=true" } else { "" };
-        Self { method: "PUT", path: format!("/v2/apps{}{query}", app.id()), body: app.to_line() }
+    /// Creates an app, or changes the keys that `app` has; with `force`, even during a deployment.
+    pub fn put(id: &str, app: &Value, force: bool) -> Self {
+        Self { method: "PUT", path: format!("/v2/apps{id}{}", query(force)), body: app.to_string() }
     }
 
     /// Changes the number of an app's tasks; with `force`, even during a deployment.
@@ -72,6 +72,15 @@ impl Call {
             method: "PUT",
             path: format!("/v2/apps{id}?force={force}"),
             body: json!({"instances": instances}).to_string(),
+        }
+    }
+
+    /// Ends the tasks of an app on a host, and lowers its number of tasks by as many.
+    pub fn scale_down_on(id: &str, host: &str) -> Self {
+        Self {
+            method: "DELETE",
+            path: format!("/v2/apps{id}/tasks?host={host}&scale=true"),
+            body: String::new(),
         }
     }
 
@@ -85,9 +94,10 @@ impl Call {
         Self::get(&format!("/v2/groups{id}"))
     }
 
-    /// Creates or updates a group of apps in one deployment.
-    pub fn put_group(id: &str, apps: &[Value]) -> Self {
-        Self { method: "PUT", path: format!("/v2/groups{id}"), body: json!({"apps": apps}).to_string() }
+    /// Replaces all apps of a group in one deployment. The groups below it stay.
+    pub fn put_group(id: &str, apps: &[Value], force: bool) -> Self {
+        let path = format!("/v2/groups{id}{}", query(force));
+        Self { method: "PUT", path, body: json!({"apps": apps}).to_string() }
     }
 
     /// Removes a group with all its apps, even during a deployment.
@@ -128,6 +138,10 @@ impl Call {
             }
         }
     }
+}
+
+fn query(force: bool) -> &'static str {
+    if force { "?force=true" } else { "" }
 }
 
 /// Marathon's error message, with the details for an invalid definition.
@@ -196,23 +210,26 @@ pub struct Task {
     pub addresses: Vec<IpAddr>,
 }
 
-impl AppState {
-    /// Parses an app from the list in `/v2/apps`, or from the field `app` of `/v2/apps/ID`.
-    pub fn read(app: &Value) -> Self {
-        let number = |key: &str| app[key].as_u64().unwrap_or(0);
-        let failed = &app["lastTaskFailure"];
+impl From<&App> for AppState {
+    fn from(app: &App) -> Self {
+        let failure = app.last_task_failure.as_ref();
         Self {
-            id: app["id"].as_str().unwrap_or_default().to_owned(),
-            instances: number("instances"),
-            running: number("tasksRunning"),
-            staged: number("tasksStaged"),
-            deploying: app["deployments"].as_array().is_some_and(|open| !open.is_empty()),
-            tasks: app["tasks"].as_array().into_iter().flatten().map(Task::read).collect(),
-            failure: failed["message"].as_str().map(|message| {
-                let host = failed["host"].as_str().unwrap_or("an agent");
-                format!("on {host}: {message}")
-            }),
+            id: app.id.clone(),
+            instances: app.instances,
+            running: app.tasks_running,
+            staged: app.tasks_staged,
+            deploying: app.is_deploying(),
+            tasks: app.tasks.iter().map(Task::of).collect(),
+            failure: failure
+                .map(|last| format!("on {}: {}", last.host.as_deref().unwrap_or("an agent"), last.message)),
         }
+    }
+}
+
+impl AppState {
+    /// Parses the field `app` of `/v2/apps/ID`; `None` if it is no app.
+    pub fn read(app: &Value) -> Option<Self> {
+        App::deserialize(app).ok().as_ref().map(Self::from)
     }
 
     /// Whether all requested tasks are running and no deployment is in progress.
@@ -239,14 +256,13 @@ impl AppState {
 }
 
 impl Task {
-    fn read(task: &Value) -> Self {
-        let text = |key: &str| task[key].as_str().map(ToOwned::to_owned);
-        let addresses = task["ipAddresses"].as_array().into_iter().flatten();
+    fn of(task: &view::Task) -> Self {
+        let addresses = task.ip_addresses.iter().flatten();
         Self {
-            id: text("id").unwrap_or_default(),
-            host: text("host").unwrap_or_default(),
-            state: text("state"),
-            addresses: addresses.filter_map(|address| address["ipAddress"].as_str()?.parse().ok()).collect(),
+            id: task.id.clone(),
+            host: task.host.clone(),
+            state: task.state.clone(),
+            addresses: addresses.filter_map(|address| address.ip_address.parse().ok()).collect(),
         }
     }
 }
@@ -281,11 +297,13 @@ mod tests {
             "id": "/x", "instances": 3, "tasksRunning": 1, "tasksStaged": 1, "deployments": [{"id": "d"}],
             "tasks": [{"id": "x.1", "host": "agent-1", "ipAddresses": [{"ipAddress": "192.168.0.7", "protocol": "IPv4"}]}],
             "lastTaskFailure": {"host": "agent-2", "message": "Missing hostname"},
-        }));
+        })).unwrap();
         assert_eq!(state.tasks[0].addresses, [IpAddr::from([192, 168, 0, 7])]);
         assert!(!state.is_done());
         insta::assert_snapshot!(state.sentence(), @"1 of 3 tasks are running, 1 being started, 1 waiting for an agent with enough free resources; the last one that failed, on agent-2: Missing hostname");
-        assert!(AppState::read(&json!({"instances": 1, "tasksRunning": 1, "deployments": []})).is_done());
+        assert!(
+            AppState::read(&json!({"instances": 1, "tasksRunning": 1, "deployments": []})).unwrap().is_done()
+        );
         let info = Info::read(&json!({"version": "1.1.2", "build": "stand-in", "leader": "m:8080"}));
         assert_eq!(info.kind, Some("1.1.2".parse().unwrap()));
         assert_eq!(info.leader.as_deref(), Some("m:8080"));

@@ -29,6 +29,16 @@ impl AppDefinition {
         format!("/{}", parts_of_id(id).join("/"))
     }
 
+    /// The id of the group that it is in.
+    pub fn group(&self) -> String {
+        self.id().rsplit_once('/').map_or("", |(group, _)| group).to_owned()
+    }
+
+    /// The definition.
+    pub fn json(&self) -> &Value {
+        &self.0
+    }
+
     /// The keys that Marathon ignores, such as comments.
     pub(super) fn ignored_keys(&self) -> impl Iterator<Item = &str> {
         unknown_keys(&self.0)
@@ -50,6 +60,13 @@ impl AppDefinition {
         let has_no_ports = self.0["ports"].is_null() && self.0["portDefinitions"].is_null();
         if has_no_ports && self.0["ipAddress"].is_object() && !is_from(marathon, "1.5") {
             self.0["ports"] = Value::Array(Vec::new());
+        }
+        // These versions refuse an app below a group that depends on one in another group (`validAppDefinition` of 1.1.5). The tool
+        // follows dependencies itself.
+        let (id, group) = (self.id(), self.group());
+        let dependencies = self.0.get_mut("dependencies").and_then(Value::as_array_mut);
+        if let Some(all) = dependencies.filter(|_| !group.is_empty() && !is_from(marathon, "1.1.7")) {
+            all.retain(|needed| needed.as_str().is_none_or(|needed| is_sibling(&id, needed)));
         }
         Ok(self)
     }
@@ -79,6 +96,13 @@ impl TryFrom<Value> for AppDefinition {
             .map_or_else(|| "an app without an id".to_owned(), |id| format!("the app {id}"));
         Err(BadDefinition { app: name, wrong: judge.wrong })
     }
+}
+
+/// Whether `other`, which is absolute or relative to the app `id`, is in the same group.
+fn is_sibling(id: &str, other: &str) -> bool {
+    let other = if other.starts_with('/') { other.to_owned() } else { format!("{id}/{other}") };
+    let group = |id| parts_of_id(id).split_last().map(|(_, group)| group.join("/"));
+    group(id) == group(&other)
 }
 
 /// The keys of an app that no version of Marathon reads.
@@ -326,6 +350,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn an_old_marathon_is_not_told_of_dependencies_in_other_groups() {
+        let sent = |id: &str, version: &str| {
+            let app = json!({"id": id, "cmd": "x", "dependencies": ["/infra/db", "/shop/db"]});
+            let app = AppDefinition::try_from(app).unwrap().for_marathon(&version.parse().unwrap());
+            app.unwrap().0["dependencies"].take()
+        };
+        assert_eq!(sent("/shop/web", "1.1.5"), json!(["/shop/db"]));
+        assert_eq!(sent("/shop/web", "1.1.7"), json!(["/infra/db", "/shop/db"]));
+        assert_eq!(sent("/web", "1.1.5"), json!(["/infra/db", "/shop/db"]));
+    }
 
     #[test]
     fn what_marathon_refuses_is_refused_all_at_once() {

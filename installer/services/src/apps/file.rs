@@ -7,7 +7,7 @@ use super::{AppDefinition, BadDefinition, Dependencies};
 use model::diagnostic::closest;
 
 /// What Marathon adds to the apps that it shows. With `version`, it would take a request for a return to that version.
-const STATUS: [&str; 11] = [
+pub(super) const STATUS: [&str; 11] = [
     "deployments",
     "lastTaskFailure",
     "readinessCheckResults",
@@ -120,7 +120,7 @@ fn ignored(key: &str, owner: &str) -> String {
 }
 
 /// Puts the id of a group before a relative id.
-fn put_below(id: &mut Value, parent: &str) {
+pub(super) fn put_below(id: &mut Value, parent: &str) {
     if let Value::String(id) = id
         && !(parent.is_empty() || id.is_empty() || id.starts_with('/'))
     {

@@ -1,24 +1,31 @@
-//! Sample applications: the catalogue, their Marathon definitions for a cluster and a version of Marathon, and
-//! Marathon's API.
+//! Applications: their definitions, Marathon's API, and the [`view`] of what runs, from which their [`health`] is judged.
 //!
 //! Pure: [`Catalogue`] loads the templates, [`Samples::render`] creates definitions, [`AppDefinition`] validates
 //! them, [`api`] defines requests and responses. Sources: Marathon's REST API and AppDefinition schema of versions
 //! 1.1 to 1.5, and the networking documentation of the same versions.
 
+mod advice;
 pub mod api;
 mod catalogue;
 mod definition;
 mod dependencies;
 mod file;
+pub mod health;
+pub(crate) mod places;
 mod probe;
 mod samples;
 pub mod tasks;
+mod update;
 mod version;
+pub mod view;
+pub mod volumes;
 
+pub use advice::warnings;
 pub use catalogue::{Catalogue, Sample, UnknownSample};
 pub use definition::{AppDefinition, BadDefinition};
 pub use dependencies::{Cycle, Dependencies};
 pub use file::Definitions;
 pub use probe::probe_command;
 pub use samples::{Rendered, Samples};
+pub use update::Update;
 pub(crate) use version::is_from;

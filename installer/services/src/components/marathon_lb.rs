@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::Component;
+use crate::apps::view::apps_question;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level, NamedCheck};
 use facts::proof::{Asked, Proof};
@@ -29,32 +30,23 @@ impl Component for MarathonLb {
         }]
     }
 
-    /// Requests the applications with their tasks, and the configuration of HAProxy. The list of applications can be
-    /// long, so it is requested only in clusters with a load balancer.
+    /// Requests the applications with their tasks, and the configuration of HAProxy.
     fn questions(&self, _: &Cluster, host: &ClusterHost) -> Vec<Question> {
-        apps(host).into_iter().chain(config(host)).collect()
+        apps_question(host).into_iter().chain(config(host)).collect()
     }
 
     fn prove(&self, proof: &Proof<'_>) -> Vec<Finding> {
         let apps = proof.with_role("marathon").find_map(|asked| {
-            let body = asked.answer(&apps(asked.host)?).body().ok()?;
+            let body = asked.answer(&apps_question(asked.host)?).body().ok()?;
             json(&body)
         });
         proof.with_role(self.role()).map(|asked| of_host(asked, apps.as_ref())).collect()
     }
 }
 
-fn apps(host: &ClusterHost) -> Option<Question> {
-    get(host, "marathon", "marathon_port", "/v2/apps?embed=apps.tasks")
-}
-
 fn config(host: &ClusterHost) -> Option<Question> {
-    get(host, "marathon-lb", "marathon_lb_stats_port", "/_haproxy_getconfig")
-}
-
-fn get(host: &ClusterHost, role: &str, port: &str, path: &str) -> Option<Question> {
-    let port = host.port(port).filter(|_| host.has(role))?;
-    Some(Question::Http(HttpRequest::get(host.interface(), port, path)))
+    let port = host.port("marathon_lb_stats_port").filter(|_| host.has("marathon-lb"))?;
+    Some(Question::Http(HttpRequest::get(host.interface(), port, "/_haproxy_getconfig")))
 }
 
 fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 use transport::Command;
 
+pub use self::mesos_agent::Drains;
+use crate::apps::view::View;
 use config::desired::{DesiredHost, ManagedUnit};
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, NamedCheck};
@@ -39,8 +41,19 @@ pub trait Component: Sync {
     }
 
     /// Moves the tasks of its service to other hosts. `lists` are scripts that list tasks, in the form of
-    /// [`Tasks::listed_by`](config::desired::Tasks::listed_by): if all lists are empty, no task has to be moved.
-    fn move_tasks(&self, _on: &ServiceOnHost<'_>, _lists: Vec<String>) -> Option<Arc<dyn Procedure>> {
+    /// [`Tasks::listed_by`](config::desired::Tasks::listed_by): if all lists are empty, no task has to be moved. If the service
+    /// `returns` with its volumes, the tasks that have one wait for it.
+    fn move_tasks(
+        &self,
+        _on: &ServiceOnHost<'_>,
+        _lists: Vec<String>,
+        _returns: bool,
+    ) -> Option<Arc<dyn Procedure>> {
+        None
+    }
+
+    /// The script that ends the tasks which its stopped service would not find under a new identity.
+    fn end_strays(&self) -> Option<&'static str> {
         None
     }
 
@@ -68,6 +81,18 @@ pub trait Procedure: Send + Sync {
     /// # Errors
     /// It could not be completed.
     fn run(&self, on: &mut dyn OnHost) -> Result<(), Stop>;
+
+    /// Asks for the view of the cluster's applications, which is the same from all hosts.
+    ///
+    /// # Errors
+    /// The services do not answer.
+    fn look(&self, on: &mut dyn OnHost) -> Result<View, Stop>;
+
+    /// Changes nothing, and returns the tasks that would wait for the host's return.
+    ///
+    /// # Errors
+    /// In this view, it would refuse to begin.
+    fn foresee(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop>;
 }
 
 /// What a procedure can do on its host.
@@ -102,6 +127,9 @@ pub trait OnHost {
 
     /// Tells the operator what the procedure waits for, and why that is not so yet.
     fn waits(&mut self, _for: &str, _reason: &str) {}
+
+    /// What it shares with the other procedures of the run.
+    fn drains(&self) -> Arc<Drains>;
 
     /// The time since the procedure began.
     fn elapsed(&self) -> Duration;

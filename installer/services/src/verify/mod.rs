@@ -9,6 +9,7 @@ mod rules;
 
 use std::time::Duration;
 
+use crate::apps::health;
 use crate::components;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
@@ -35,7 +36,7 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
         .flat_map(|role| &role.verify)
         .map(|rule| (rule.name.as_str(), rule.about.value.as_str()));
     let of_components = components::ALL.iter().flat_map(|component| component.proofs());
-    let fixed = OF_HOSTS.iter().chain(of_components).chain(crate::apps::tasks::CHECKS);
+    let fixed = OF_HOSTS.iter().chain(of_components).chain(health::CHECKS).chain(crate::apps::tasks::CHECKS);
     let mut all: Vec<(&str, &str)> = Vec::new();
     for (name, about) in of_roles.chain(fixed.map(|check| (check.name, check.about))) {
         if all.iter().all(|(known, _)| *known != name) {
@@ -49,7 +50,8 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let of_components = components::of(cluster).flat_map(|component| component.questions(cluster, host));
     let mut questions = rules::questions(cluster, host, desired);
-    for question in of_components.chain(external::questions(cluster, host, desired)) {
+    let others = [external::questions(cluster, host, desired), health::questions(cluster, host, desired)];
+    for question in of_components.chain(others.into_iter().flatten()) {
         if !questions.contains(&question) {
             questions.push(question);
         }
@@ -59,7 +61,10 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
 
 /// The failed checks that may pass later without intervention, each with its time limit after a change.
 pub fn settling<'f>(cluster: &Cluster, findings: &'f [Finding]) -> Vec<(&'f Finding, Duration)> {
-    let of_finding = |finding: &'f Finding| Some((finding, rules::settles_within(cluster, finding)?));
+    let of_finding = |finding: &'f Finding| {
+        let within = rules::settles_within(cluster, finding).or_else(|| health::settles_within(finding))?;
+        Some((finding, within))
+    };
     findings.iter().filter(|finding| !finding.ok).filter_map(of_finding).collect()
 }
 
@@ -68,5 +73,6 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let mut findings = rules::checks(proof);
     findings.extend(external::checks(proof));
     findings.extend(components::of(proof.cluster).flat_map(|component| component.prove(proof)));
+    findings.extend(health::checks(proof));
     findings
 }

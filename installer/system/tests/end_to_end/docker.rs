@@ -259,4 +259,18 @@ fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
         let now = running(lab);
         so(now.len() == 2 && now[0] != docker && now[1] == plain, now)
     });
+
+    // Under a new identity, the agent would not find the container.
+    let before = running(lab);
+    let vars = toml::toml! {
+        docker_environment = { A = "b" }
+        mesos_agent_resources = { cpus = 3 }
+    };
+    set_vars(lab, "agent-2", vars);
+    lab.apply().exit(0);
+    eventually("two other tasks", LIMIT, || {
+        let now = running(lab);
+        so(now.len() == 2 && now.iter().all(|task| !before.contains(task)), now)
+    });
+    assert_eq!(lab.on("agent-2", "docker ps -qf name=mesos- | wc -l"), "1");
 }

@@ -40,7 +40,7 @@ chmod 0755 /usr/local/bin/shell && usermod -s /usr/local/bin/shell root"#;
 const MARATHON: &str = r#"systemctl stop marathon; cat >/usr/local/bin/marathon.py <<'END'
 from http.server import BaseHTTPRequestHandler, HTTPServer
 TEXT = rb"\u001b[2J\u202e\u0007"
-APP = rb'{"id":"/TEXT","instances":-1,"tasksRunning":1e99,"tasks":[{"id":"TEXT","host":"../TEXT","ports":[99999999999]}]}'
+APP = rb'{"id":"/TEXT","instances":18446744073709551615,"cpus":-1e99,"tasks":[{"id":"TEXT","host":"../TEXT","ports":[99999999999]}]}'
 BODY = (rb'{"version":"1.1.2TEXT","leader":"TEXT:8080","message":"TEXT","apps":[' + APP + rb'],"app":' + APP + b"}").replace(b"TEXT", TEXT)
 class Liar(BaseHTTPRequestHandler):
     def do_GET(self):

@@ -27,6 +27,7 @@ fn a_cluster_is_installed_left_alone_repaired_and_changed() {
         ("another cluster's hosts", another_clusters_hosts),
         ("verify", |lab| drop(lab.run("verify", &[]).exit(0))),
         ("tasks", |lab| tasks::tasks_run_on_agents_until_they_are_removed(lab)),
+        ("persistent volumes", crate::volumes::data_outlasts_a_reboot_or_its_loss_is_named),
     ]);
     draining::tasks_run_elsewhere_before_their_agent_gets_other_attributes(lab);
 }

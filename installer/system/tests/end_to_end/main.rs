@@ -51,4 +51,5 @@ mod tls;
 mod trespass;
 mod tutorial;
 mod unreachable;
+mod volumes;
 mod workload;

@@ -139,7 +139,8 @@ class Tasks(dict):
                 self[task.id] = task
                 if task.record["docker"] and task.state == "TASK_RUNNING" and self.has_unreadable_groups(task):
                     task.note("TASK_FAILED", "Failed to determine cgroup for the 'cpu' subsystem: Unexpected format")
-            else:
+            # Like the real agent, it does not find the running containers of another id.
+            elif not task.record["docker"] or not run(*docker(self.flags), "ps", "-qf", f"name={task.record['docker']}").stdout:
                 self.clear(task)
         threading.Thread(target=self.watch, daemon=True, name="tasks").start()
 
@@ -169,6 +170,8 @@ class Tasks(dict):
         task = Task(f"{work_dir}/meta/{place}", record)
         for folder in (record["sandbox"], f"{task.folder}/tasks/{name}"):
             os.makedirs(folder)
+        for volume in app.get("localVolumes", []):
+            os.symlink(self.volume(app["role"], volume["persistenceId"]), f"{record['sandbox']}/{volume['containerPath']}")
         task.note()
         task.launching = True
         with self.lock:
@@ -176,6 +179,16 @@ class Tasks(dict):
         logging.info("Launching task %s in container %s", name, number)
         threading.Thread(target=self.begin, args=(task,), daemon=True, name=name).start()
         return None
+
+    def volume(self, role: str, name: str) -> str:
+        """Returns the folder of a persistent volume, which it makes and checkpoints at first."""
+        folder, checkpoints = f"{self.flags['work_dir']}/volumes/roles/{role}/{name}", f"{self.flags['work_dir']}/meta/resources"
+        if not os.path.exists(folder):
+            os.makedirs(folder)
+            os.makedirs(checkpoints, exist_ok=True)
+            with open(f"{checkpoints}/resources.info", "a", encoding="utf-8") as file:
+                file.write(name)
+        return folder
 
     def begin(self, task):
         """Starts the unit of a task."""

@@ -1,5 +1,6 @@
 //! Sends apps to Marathon in the order of their dependencies, and waits for their tasks.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::marathon::{Marathon, MarathonError};
@@ -9,10 +10,16 @@ use crate::report::eprintln;
 use deploy::host::{Cancel, Reminder};
 use model::diagnostic::with_causes;
 use services::apps::api::{AppState, Call};
-use services::apps::{AppDefinition, Dependencies};
+use services::apps::{AppDefinition, Dependencies, Update};
 
 /// The pause on the host between two rounds of requests.
 const PAUSE: Duration = Duration::from_secs(2);
+
+/// The time for which the same tasks must run before their app counts as running. Many that crash do so within seconds.
+const STEADY: Duration = Duration::from_secs(5);
+
+/// For each app whose tasks all run: their ids, and the time at which these were first seen.
+type Sightings = BTreeMap<String, (Vec<String>, Instant)>;
 
 /// How apps are launched.
 pub(super) struct Deployment<'a> {
@@ -32,6 +39,7 @@ impl Deployment<'_> {
         let ids: Vec<String> = apps.iter().map(AppDefinition::id).collect();
         let mut outcomes: Vec<Option<Outcome>> = apps.iter().map(|_| None).collect();
         let (mut pause, mut reminder) = (Duration::ZERO, Reminder::default());
+        let mut sightings = Sightings::new();
         loop {
             for (place, app) in apps.iter().enumerate() {
                 if outcomes[place].is_none() {
@@ -47,7 +55,7 @@ impl Deployment<'_> {
             }
             let reminds = reminder.is_due();
             for outcome in starting {
-                *outcome = self.look_at(marathon, &outcome.id, std::mem::take(&mut pause));
+                *outcome = self.look_at(marathon, &outcome.id, std::mem::take(&mut pause), &mut sightings);
                 if reminds && self.is_awaited(outcome) {
                     eprintln!("waiting for {} ({})", outcome.id, outcome.text);
                 }
@@ -78,8 +86,9 @@ impl Deployment<'_> {
         if self.cancel.is_cancelled() {
             return Some(Outcome::failed(app.id(), "interrupted before it was launched".to_owned()));
         }
-        Some(match marathon.call(&Call::put(app, self.force), Duration::ZERO) {
-            Ok(_) => {
+        Some(match self.send(marathon, app) {
+            Ok(false) => Outcome::failed(app.id(), "its group has changed meanwhile\nrun again".to_owned()),
+            Ok(true) => {
                 let text = format!("Marathon on {} has accepted it", marathon.name());
                 Outcome { word: AppOutcome::Accepted, id: app.id(), state: None, text, ok: true }
             }
@@ -91,10 +100,38 @@ impl Deployment<'_> {
         })
     }
 
+    /// Creates an app, or makes it equal to its definition. Returns whether a request was sent.
+    fn send(&self, marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Result<bool, MarathonError> {
+        let call = match marathon.app(&app.id())? {
+            None => Some(Call::put(&app.id(), app.json(), self.force)),
+            Some(current) => {
+                let update = Update { wanted: app, current: &current };
+                match update.alone(self.force) {
+                    None => update
+                        .in_group(&marathon.call(&Call::group(&app.group()), Duration::ZERO)?, self.force),
+                    call => call,
+                }
+            }
+        };
+        Ok(call.map(|call| marathon.call(&call, Duration::ZERO)).transpose()?.is_some())
+    }
+
     /// Asks for the tasks of an accepted app. It stays accepted while there is time left to wait for them.
-    fn look_at(&self, marathon: &mut Marathon<'_, '_>, id: &str, pause: Duration) -> Outcome {
-        let state = match marathon.call(&Call::app(id), pause) {
-            Ok(json) => AppState::read(&json["app"]),
+    fn look_at(
+        &self,
+        marathon: &mut Marathon<'_, '_>,
+        id: &str,
+        pause: Duration,
+        sightings: &mut Sightings,
+    ) -> Outcome {
+        let state = match marathon.call(&Call::app(id), pause).map(|json| AppState::read(&json["app"])) {
+            Ok(Some(state)) => state,
+            Ok(None) => {
+                return Outcome::failed(
+                    id.to_owned(),
+                    "Marathon answers with something else than an app".to_owned(),
+                );
+            }
             Err(error) => return Outcome::failed(id.to_owned(), with_causes(&error)),
         };
         let given_up = |why: &str| {
@@ -102,15 +139,30 @@ impl Deployment<'_> {
                 format!("{why}: {}\nMarathon continues; `apps list` shows its progress", state.sentence());
             (AppOutcome::Waiting, text)
         };
-        let (word, text) = if state.is_done() {
+        let is_late = self.until.is_some_and(|until| Instant::now() >= until);
+        let has_just_made_it = is_late && state.is_done() && state.failure.is_none();
+        let (word, text) = if is_steady(&state, sightings) || has_just_made_it {
             (AppOutcome::Running, state.sentence())
         } else if self.cancel.is_cancelled() {
             given_up("interrupted")
-        } else if self.until.is_some_and(|until| Instant::now() >= until) {
+        } else if is_late {
             given_up("the time limit was reached")
         } else {
             (AppOutcome::Accepted, state.sentence())
         };
         Outcome { word, id: id.to_owned(), state: Some(state), text, ok: word != AppOutcome::Waiting }
     }
+}
+
+/// Whether an app has all its tasks, and has had the same ones for a while.
+fn is_steady(state: &AppState, sightings: &mut Sightings) -> bool {
+    let earlier = sightings.remove(&state.id);
+    if !state.is_done() {
+        return false;
+    }
+    let mut tasks: Vec<String> = state.tasks.iter().map(|task| task.id.clone()).collect();
+    tasks.sort();
+    let since = earlier.filter(|(seen, _)| *seen == tasks).map_or_else(Instant::now, |(_, since)| since);
+    sightings.insert(state.id.clone(), (tasks, since));
+    state.instances == 0 || since.elapsed() >= STEADY
 }

@@ -6,7 +6,7 @@ use camino::Utf8Path;
 use serde_json::Value;
 
 use super::deployment::Deployment;
-use super::marathon::{Marathon, MarathonError};
+use super::marathon::Marathon;
 use super::show::{self, Outcome};
 use super::{LaunchArgs, ListArgs, RemoveArgs, rendered, version_of_release};
 use crate::commands::host_args::HostArgs;
@@ -14,11 +14,13 @@ use crate::commands::hosts::Prepared;
 use crate::commands::{Common, Exit, Failure, finish};
 use crate::line::{AppOutcome, Summary};
 use crate::report::show_summary_as;
+use config::resolve::ClusterHost;
 use deploy::event::Totals;
+use deploy::run::Run;
 use model::Version;
 use model::diagnostic::{Mistakes, Source, with_causes};
-use services::apps::api::{AppState, Call};
-use services::apps::{AppDefinition, Catalogue, Definitions};
+use services::apps::api::Call;
+use services::apps::{AppDefinition, Catalogue, Definitions, Update, warnings};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Invalid definitions are refused before a host is contacted.
@@ -27,7 +29,9 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
     let Definitions { apps: own, dependencies, notes } = own;
     notes.iter().for_each(|note| crate::report::eprintln!("note: {note}"));
     let catalogue = catalogue(common)?;
-    with_marathon(common, &args.hosts, "apps launch", |prepared, marathon| {
+    let command = if args.dry_run { "apps launch --dry-run" } else { "apps launch" };
+    with_hosts(common, &args.hosts, command, |prepared, run| {
+        let marathon = &mut Marathon::find(run)?;
         let mut apps = Vec::new();
         let mut bad = Vec::new();
         for app in own {
@@ -47,6 +51,12 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
             apps.extend(samples.into_iter().flat_map(|sample| sample.apps));
         }
         let apps = dependencies.sorted(apps).map_err(Failure::usage)?;
+        for warning in apps.iter().flat_map(|app| warnings(app, &prepared.cluster)) {
+            crate::report::eprintln!("warning: {warning}");
+        }
+        if args.dry_run {
+            return Ok(apps.iter().map(|app| difference(marathon, app)).collect());
+        }
         let until = (!args.no_wait).then(|| Instant::now() + args.timeout);
         let cancel = &prepared.interrupts.cancel;
         Ok(Deployment { dependencies: &dependencies, force: args.force, until, cancel }.run(marathon, &apps))
@@ -54,10 +64,13 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
 }
 
 pub(super) fn list(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
-    with_marathon(common, &args.hosts, "apps list", |_, marathon| {
-        let json = marathon.call(&Call::apps(), Duration::ZERO).map_err(failed)?;
-        let apps: Vec<AppState> = json["apps"].as_array().into_iter().flatten().map(AppState::read).collect();
-        show::list(common.json, &apps);
+    with_hosts(common, &args.hosts, "apps list", |_, run| {
+        let Some(view) = run.view()? else {
+            let silent =
+                format!("Marathon on {} does not list its applications", Marathon::find(run)?.name());
+            return Err(Failure::new(Exit::HostFailed, format!("{silent}\nlook at `status`")));
+        };
+        show::list(common.json, &view);
         Ok(Vec::new())
     })
 }
@@ -69,7 +82,8 @@ pub(super) fn remove(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure
         ));
     }
     let catalogue = catalogue(common)?;
-    with_marathon(common, &args.hosts, "apps remove", |prepared, marathon| {
+    with_hosts(common, &args.hosts, "apps remove", |prepared, run| {
+        let marathon = &mut Marathon::find(run)?;
         let (mut ids, names): (Vec<String>, Vec<String>) =
             args.apps.iter().cloned().partition(|app| app.starts_with('/'));
         if !names.is_empty() {
@@ -81,29 +95,30 @@ pub(super) fn remove(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure
     })
 }
 
-/// Finds a Marathon instance, passes it to `work`, shows and records the results, and ends the run.
-fn with_marathon(
+/// Connects to the hosts of Marathon and the masters, passes them to `work`, shows and records the results, and ends the run.
+fn with_hosts(
     common: &Common,
     args: &HostArgs,
     command: &'static str,
-    work: impl FnOnce(&Prepared, &mut Marathon<'_, '_>) -> Result<Vec<Outcome>, Failure>,
+    work: impl FnOnce(&Prepared, &mut Run<'_>) -> Result<Vec<Outcome>, Failure>,
 ) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let mut prepared = Prepared::load_for_inspection(common, args)?;
     let cluster = &prepared.cluster;
-    prepared.desired.retain(|host| cluster.host(host.host.as_str()).is_some_and(|host| host.has("marathon")));
+    let is_asked = |host: &ClusterHost| host.has("marathon") || host.has("mesos-master");
+    prepared.desired.retain(|host| cluster.host(host.host.as_str()).is_some_and(is_asked));
     let reporter = match command {
         "apps list" => common.reporter()?,
         _ => prepared.reporter(common, command)?,
     };
     let mut run = prepared.look(&reporter)?;
     reporter.flush();
-    let outcomes = work(&prepared, &mut Marathon::find(&mut run)?)?;
+    let outcomes = work(&prepared, &mut run)?;
     drop(run);
     show::outcomes(common.json, &outcomes);
     outcomes.iter().for_each(|outcome| reporter.record(outcome.line()));
-    let changes = outcomes.iter().filter(|outcome| outcome.ok).count();
-    let failures = outcomes.len() - changes;
+    let changes = outcomes.iter().filter(|it| it.ok && it.word != AppOutcome::Unchanged).count();
+    let failures = outcomes.iter().filter(|it| !it.ok).count();
     let totals = match (failures, changes) {
         (0, 0) => Totals { unchanged: 1, ..Totals::default() },
         (0, _) => Totals { changed: 1, ..Totals::default() },
@@ -159,6 +174,15 @@ fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str) -> Outcome {
     }
 }
 
-fn failed(error: MarathonError) -> Failure {
-    Failure::new(Exit::HostFailed, error)
+/// What a launch would change of an app.
+fn difference(marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Outcome {
+    let (word, text) = match marathon.app(&app.id()) {
+        Err(error) => return Outcome::failed(app.id(), with_causes(&error)),
+        Ok(None) => (AppOutcome::Differs, "it would be created".to_owned()),
+        Ok(Some(current)) => match (Update { wanted: app, current: &current }).difference().join("\n") {
+            lines if lines.is_empty() => (AppOutcome::Unchanged, "it equals its definition".to_owned()),
+            lines => (AppOutcome::Differs, format!("it would be changed\n{lines}")),
+        },
+    };
+    Outcome { word, id: app.id(), state: None, text, ok: true }
 }

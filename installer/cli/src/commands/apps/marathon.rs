@@ -78,6 +78,15 @@ impl<'f, 'h> Marathon<'f, 'h> {
         &self.on.name
     }
 
+    /// An app as Marathon shows it; `None` if there is none with this id.
+    pub(super) fn app(&mut self, id: &str) -> Result<Option<Value>, MarathonError> {
+        match self.call(&Call::app(id), Duration::ZERO) {
+            Ok(json) => Ok(json.get("app").cloned()),
+            Err(error) if error.is_unknown() => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Sends a request after a pause on the host.
     ///
     /// # Errors

@@ -79,6 +79,9 @@ struct LaunchArgs {
     /// Cancel unfinished deployments of these applications, such as one whose tasks cannot start.
     #[arg(long)]
     force: bool,
+    /// Show how the applications differ from their definitions, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
     /// Return without waiting for the tasks.
     #[arg(long)]
     no_wait: bool,
@@ -102,6 +105,9 @@ struct RemoveArgs {
     /// Samples, or ids of applications, which begin with `/`; at least one.
     #[arg(value_name = "APP")]
     apps: Vec<String>,
+    /// Accepted as by other commands; `apps remove` asks for no confirmation.
+    #[arg(short, long = "yes")]
+    _yes: bool,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {

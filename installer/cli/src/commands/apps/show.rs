@@ -6,6 +6,8 @@ use crate::line::{Answer, AppOutcome};
 use crate::report::{indented, json_line, print, println, show_apps};
 use model::diagnostic::{commas, quantity};
 use services::apps::api::AppState;
+use services::apps::health::Condition;
+use services::apps::view::View;
 
 /// The result for one app.
 pub(super) struct Outcome {
@@ -29,7 +31,7 @@ impl Outcome {
 
     /// The result as a line of `--json` and of journals.
     pub(super) fn line(&self) -> Answer<'_> {
-        answer(&self.id, self.state.as_ref(), Some((self.word, &self.text, self.ok)))
+        answer(&self.id, self.state.as_ref(), Some(&self.text), Told::Outcome(self.word, self.ok))
     }
 }
 
@@ -59,16 +61,23 @@ pub(super) fn count(outcomes: &[Outcome]) -> String {
     commas(counts.into_iter().map(|(word, count)| format!("{} {word}", quantity(count, "app"))))
 }
 
-fn answer<'a>(
-    id: &'a str,
-    state: Option<&'a AppState>,
-    ended: Option<(AppOutcome, &'a str, bool)>,
-) -> Answer<'a> {
-    let text = ended.map(|(_, text, _)| text);
+/// What a command tells of an app.
+enum Told {
+    /// Its result, and whether that is a success.
+    Outcome(AppOutcome, bool),
+    Condition(Condition),
+}
+
+fn answer<'a>(id: &'a str, state: Option<&'a AppState>, text: Option<&'a str>, told: Told) -> Answer<'a> {
+    let (outcome, error, condition) = match told {
+        Told::Outcome(word, ok) => (Some(word), text.filter(|_| !ok), None),
+        Told::Condition(condition) => (None, None, Some(condition)),
+    };
     Answer::App {
         id,
-        outcome: ended.map(|(word, ..)| word),
-        error: text.filter(|_| ended.is_some_and(|(.., ok)| !ok)),
+        outcome,
+        error,
+        condition,
         text,
         tasks: state.map(|state| &*state.tasks),
         instances: state.map(|state| state.instances),
@@ -79,12 +88,15 @@ fn answer<'a>(
     }
 }
 
-/// Shows a list of apps.
-pub(super) fn list(json: bool, apps: &[AppState]) {
-    if json {
-        apps.iter().for_each(|app| json_line(answer(&app.id, Some(app), None)));
-    } else {
-        print!("{}", show_apps(apps));
+/// Shows all apps.
+pub(super) fn list(json: bool, view: &View) {
+    if !json {
+        print!("{}", show_apps(view));
+        return;
+    }
+    for app in &view.apps {
+        let (condition, cause) = view.condition(app);
+        json_line(answer(&app.id, Some(&app.into()), cause.as_deref(), Told::Condition(condition)));
     }
 }
 

@@ -83,7 +83,9 @@ impl Probes {
         let can_start = |task: &&Task| task.agent.is_some() && !running.contains_key(task.name.as_str());
         let tasks: Vec<&Task> = self.tasks.iter().filter(can_start).collect();
         let apps: Vec<Value> = tasks.iter().filter_map(|task| task.app(&self.ports)).collect();
-        access.marathon(&Call::put_group(GROUP, &apps), Duration::ZERO).map_err(|error| error.to_string())?;
+        access
+            .marathon(&Call::put_group(GROUP, &apps, false), Duration::ZERO)
+            .map_err(|error| error.to_string())?;
         // Without the network module a task shares the address of its host, to which no probe may send.
         let own = |address: Ipv4Addr| match setup
             .cluster
@@ -192,7 +194,7 @@ fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> R
 /// The address of a task that is running.
 fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4Addr, String> {
     let answer = access.marathon(&Call::app(&task.id()), pause).map_err(|error| error.to_string())?;
-    let app = AppState::read(&answer["app"]);
+    let app = AppState::read(&answer["app"]).ok_or("Marathon answers with something else than an app")?;
     // Not `is_done`: all apps share one deployment, which a single one can hold up.
     if app.running == 0 {
         return Err(app.sentence());

@@ -1,66 +1,77 @@
-//! The room for tasks on other agents, while several agents of a run leave at once.
+//! What the drains of one run share, since several agents can leave at once.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The resources that other agents must have free, with their units.
-pub(super) const RESOURCES: [(&str, &str); 2] = [("cpus", "CPUs"), ("mem", "MiB of memory")];
+use crate::apps::view::{Agent, Resources};
+use model::HostName;
 
-/// Amounts of [`RESOURCES`].
-type Amounts = [f64; RESOURCES.len()];
-
-/// The resources of an agent.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Usage {
-    /// Those that its tasks use.
-    pub(super) used: Amounts,
-    /// The others.
-    pub(super) free: Amounts,
+/// The drains of a run.
+#[derive(Debug, Default)]
+pub struct Drains {
+    moving: Mutex<Moving>,
+    turn: Mutex<()>,
 }
 
-/// The agents whose tasks this run is moving.
+impl Drains {
+    /// The agents that are being drained. No host is asked while the guard is held, since it may take its time.
+    pub(super) fn moving(&self) -> MutexGuard<'_, Moving> {
+        self.moving.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits for the turn to scale applications, or to count on their tasks on other agents: two agents could each count on the other's.
+    pub(super) fn turn(&self) -> MutexGuard<'_, ()> {
+        self.turn.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The agents whose tasks are being moved.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Moving {
     /// The number of changes to this account.
-    pub(super) changes: usize,
-    /// Their number.
-    pub(super) agents: usize,
-    /// The number of those that have not left yet.
-    pub(super) leaving: usize,
-    /// What masters wrongly count as free: what the tasks use until they run elsewhere, and what is free on agents that leave.
-    pub(super) taken: Amounts,
-}
-
-static MOVING: Mutex<Moving> =
-    Mutex::new(Moving { changes: 0, agents: 0, leaving: 0, taken: [0.0; RESOURCES.len()] });
-
-/// The agents that this run is moving. No host is asked while the guard is held, since it may take its time.
-pub(super) fn moving() -> MutexGuard<'static, Moving> {
-    MOVING.lock().unwrap_or_else(PoisonError::into_inner)
+    changes: usize,
+    /// Each with what its tasks use. The master counts that as free until they run elsewhere.
+    agents: BTreeMap<String, Resources>,
 }
 
 impl Moving {
-    /// An agent begins to leave.
-    pub(super) fn begin(&mut self, usage: Usage) {
-        self.agents += 1;
-        self.leaving += 1;
-        self.take(usage.used, 1.0);
-        self.take(usage.free, 1.0);
+    pub(super) fn is_empty(&self) -> bool {
+        self.agents.is_empty()
     }
 
-    /// An agent has left, and masters no longer count it.
-    pub(super) fn has_left(&mut self, usage: Usage) {
-        self.leaving -= 1;
-        self.take(usage.free, -1.0);
+    /// Checks that `others` have as many free resources as are `used`.
+    pub(super) fn has_room(&self, used: Resources, others: &[&Agent]) -> Result<(), String> {
+        let stays = |agent: &&&Agent| agent.active && !self.agents.contains_key(&agent.hostname);
+        let staying = others.iter().filter(stays);
+        if staying.clone().next().is_none() {
+            return Err("it is the only active agent, so its tasks could not run elsewhere".to_owned());
+        }
+        let free = staying.fold(Resources::default(), |sum, agent| sum.plus(1.0, agent.free()));
+        let free = self.agents.values().fold(free, |free, taken| free.plus(-1.0, *taken));
+        match free.holds(used) {
+            true => Ok(()),
+            false => Err(format!("its tasks use {used}, and the other agents have only {free} free")),
+        }
+    }
+
+    /// An agent begins to leave.
+    pub(super) fn begin(&mut self, agent: &HostName, used: Resources) {
+        self.changes += 1;
+        self.agents.insert(agent.to_string(), used);
+    }
+
+    /// The same, if the account is still as it was `before`.
+    pub(super) fn begin_unless_changed(&mut self, before: &Self, agent: &HostName, used: Resources) -> bool {
+        let is_same = self.changes == before.changes;
+        if is_same {
+            self.begin(agent, used);
+        }
+        is_same
     }
 
     /// The tasks of an agent run elsewhere, or here again.
-    pub(super) fn end(&mut self, usage: Usage) {
-        self.agents -= 1;
-        self.take(usage.used, -1.0);
-    }
-
-    fn take(&mut self, amounts: Amounts, sign: f64) {
+    pub(super) fn end(&mut self, agent: &HostName) {
         self.changes += 1;
-        self.taken.iter_mut().zip(amounts).for_each(|(taken, amount)| *taken += sign * amount);
+        self.agents.remove(agent.as_str());
     }
 }

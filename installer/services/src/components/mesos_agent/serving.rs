@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use crate::apps::view::{App, Task};
 
 /// The tasks of an application, as seen from one agent.
 #[derive(Debug, Clone, Copy, Default)]
@@ -16,6 +16,8 @@ pub(super) struct Spread {
     /// Those on other agents that do not serve yet.
     pub(super) starting: u64,
     pub(super) is_deploying: bool,
+    /// Whether Marathon still lists lost tasks. When it scales down, it counts them and ends running ones.
+    has_lost: bool,
 }
 
 /// What must happen before the agent leaves.
@@ -31,37 +33,19 @@ pub(super) enum Need {
 }
 
 impl Spread {
-    /// Counts the tasks in Marathon's answer about an app; `own` are the ids of those on the agent.
-    pub(super) fn of(app: &Value, own: &BTreeSet<String>) -> Self {
-        let tasks = || app["tasks"].as_array().into_iter().flatten();
-        let is_healthy = |task: &Value| {
-            let results = task["healthCheckResults"].as_array();
-            results.is_some_and(|results| {
-                !results.is_empty() && results.iter().all(|result| result["alive"] == true)
-            })
-        };
+    /// Counts the tasks of an application; `own` are the ids of those on the agent.
+    pub(super) fn of(app: &App, own: &BTreeSet<String>) -> Self {
         // Health checks that no task passes do not tell the tasks apart.
-        let has_health = tasks().any(is_healthy);
-        let mut spread = Self {
-            instances: app["instances"].as_u64().unwrap_or(0),
-            is_deploying: app["deployments"].as_array().is_some_and(|open| !open.is_empty()),
-            ..Self::default()
-        };
-        for task in tasks() {
-            // Marathon before 1.1 names no state.
-            let state = task["state"].as_str().unwrap_or(if task["startedAt"].is_null() {
-                "TASK_STAGING"
-            } else {
-                "TASK_RUNNING"
-            });
-            let serves = state == "TASK_RUNNING" && (!has_health || is_healthy(task));
-            match task["id"].as_str().is_some_and(|id| own.contains(id)) {
+        let has_health = app.live_tasks().any(|task| task.is_healthy() == Some(true));
+        let mut spread =
+            Self { instances: app.instances, is_deploying: app.is_deploying(), ..Self::default() };
+        spread.has_lost = app.tasks.iter().any(Task::is_lost);
+        for task in app.live_tasks() {
+            let serves = task.is_running() && (!has_health || task.is_healthy() == Some(true));
+            match own.contains(&task.id) {
                 true => spread.here += u64::from(serves),
                 false if serves => spread.elsewhere += 1,
-                false => {
-                    spread.starting +=
-                        u64::from(["TASK_STAGING", "TASK_STARTING", "TASK_RUNNING"].contains(&state))
-                }
+                false => spread.starting += 1,
             }
         }
         spread
@@ -80,6 +64,7 @@ impl Spread {
             // A second task of a single instance might not be safe, so it is interrupted.
             Self { instances: ..=1, .. } => Need::Nothing,
             Self { is_deploying: true, .. } | Self { here: 1, .. } => Need::Time,
+            Self { has_lost: true, .. } if is_early => Need::Time,
             _ => Need::Split,
         }
     }
@@ -95,7 +80,7 @@ mod tests {
     fn spread(instances: u64, tasks: &[(&str, bool)]) -> Spread {
         let task = |(id, alive): &(&str, bool)| json!({"id": id, "state": "TASK_RUNNING", "healthCheckResults": [{"alive": alive}]});
         let app = json!({"instances": instances, "tasks": Vec::from_iter(tasks.iter().map(task))});
-        Spread::of(&app, &["a", "b"].map(str::to_owned).into())
+        Spread::of(&crate::apps::view::tests::typed(app), &["a", "b"].map(str::to_owned).into())
     }
 
     #[test]

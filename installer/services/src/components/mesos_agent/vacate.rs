@@ -4,30 +4,23 @@
 //! Half of those move ahead: the application is scaled down, and up again while the agent is stopped. The master offers nothing of a
 //! disconnected agent, whose tasks run on (`Master::exited` of 0.28.2), so Marathon has to launch them elsewhere.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use serde_json::Value;
 use transport::Command;
 
-use super::room::{Moving, Usage, moving};
+use super::room::Moving;
 use super::serving::{Need, Spread};
-use super::{Load, Move, PAUSE, SETTLES, agents, because, names, places};
+use super::{Load, Move, PAUSE, SETTLES, because, pause, resident};
 use crate::apps::api::Call;
+use crate::apps::view::{App, View};
 use crate::components::{OnHost, Procedure, Stop};
 use config::desired::Text;
-use facts::{Answer, HttpRequest, Question};
-use model::diagnostic::{beginning, few, write_duration};
-
-/// Agents are emptied one at a time, and only their reboots overlap: two could each count on the other's task of an application.
-static TURN: Mutex<()> = Mutex::new(());
+use facts::{Answer, Question};
+use model::diagnostic::{beginning, few};
 
 /// The longest stop of the agent. After 75 s, the master would give up its tasks.
 const STOPPED: Duration = Duration::from_secs(30);
-
-/// The number of requests to each Marathon that give an application its instances back.
-const ATTEMPTS: usize = 5;
 
 const REMEDY: &str =
     "Look at the application with `apps list` and run again, or accept its interruption with `--no-drain`.";
@@ -39,65 +32,64 @@ pub(super) struct Vacate {
     pub(super) rejoined: Option<Text>,
 }
 
-/// The tasks of the agent at one time.
-struct Survey {
-    load: Load,
-    /// The applications whose tasks cannot all run on other agents, each with the reason.
-    pinned: BTreeMap<String, String>,
-}
-
-/// Applications by id.
-type Apps<'a> = BTreeMap<&'a str, Spread>;
-
 impl Procedure for Vacate {
     fn run(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
-        let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        let Survey { mut load, pinned } = self.make_dispensable(on)?;
+        let drains = on.drains();
+        // Agents are emptied one at a time, and only their reboots overlap.
+        let _turn = drains.turn();
+        let mut load = self.make_dispensable(on)?;
         // These come back with the agent.
-        load.apps.retain(|id, _| !pinned.contains_key(id));
-        moving().begin(load.usage);
+        load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
+        drains.moving().begin(&self.agent.host, load.used);
         self.agent.leave(on, &load)
+    }
+
+    fn look(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
+        self.agent.look(on)
+    }
+
+    fn foresee(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop> {
+        let Ok(tasks) = self.agent.ended_tasks(on) else { return Ok(Vec::new()) };
+        let load = self.agent.load(tasks, view, &Moving::default())?;
+        load.keeps_serving(true)?;
+        Ok(load.resident_tasks())
     }
 }
 
 impl Vacate {
     /// Returns once no application depends on the agent.
-    fn make_dispensable(&self, on: &mut dyn OnHost) -> Result<Survey, Stop> {
-        let (begun, within) = (on.elapsed(), self.agent.within);
+    fn make_dispensable(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
+        let begun = on.elapsed();
         let mut split_before = BTreeSet::new();
         loop {
-            let survey = self.survey_patiently(on)?;
-            survey.keeps_volumes()?;
-            let waited = on.elapsed().saturating_sub(begun);
-            let needing = |need| survey.needing(need, waited < SETTLES.min(within));
-            if let Some(why) = needing(Need::Place).keys().find_map(|id| survey.pinned.get(*id)) {
-                return Err(because(&beginning(why), REMEDY));
-            }
-            let (gathered, awaited) = (needing(Need::Split), needing(Need::Time));
+            let load = self.survey_patiently(on)?;
+            let is_early = on.elapsed() < begun + SETTLES.min(self.agent.within);
+            load.keeps_serving(is_early)?;
+            let gathered = load.needing(Need::Split, is_early);
+            let mut awaited = resident::awaited(&load);
+            awaited.extend(load.needing(Need::Time, is_early).into_iter().map(|app| app.id.as_str()));
             if gathered.is_empty() && awaited.is_empty() {
-                return Ok(survey);
+                return Ok(load);
             }
-            if let Some(id) = gathered.keys().find(|id| !split_before.insert((**id).to_owned())) {
-                return Err(because(&format!("Marathon keeps all tasks of {id} on this agent"), REMEDY));
+            if let Some(app) = gathered.iter().find(|app| !split_before.insert(app.id.clone())) {
+                return Err(because(
+                    &format!("Marathon keeps all tasks of {} on this agent", app.id),
+                    REMEDY,
+                ));
             }
-            if !gathered.is_empty() {
-                self.split(on, &survey.load.tasks, &gathered)?;
-            } else if waited >= within {
-                let why =
-                    format!("after {} no other agent serves {}", write_duration(within), few(awaited.keys()));
-                return Err(because(&why, REMEDY));
-            } else {
-                on.waits("tasks to serve on other agents", &few(awaited.keys()));
+            match gathered.is_empty() {
+                true => self.agent.await_serving(on, &awaited, begun)?,
+                false => self.split(on, &load.tasks, &gathered)?,
             }
             pause(on)?;
         }
     }
 
     /// Masters and Marathon may be in an election, and need a moment.
-    fn survey_patiently(&self, on: &mut dyn OnHost) -> Result<Survey, Stop> {
+    fn survey_patiently(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let until = on.elapsed() + SETTLES.min(self.agent.within);
         loop {
-            match self.survey(on) {
+            match self.agent.survey(on, &Moving::default()) {
                 Err(Stop::Because(why)) if on.elapsed() < until => {
                     on.waits("a place for its tasks", why.lines().next().unwrap_or_default());
                 }
@@ -107,40 +99,18 @@ impl Vacate {
         }
     }
 
-    fn survey(&self, on: &mut dyn OnHost) -> Result<Survey, Stop> {
-        let answers = on.ask(&[Question::Script(self.agent.tasks.clone())], Duration::ZERO)?;
-        let Some(tasks) = answers.first().and_then(names) else {
-            return Err(because(
-                "the host does not say which tasks it runs",
-                "Look at the agent with `status`, and run again.",
-            ));
-        };
-        if tasks.is_empty() {
-            return Ok(Survey {
-                load: Load { tasks, usage: Usage::default(), apps: BTreeMap::new() },
-                pinned: BTreeMap::new(),
-            });
-        }
-        let (usage, leader) = self.agent.check_room(on, &Moving::default())?;
-        let (apps, list) = (self.agent.apps(on, &tasks, Duration::ZERO)?, agents(on, leader)?);
-        let is_here = |task: &Value| task["id"].as_str().is_some_and(|id| tasks.contains(id));
-        let obstacle = |(id, app): (&String, &Value)| {
-            Some((id.clone(), places::obstacle(app, is_here, list["slaves"].as_array()?)?))
-        };
-        let pinned = apps.iter().filter_map(obstacle).collect();
-        Ok(Survey { load: Load { tasks, usage, apps }, pinned })
-    }
-
     /// Moves half of the tasks of each application to other agents. Whatever fails, the applications get their instances back and the
     /// agent is started.
-    fn split(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &Apps<'_>) -> Result<(), Stop> {
+    pub(super) fn split(
+        &self,
+        on: &mut dyn OnHost,
+        tasks: &BTreeSet<String>,
+        apps: &[&App],
+    ) -> Result<(), Stop> {
         let stopped = self.halve(on, tasks, apps).and_then(|()| {
             on.run("stop the agent", Command::new("systemctl").args(["stop", "--", self.agent.unit.as_str()]))
         });
-        let mut restored = Ok(());
-        for (id, spread) in apps {
-            restored = restored.and(self.restore(on, id, spread.instances));
-        }
+        let restored = self.agent.access.scale_back(on, apps.iter().copied());
         let placed = restored
             .and(stopped)
             .and_then(|()| self.watch(on, tasks, apps, STOPPED, |now| now.elsewhere + now.starting > 0));
@@ -149,41 +119,18 @@ impl Vacate {
     }
 
     /// Scales the applications down, and waits until their surplus tasks have ended.
-    fn halve(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &Apps<'_>) -> Result<(), Stop> {
-        for (id, spread) in apps {
-            let call = Call::scale(id, spread.here.div_ceil(2), false);
-            let is_scaled = self.agent.marathons.iter().any(|(host, marathon)| {
-                on.ask_other(host, &[request(marathon, &call)], Duration::ZERO)
-                    .is_ok_and(|mut answers| accepts(&call, answers.pop()))
-            });
-            if !is_scaled {
-                return Err(because(
-                    &format!("{id} has all its tasks on this agent, and could not be scaled to move some"),
-                    REMEDY,
-                ));
+    fn halve(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &[&App]) -> Result<(), Stop> {
+        for app in apps {
+            let call = Call::scale(&app.id, Spread::of(app, tasks).here.div_ceil(2), false);
+            if !self.agent.access.change(on, &call)? {
+                let why = format!(
+                    "{} has all its tasks on this agent, and could not be scaled to move some",
+                    app.id
+                );
+                return Err(because(&why, REMEDY));
             }
         }
         self.watch(on, tasks, apps, SETTLES, |now| !now.is_deploying && now.here <= now.instances)
-    }
-
-    fn restore(&self, on: &mut dyn OnHost, id: &str, instances: u64) -> Result<(), Stop> {
-        let call = Call::scale(id, instances, true);
-        for attempt in 0..ATTEMPTS {
-            let pause = if attempt == 0 { Duration::ZERO } else { PAUSE };
-            let mut marathons = self.agent.marathons.iter();
-            if marathons.any(|(host, marathon)| {
-                accepts(&call, on.undo_on_other(host, request(marathon, &call), pause))
-            }) {
-                return Ok(());
-            }
-        }
-        let why = format!("{id} was scaled down to move its tasks, and no Marathon scales it up again");
-        Err(because(
-            &why,
-            &format!(
-                "Look at Marathon with `status`, and give the application its {instances} instances back."
-            ),
-        ))
     }
 
     /// Waits at most `limit` until all applications are ready. The next survey judges the result.
@@ -191,17 +138,18 @@ impl Vacate {
         &self,
         on: &mut dyn OnHost,
         tasks: &BTreeSet<String>,
-        apps: &Apps<'_>,
+        apps: &[&App],
         limit: Duration,
         is_ready: fn(Spread) -> bool,
     ) -> Result<(), Stop> {
         let until = on.elapsed() + limit;
+        let ids: BTreeSet<&String> = apps.iter().map(|app| &app.id).collect();
         while on.elapsed() < until {
-            let now = self.agent.apps(on, tasks, PAUSE)?;
-            if apps.keys().filter_map(|id| now.get(*id)).all(|app| is_ready(Spread::of(app, tasks))) {
+            let now = self.agent.access.apps(on, PAUSE)?;
+            if now.iter().filter(|app| ids.contains(&app.id)).all(|app| is_ready(Spread::of(app, tasks))) {
                 break;
             }
-            on.waits("some tasks to move ahead of the others", &few(apps.keys()));
+            on.waits("some tasks to move ahead of the others", &few(&ids));
         }
         Ok(())
     }
@@ -222,110 +170,21 @@ impl Vacate {
     }
 }
 
-impl Survey {
-    /// Marathon forgets a task that is lost with its agent, and destroys the task's volume when the agent returns.
-    fn keeps_volumes(&self) -> Result<(), Stop> {
-        let with_volume = self.load.apps.iter().filter(|(_, app)| places::has_volume(app));
-        let ids: Vec<&String> = with_volume.map(|(id, _)| id).collect();
-        if ids.is_empty() {
-            return Ok(());
-        }
-        Err(because(
-            &format!("the reboot would destroy the persistent volumes of {} on this agent", few(ids)),
-            "Scale these applications to 0 instances, run again, and scale them up afterwards.",
-        ))
-    }
-
-    fn needing(&self, need: Need, is_early: bool) -> Apps<'_> {
-        let all = self.load.apps.iter().map(|(id, app)| (id.as_str(), Spread::of(app, &self.load.tasks)));
-        all.filter(|(id, spread)| spread.need(self.pinned.contains_key(*id), is_early) == need).collect()
-    }
-}
-
-fn request(marathon: &HttpRequest, call: &Call) -> Question {
-    Question::Http(HttpRequest {
-        method: call.method,
-        path: call.path.clone(),
-        body: call.body.clone(),
-        ..marathon.clone()
-    })
-}
-
-fn accepts(call: &Call, answer: Option<Answer>) -> bool {
-    matches!(answer, Some(Answer::Bytes(bytes)) if call.read(&bytes).is_ok())
-}
-
-fn pause(on: &mut dyn OnHost) -> Result<(), Stop> {
-    on.ask(&[Question::Script(":".to_owned())], PAUSE).map(drop)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-    use model::HostName;
-
-    /// A host that notes what it is told to do, in a run that is interrupted after so many requests to Marathon.
-    struct Interrupted {
-        requests_left: usize,
-        done: Vec<String>,
-    }
-
-    impl OnHost for Interrupted {
-        fn ask(&mut self, _: &[Question], _: Duration) -> Result<Vec<Answer>, Stop> {
-            Err(Stop::Host)
-        }
-
-        fn ask_other(
-            &mut self,
-            host: &HostName,
-            questions: &[Question],
-            pause: Duration,
-        ) -> Result<Vec<Answer>, Stop> {
-            self.requests_left = self.requests_left.checked_sub(1).ok_or(Stop::Host)?;
-            Ok(self.undo_on_other(host, questions[0].clone(), pause).into_iter().collect())
-        }
-
-        fn undo_on_other(&mut self, _: &HostName, request: Question, _: Duration) -> Option<Answer> {
-            let Question::Http(request) = request else { return None };
-            self.done.extend((request.method == "PUT").then_some(request.body));
-            Some(Answer::Bytes(format!("HTTP/1.1 200 OK\r\n\r\n{}", json!({"app": {}})).into_bytes()))
-        }
-
-        fn run(&mut self, what: &str, _: Command) -> Result<(), Stop> {
-            self.done.push(what.to_owned());
-            Ok(())
-        }
-
-        fn elapsed(&self) -> Duration {
-            Duration::ZERO
+impl Load {
+    /// Refuses to end the last task of an application that cannot run elsewhere.
+    fn keeps_serving(&self, is_early: bool) -> Result<(), Stop> {
+        match self.needing(Need::Place, is_early).into_iter().find_map(|app| self.obstacle(app)) {
+            Some(why) => Err(because(&beginning(why), REMEDY)),
+            None => Ok(()),
         }
     }
 
-    #[test]
-    fn an_agent_with_a_persistent_volume_does_not_leave() {
-        let survey = |app: Value| {
-            let apps = [("/store".to_owned(), app)].into();
-            let load = Load { tasks: BTreeSet::new(), usage: Usage::default(), apps };
-            Survey { load, pinned: BTreeMap::new() }.keeps_volumes()
-        };
-        let refused = survey(json!({"container": {"volumes": [{"persistent": {"size": 10}}]}}));
-        assert!(matches!(refused, Err(Stop::Because(why)) if why.contains("volumes of /store")));
-        assert_eq!(survey(json!({"container": {"volumes": [{"hostPath": "/srv"}]}})), Ok(()));
+    fn obstacle(&self, app: &App) -> Option<&String> {
+        self.pinned.iter().find(|(id, _)| *id == app.id).map(|(_, why)| why)
     }
 
-    #[test]
-    fn an_interrupted_split_gives_the_instances_back_and_starts_the_agent() {
-        let vacate = Vacate { agent: super::super::tests::procedure("0"), rejoined: None };
-        let apps = Apps::from([("/web", Spread { instances: 5, here: 5, ..Spread::default() })]);
-        let done = |requests_left| {
-            let mut host = Interrupted { requests_left, done: Vec::new() };
-            assert_eq!(vacate.split(&mut host, &["web.a".to_owned()].into(), &apps), Err(Stop::Host));
-            host.done
-        };
-        let (down, up) = (r#"{"instances":3}"#, r#"{"instances":5}"#);
-        assert_eq!(done(1), [down, up, "start the agent again"]);
-        assert_eq!(done(2), [down, "stop the agent", up, "start the agent again"]);
+    fn needing(&self, need: Need, is_early: bool) -> Vec<&App> {
+        let of = |app: &App| Spread::of(app, &self.tasks).need(self.obstacle(app).is_some(), is_early);
+        self.apps.iter().filter(|app| of(app) == need).collect()
     }
 }

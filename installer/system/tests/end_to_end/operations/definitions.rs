@@ -33,6 +33,39 @@ pub(crate) fn what_marathon_has_a_default_for_is_accepted(lab: &Lab) {
     lab.apps("remove", &["/nulls", "/notes", "/inner", "/numbers", "/fetch", "/shop/web", "/shop/db"])
         .exit(0);
     a_group_waits_for_those_that_it_depends_on(lab);
+    an_edited_app_equals_its_file(lab);
+}
+
+/// The app depends on one in another group, and has a neighbour in its own.
+fn an_edited_app_equals_its_file(lab: &Lab) {
+    let shown = |id: &str| {
+        let said = lab.on("master-1", &ask_marathon(&format!("/v2/apps{id}")));
+        serde_json::from_str::<Value>(&said).unwrap()["app"].take()
+    };
+    let difference = |app: &Value| {
+        fs_err::write(lab.path("edited.json"), app.to_string()).unwrap();
+        let run = lab.apps("launch", &["--file", lab.path("edited.json").as_str(), "--dry-run"]).exit(0);
+        run.events.iter().find(|event| event["type"] == "app").unwrap()["text"].as_str().unwrap().to_owned()
+    };
+    lab.launch_file(&json!([
+        {"id": "/infra/db", "cmd": "true", "instances": 0},
+        {"id": "/edit/other", "cmd": "true", "instances": 0, "env": {"KEPT": "x"}},
+        {"id": "/edit/web", "cmd": "true", "instances": 0, "env": {"OLD": "hunter2"}, "dependencies": ["/infra/db"]},
+    ]))
+    .exit(0);
+    let other = shown("/edit/other");
+
+    let fewer = json!({"id": "/edit/web", "cmd": "true", "instances": 0});
+    assert_eq!(difference(&fewer), "it would be changed\n- env.OLD");
+    assert_eq!(shown("/edit/web")["env"]["OLD"], "hunter2");
+    for app in [fewer, json!({"id": "/edit/web", "args": ["true"], "instances": 0})] {
+        lab.launch_file(&app).exit(0);
+        assert_eq!(difference(&app), "it equals its definition");
+    }
+    let web = shown("/edit/web");
+    assert_eq!([&web["cmd"], &web["env"]], [&Value::Null, &json!({})]);
+    assert_eq!(shown("/edit/other"), other);
+    lab.apps("remove", &["/edit/web", "/edit/other", "/infra/db"]).exit(0);
 }
 
 /// The database cannot start, which holds up its dependants and no others, and is then corrected.

@@ -26,7 +26,7 @@ fn a_cluster_is_supplied_patched_and_diagnosed() {
 
 impl Lab {
     /// Launches the applications of a file with this content.
-    fn launch_file(&self, apps: &Value) -> Run {
+    pub(crate) fn launch_file(&self, apps: &Value) -> Run {
         let file = self.path("apps.json");
         fs_err::write(&file, apps.to_string()).unwrap();
         self.apps("launch", &["--file", file.as_str()])

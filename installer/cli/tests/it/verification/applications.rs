@@ -1,0 +1,82 @@
+//! The findings about applications, for given answers of Marathon, the master and an agent.
+
+use serde_json::{Value, json};
+
+use super::{MASTERS, World, http, text};
+use facts::finding::{Finding, Level};
+use services::apps::api::Call;
+use services::apps::{AppDefinition, health, warnings};
+
+/// The findings at 00:02 in 1970, two minutes after the master's election. It knows `known` on the agent, whose id is `new`.
+fn findings(listed: &[Value], known: &[&str], containers: &str) -> Vec<Finding> {
+    let mut world = World::of(&MASTERS.replace(r#"["mesos"]"#, r#"["docker"]"#));
+    let known: Vec<Value> = known.iter().map(|id| json!({"id": id})).collect();
+    let state = json!({"elected_time": 0.5, "flags": {"slave_reregister_timeout": "10mins"},
+        "slaves": [{"id": "new", "hostname": "a1", "active": true}], "frameworks": [{"tasks": known}]});
+    world.says("m2", "/state", http(&state));
+    world.says(
+        "m3",
+        &Call::apps().path,
+        http(&json!({"apps": [{"id": "/web", "instances": 1, "tasks": listed}]})),
+    );
+    world.says("m3", "date +%s", text("120"));
+    let agent = world.desired.last().unwrap();
+    let asked = health::questions(&world.cluster, world.cluster.host("a1").unwrap(), agent);
+    world.says("a1", &super::label(&asked[0]), text(containers));
+    let is_of_applications =
+        |finding: &Finding| health::CHECKS.iter().any(|check| check.name == finding.name);
+    world.checks().into_iter().filter(is_of_applications).collect()
+}
+
+fn task(id: &str, agent: &str, state: &str) -> Value {
+    json!({"id": id, "host": "a1", "slaveId": agent, "state": state, "stagedAt": "1"})
+}
+
+fn problem(findings: Vec<Finding>) -> Finding {
+    let mut problems: Vec<Finding> = findings.into_iter().filter(|finding| !finding.ok).collect();
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    problems.remove(0)
+}
+
+#[test]
+fn tasks_that_all_know_pass() {
+    let found = findings(&[task("web.1", "new", "TASK_RUNNING")], &["web.1", "other"], "2 web.1 other");
+    assert!(found.len() == 3 && found.iter().all(|finding| finding.ok), "{found:?}");
+}
+
+#[test]
+fn after_a_power_loss_it_says_until_when_the_master_waits() {
+    let phantom = problem(findings(&[task("web.1", "old", "TASK_RUNNING")], &[], "0"));
+    assert_eq!((phantom.name.as_str(), phantom.level), ("tasks-known", Level::Failed));
+    assert_eq!(phantom.seen, "Marathon lists 1 task of /web as running, which the master does not know");
+    assert!(phantom.remedy.unwrap().starts_with("The master waits until 1970-01-01T00:10:00Z"));
+    let of_known_agent = problem(findings(&[task("web.1", "new", "TASK_RUNNING")], &[], "0"));
+    assert!(!of_known_agent.remedy.unwrap().contains("waits"));
+}
+
+#[test]
+fn a_container_that_was_replaced_fails() {
+    let listed = [task("web.1", "old", "TASK_LOST"), task("web.2", "new", "TASK_RUNNING")];
+    let stray = problem(findings(&listed, &["web.2"], "2 web.1 web.2"));
+    assert_eq!((stray.name.as_str(), stray.level), ("containers-known", Level::Failed));
+    assert!(stray.seen.ends_with(": web.1"), "{stray:?}");
+}
+
+#[test]
+fn a_definition_that_will_not_do_what_it_says_is_warned_of() {
+    let inventory = MASTERS.replace(r#"["mesos"]"#, r#"["mesos", "docker"]"#);
+    let world = World::of(&format!("{inventory}\nnetgroups.api.outbound = [\"allow\"]"));
+    let said = |keys: Value| {
+        let mut app = json!({"id": "/orders", "cmd": "true"});
+        app.as_object_mut().unwrap().extend(keys.as_object().unwrap().clone());
+        warnings(&AppDefinition::try_from(app).unwrap(), &world.cluster).join("\n")
+    };
+    assert!(said(json!({"ipAddress": {"groups": ["API"]}})).ends_with("did you mean `api`?"));
+    assert_eq!(said(json!({"ipAddress": {"groups": ["api", "billing"]}})), "");
+    let docker = json!({"docker": {"image": "x", "parameters": [{"key": "net", "value": "edge"}]}});
+    assert_eq!(said(json!({"container": docker})), "");
+    let checked = json!({"container": docker, "healthChecks": [{"protocol": "COMMAND"}]});
+    assert!(said(checked).contains("its agent's address"));
+    let volume = json!({"type": "MESOS", "volumes": [{"persistent": {"size": 1}}]});
+    assert!(said(json!({"container": volume})).contains("`mesos_role`"));
+}

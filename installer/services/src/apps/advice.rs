@@ -1,0 +1,59 @@
+//! Warnings about definitions that Marathon accepts, and that will not do what they seem to say.
+
+use serde_json::Value;
+
+use super::{AppDefinition, volumes};
+use config::resolve::Cluster;
+use model::diagnostic::closest;
+use policy::Kind;
+
+/// Docker's own networks, in which a container has no address of Calico.
+const BUILT_IN: [&str; 3] = ["bridge", "host", "none"];
+
+/// The warnings about a definition in a cluster.
+pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
+    let (id, json) = (app.id(), app.json());
+    let mut warnings = Vec::new();
+    let netgroups = items(&json["ipAddress"]["groups"]).iter().filter_map(Value::as_str);
+    let netgroups = netgroups.map(|name| (Kind::Netgroup, name));
+    for (kind, name) in netgroups.chain(networks(json).map(|name| (Kind::Network, name))) {
+        let declared = cluster.policy.policy.profiles.keys().filter(|group| group.kind() == kind);
+        let declared: Vec<&str> = declared.map(|group| group.name()).collect();
+        if let Some(near) = closest(name, declared.iter().copied()).filter(|_| !declared.contains(&name)) {
+            warnings.push(format!(
+                "{id} is in the {} `{name}`, for which the inventory has no rules; did you mean `{near}`?",
+                kind.keyword()
+            ));
+        }
+    }
+    // The executor sends the result of a check without the container's address (src/docker/executor.cpp of Mesos 0.28.2).
+    let has_command = items(&json["healthChecks"]).iter().any(|check| check["protocol"] == "COMMAND");
+    let is_old = cluster.packages.get("mesos").is_some_and(|mesos| mesos.version.starts_with("0."));
+    if has_command && is_old && networks(json).next().is_some() {
+        warnings.push(format!(
+            "{id} runs in Docker with a COMMAND health check, so Mesos reports its agent's address in place of its own, \
+             also in Mesos-DNS; leave the check out if others find it by name"
+        ));
+    }
+    let has_volume =
+        items(&json["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object());
+    if has_volume && volumes::role(cluster).is_none() {
+        warnings.push(format!(
+            "{id} has a persistent volume, which Marathon can only reserve with `mesos_role` in `marathon_options`"
+        ));
+    }
+    warnings
+}
+
+/// The Docker networks of a definition, in the forms of all versions.
+fn networks(app: &Value) -> impl Iterator<Item = &str> {
+    let parameters = items(&app["container"]["docker"]["parameters"]).iter();
+    let parameters = parameters.filter(|one| one["key"] == "net" || one["key"] == "network");
+    let named = items(&app["networks"]).iter().map(|network| &network["name"]);
+    let all = parameters.map(|one| &one["value"]).chain([&app["ipAddress"]["networkName"]]).chain(named);
+    all.filter_map(Value::as_str).filter(|name| !BUILT_IN.contains(name))
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}

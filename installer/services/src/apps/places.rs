@@ -1,0 +1,226 @@
+//! Whether Marathon can launch further tasks of an application (`Constraints.scala` of Marathon 1.1.5).
+//!
+//! What is not understood counts as possible, and is named if the tasks do not come.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::view::{Agent, App, Resources, Task};
+
+/// Why the tasks of `app` that are `ended` cannot all run on other agents.
+pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent]) -> Option<String> {
+    let (here, elsewhere): (Vec<&Task>, Vec<&Task>) = app.live_tasks().partition(|task| ended(task));
+    let instances = usize::try_from(app.instances).ok()?;
+    let needed = here.len().min(instances.saturating_sub(elsewhere.len()));
+    let is_other = |agent: &Agent| here.iter().all(|task| task.host != agent.hostname);
+    let placed = places(app, &elsewhere, needed, agents, is_other);
+    (placed < needed).then(|| {
+        format!("other agents can take {placed} of its {needed} tasks of {} ({})", app.id, needs(app))
+    })
+}
+
+/// Why no agent takes another task of `app`.
+pub(super) fn no_place(app: &App, agents: &[Agent]) -> Option<String> {
+    let live: Vec<&Task> = app.live_tasks().collect();
+    let placed = places(app, &live, 1, agents, |_| true);
+    (placed == 0).then(|| format!("no agent has a place for a task ({})", needs(app)))
+}
+
+/// The constraints of `app` that are not understood.
+pub(crate) fn unknown_constraints(app: &App) -> impl Iterator<Item = String> {
+    app.constraints.iter().filter(|words| Rule::read(words).is_none()).map(|words| words.join(" "))
+}
+
+/// How many of the `needed` tasks find a place beside those that are `staying`.
+fn places(
+    app: &App,
+    staying: &[&Task],
+    needed: usize,
+    agents: &[Agent],
+    is_open: impl Fn(&Agent) -> bool,
+) -> usize {
+    let mut rules = rules(app);
+    let by_name: BTreeMap<&str, &Agent> =
+        agents.iter().map(|agent| (agent.hostname.as_str(), agent)).collect();
+    for agent in staying.iter().filter_map(|task| by_name.get(task.host.as_str())) {
+        rules.iter_mut().for_each(|rule| rule.place(agent));
+    }
+    let open = agents.iter().filter(|agent| agent.active && is_open(agent) && has_role(app, agent));
+    let mut open: Vec<(&Agent, Resources)> = open.map(|agent| (agent, agent.free())).collect();
+    let each = Resources::of(app);
+    for placed in 0..needed {
+        let Some((agent, free)) = open
+            .iter_mut()
+            .find(|(agent, free)| free.holds(each) && rules.iter().all(|rule| rule.allows(agent)))
+        else {
+            return placed;
+        };
+        *free = free.plus(-1.0, each);
+        rules.iter_mut().for_each(|rule| rule.place(agent));
+    }
+    needed
+}
+
+fn has_role(app: &App, agent: &Agent) -> bool {
+    let has = |role: &String| {
+        role == "*" || agent.reserved_resources.as_ref().is_none_or(|all| all.contains_key(role))
+    };
+    app.accepted_resource_roles.as_ref().is_none_or(|roles| roles.is_empty() || roles.iter().any(has))
+}
+
+fn rules(app: &App) -> Vec<Rule<'_>> {
+    let mut rules: Vec<Rule<'_>> = app.constraints.iter().filter_map(|words| Rule::read(words)).collect();
+    if app.has_fixed_port() {
+        rules.push(Rule::new("a fixed port of the host".to_owned(), "hostname", Demand::AtMost(1)));
+    }
+    rules
+}
+
+/// What a task needs, in words.
+fn needs(app: &App) -> String {
+    let rules: String = rules(app).iter().map(|rule| format!(", {}", rule.text)).collect();
+    format!("{}{rules}", Resources::of(app))
+}
+
+/// A constraint, with the tasks that count for it.
+struct Rule<'a> {
+    text: String,
+    field: &'a str,
+    demand: Demand,
+    /// The number of tasks with each value of the field.
+    tasks: BTreeMap<&'a str, usize>,
+}
+
+/// What a constraint demands of the values of its field.
+enum Demand {
+    Like(regex::Regex),
+    Unlike(regex::Regex),
+    /// So many tasks can have one value.
+    AtMost(usize),
+    /// All tasks have the same value.
+    Together,
+    /// The tasks are spread evenly, and no value has a second one before there are so many values.
+    Spread(usize),
+}
+
+impl<'a> Rule<'a> {
+    fn new(text: String, field: &'a str, demand: Demand) -> Self {
+        Self { text, field, demand, tasks: BTreeMap::new() }
+    }
+
+    fn read(words: &'a [String]) -> Option<Self> {
+        let [field, operator, rest @ ..] = words else { return None };
+        let value = rest.first().map_or("", String::as_str);
+        let field = if field == "@hostname" { "hostname" } else { field };
+        let whole = |pattern: &str| {
+            regex::RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(1 << 18).build().ok()
+        };
+        let demand = match operator.as_str() {
+            // Regions and zones.
+            _ if field.starts_with('@') => return None,
+            "UNIQUE" => Demand::AtMost(1),
+            "MAX_PER" => Demand::AtMost(value.parse().ok()?),
+            "GROUP_BY" if value == "inf" => Demand::Spread(usize::MAX),
+            "GROUP_BY" => Demand::Spread(value.parse().unwrap_or(0)),
+            "CLUSTER" if value.is_empty() => Demand::Together,
+            "CLUSTER" | "IS" => Demand::Like(whole(&regex::escape(value))?),
+            "LIKE" => Demand::Like(whole(value)?),
+            "UNLIKE" => Demand::Unlike(whole(value)?),
+            _ => return None,
+        };
+        Some(Self::new(words.join(" ").trim_end().to_owned(), field, demand))
+    }
+
+    /// The agent's value of the field, if it is a text.
+    fn value(&self, agent: &'a Agent) -> Option<&'a str> {
+        match self.field {
+            "hostname" => Some(&agent.hostname),
+            field => agent.attributes.get(field).and_then(Value::as_str),
+        }
+    }
+
+    fn allows(&self, agent: &'a Agent) -> bool {
+        let Some(value) = self.value(agent) else {
+            return agent.attributes.contains_key(self.field) || matches!(self.demand, Demand::Unlike(_));
+        };
+        let count = self.tasks.get(value).copied().unwrap_or(0);
+        match &self.demand {
+            Demand::Like(pattern) => pattern.is_match(value),
+            Demand::Unlike(pattern) => !pattern.is_match(value),
+            Demand::AtMost(most) => count < *most,
+            Demand::Together => self.tasks.keys().all(|other| *other == value),
+            Demand::Spread(least) => {
+                count == 0 || self.tasks.len() >= *least && self.tasks.values().all(|other| count <= *other)
+            }
+        }
+    }
+
+    fn place(&mut self, agent: &'a Agent) {
+        if let Some(value) = self.value(agent) {
+            *self.tasks.entry(value).or_default() += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::view::tests::typed;
+    use super::*;
+
+    /// The obstacle for the tasks on agent `a`, of an application with these keys and tasks on these agents.
+    fn of(keys: Value, hosts: &str) -> Option<String> {
+        let agent = |name: &str, rack: &str, active: bool| {
+            json!({"hostname": name, "active": active, "attributes": {"rack": rack},
+                "resources": {"cpus": 4, "mem": 1024}, "used_resources": {"cpus": 1}, "reserved_resources": {}})
+        };
+        let agents =
+            [agent("a", "r1", true), agent("b", "r2", true), agent("c", "r2", true), agent("d", "r1", false)];
+        let tasks: Vec<Value> = hosts.chars().map(|host| json!({"host": host})).collect();
+        let mut app = json!({"id": "/web", "instances": tasks.len(), "cpus": 0.1, "mem": 32, "tasks": tasks});
+        let Value::Object(keys) = keys else { panic!() };
+        app.as_object_mut().unwrap().extend(keys);
+        obstacle(&typed(app), |task| task.host == "a", &agents.map(typed))
+    }
+
+    #[test]
+    fn constraints_leave_a_place_or_none() {
+        for (constraint, possible, impossible) in [
+            (json!(["hostname", "UNIQUE"]), "ab", "abc"),
+            (json!(["rack", "UNIQUE"]), "a", "ab"),
+            (json!(["hostname", "MAX_PER", "2"]), "aabb", "aabbc"),
+            (json!(["hostname", "CLUSTER", "a"]), "", "a"),
+            (json!(["hostname", "CLUSTER"]), "aa", "abc"),
+            (json!(["rack", "CLUSTER", "r1"]), "", "a"),
+            (json!(["gpu", "LIKE", ".*"]), "", "a"),
+            (json!(["hostname", "UNLIKE", "[bc]"]), "", "a"),
+            (json!(["hostname", "GROUP_BY", "3"]), "ab", "aab"),
+            (json!(["rack", "GROUP_BY", "2"]), "a", "aa"),
+        ] {
+            let keys = json!({"constraints": [constraint]});
+            assert_eq!(of(keys.clone(), possible), None, "{keys}");
+            assert!(of(keys.clone(), impossible).is_some(), "{keys}");
+        }
+        for constraint in [
+            ["rack", "LIKE", "r[12]"],
+            ["gpu", "UNLIKE", "x"],
+            ["rack", "GROUP_BY", ""],
+            ["hostname", "GROUP_BY", "2"],
+            ["@zone", "IS", "x"],
+        ] {
+            assert_eq!(of(json!({"constraints": [constraint]}), "aab"), None, "{constraint:?}");
+        }
+    }
+
+    #[test]
+    fn tasks_need_resources_and_ports_on_one_agent() {
+        assert_eq!(of(json!({"cpus": 3}), "aa"), None);
+        insta::assert_snapshot!(of(json!({"cpus": 2}), "aaa").unwrap(), @"other agents can take 2 of its 3 tasks of /web (2 CPUs, 32 MiB)");
+        assert!(of(json!({"acceptedResourceRoles": ["public"]}), "a").is_some());
+        assert_eq!(of(json!({"acceptedResourceRoles": ["public", "*"]}), "a"), None);
+        let port = json!({"requirePorts": true, "portDefinitions": [{"port": 80}]});
+        assert!(of(port.clone(), "ab").is_none() && of(port, "abc").is_some());
+    }
+}

@@ -1,0 +1,219 @@
+//! Makes an application equal to its file.
+//!
+//! A request for one application only changes the keys that it has (`AppUpdate.apply` of Marathon 1.1.5), so a key that has left the
+//! file is sent with its default. Some keys have no value that takes them away. Only a request for the whole group does that.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value, json};
+
+use super::AppDefinition;
+use super::api::Call;
+use super::file::{STATUS, put_below};
+use model::diagnostic::shortened;
+
+/// The keys that a request for one application cannot take away.
+const LASTING: [&str; 7] =
+    ["acceptedResourceRoles", "args", "cmd", "container", "ipAddress", "residency", "user"];
+
+/// The maps whose keys the operator chooses. They have no defaults.
+const MAPS: [&str; 2] = ["env", "labels"];
+
+/// What Marathon gives an application for the keys that its definition lacks (AppDefinition.scala of 1.1.5).
+fn defaults(app: &Value) -> Map<String, Value> {
+    let volumes = app["container"]["volumes"].as_array().map_or(&[][..], Vec::as_slice);
+    let has = |kind: &str| volumes.iter().any(|volume| volume[kind].is_object());
+    let (least, over) = if has("persistent") || has("external") { (0.5, 0) } else { (1.0, 1) };
+    let ports = if app["ipAddress"].is_null() { json!([{"port": 0}]) } else { json!([]) };
+    let mut all = json!({
+        "backoffFactor": 1.15, "backoffSeconds": 1, "constraints": [], "cpus": 1, "dependencies": [], "disk": 0, "env": {},
+        "executor": "", "fetch": [], "healthChecks": [], "instances": 1, "labels": {}, "maxLaunchDelaySeconds": 3600, "mem": 128,
+        "portDefinitions": ports, "readinessChecks": [], "requirePorts": false, "storeUrls": [],
+        "upgradeStrategy": {"minimumHealthCapacity": least, "maximumOverCapacity": over},
+    });
+    if has("persistent") {
+        all["residency"] = json!({});
+    }
+    let Value::Object(mut all) = all else { return Map::new() };
+    // Keys that say the same in another form.
+    for (key, other) in [("fetch", "uris"), ("portDefinitions", "ports"), ("portDefinitions", "networks")] {
+        if !app[other].is_null() {
+            all.remove(key);
+        }
+    }
+    if !app["container"]["docker"]["portMappings"].is_null() {
+        all.remove("portDefinitions");
+    }
+    all
+}
+
+/// Whether Marathon adds this to an object inside of an application by itself.
+fn is_added(key: &str, value: &Value) -> bool {
+    let defaults = json!({
+        "extract": [true], "gracePeriodSeconds": [300], "httpStatusCodesForReady": [[200]], "intervalSeconds": [60, 30],
+        "maxConsecutiveFailures": [3], "maximumOverCapacity": [1], "minimumHealthCapacity": [1], "path": ["/"],
+        "protocol": ["tcp", "HTTP"], "relaunchEscalationTimeoutSeconds": [3600], "taskLostBehavior": ["WAIT_FOREVER"],
+        "timeoutSeconds": [20, 10], "type": ["DOCKER"],
+    });
+    let is_default = defaults[key].as_array().is_some_and(|all| all.iter().any(|one| is_same(one, value)));
+    let is_empty = [json!(null), json!(false), json!(0), json!(""), json!([]), json!({})];
+    key == "servicePort" || is_default || is_empty.iter().any(|empty| is_same(empty, value))
+}
+
+fn is_same(one: &Value, other: &Value) -> bool {
+    one == other || one.is_number() && one.as_f64() == other.as_f64()
+}
+
+/// The change of an application that Marathon has.
+pub struct Update<'a> {
+    /// The definition in the file.
+    pub wanted: &'a AppDefinition,
+    /// The application as Marathon shows it.
+    pub current: &'a Value,
+}
+
+impl Update<'_> {
+    /// The definition with the defaults of the keys that it lacks, as far as this Marathon knows them.
+    fn whole(&self) -> Map<String, Value> {
+        let mut whole = defaults(self.wanted.json());
+        whole.retain(|key, _| !self.current[key].is_null());
+        let given = self.wanted.json().as_object().into_iter().flatten();
+        whole.extend(
+            given.filter(|(_, value)| !value.is_null()).map(|(key, value)| (key.clone(), value.clone())),
+        );
+        whole
+    }
+
+    /// The keys that have to go, and that a request for the application would keep.
+    fn lasting(&self) -> impl Iterator<Item = &'static str> {
+        let whole = self.whole();
+        LASTING.into_iter().filter(move |key| !whole.contains_key(*key) && !is_added(key, &self.current[key]))
+    }
+
+    /// The request for the application alone; `None` if [`Update::in_group`] is needed.
+    pub fn alone(&self, force: bool) -> Option<Call> {
+        let call = Call::put(&self.wanted.id(), &Value::Object(self.whole()), force);
+        self.lasting().next().is_none().then_some(call)
+    }
+
+    /// The request for the application's group, as Marathon has just shown it: the other applications in it stay as they are. `None` if
+    /// the application is not among them, since the request would remove all that it does not name.
+    pub fn in_group(&self, group: &Value, force: bool) -> Option<Call> {
+        let mut apps = group["apps"].as_array()?.clone();
+        for app in apps.iter_mut().filter_map(Value::as_object_mut) {
+            // Marathon shows two forms of each, and accepts only one.
+            for (key, other) in [("fetch", "uris"), ("portDefinitions", "ports")] {
+                if app.contains_key(key) {
+                    app.remove(other);
+                }
+            }
+            app.retain(|key, _| !STATUS.contains(&key.as_str()));
+        }
+        let id = self.wanted.id();
+        let own = apps.iter_mut().find(|app| app["id"] == id.as_str())?;
+        *own = self.wanted.json().clone();
+        // In a group, Marathon would take relative ids from the group.
+        let dependencies = own.get_mut("dependencies").and_then(Value::as_array_mut);
+        dependencies.into_iter().flatten().for_each(|needed| put_below(needed, &id));
+        own["id"] = id.into();
+        Some(Call::put_group(&self.wanted.group(), &apps, force))
+    }
+
+    /// What changes, a line for each key. Values in `env` are not shown, since they may be secrets.
+    pub fn difference(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        let ignored: BTreeSet<&str> = self.wanted.ignored_keys().chain(["id"]).collect();
+        for (key, wanted) in self.whole().iter().filter(|(key, _)| !ignored.contains(key.as_str())) {
+            compare(key, wanted, &self.current[key], &mut lines);
+        }
+        lines.extend(self.lasting().map(|key| format!("- {key}")));
+        lines.sort_by(|one, other| one[2..].cmp(&other[2..]));
+        lines
+    }
+}
+
+fn compare(path: &str, wanted: &Value, current: &Value, lines: &mut Vec<String>) {
+    let key = path.rsplit('.').next().unwrap_or(path);
+    let shown = |value: &Value| match path.starts_with("env") {
+        true => "…".to_owned(),
+        false => shortened(value.to_string(), 100),
+    };
+    match (wanted, current) {
+        (Value::Object(fields), Value::Object(now)) => {
+            for (name, value) in fields.iter().filter(|(_, value)| !value.is_null()) {
+                compare(&format!("{path}.{name}"), value, &current[name], lines);
+            }
+            let gone = now.iter().filter(|(name, _)| wanted[name.as_str()].is_null());
+            let gone = gone.filter(|(name, value)| MAPS.contains(&key) || !is_added(name, value));
+            lines.extend(gone.map(|(name, _)| format!("- {path}.{name}")));
+        }
+        (Value::Array(items), Value::Array(now)) if items.len() == now.len() => {
+            for (place, (item, now)) in items.iter().zip(now).enumerate() {
+                compare(&format!("{path}.{place}"), item, now, lines);
+            }
+        }
+        (_, Value::Null) => lines.push(format!("+ {path}: {}", shown(wanted))),
+        // Marathon chooses a service port, and keeps it.
+        _ if *wanted == 0 && (["port", "servicePort"].contains(&key) || path.starts_with("ports.")) => {}
+        _ if is_same(wanted, current) => {}
+        _ => lines.push(format!("~ {path}: {} → {}", shown(current), shown(wanted))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// An application as Marathon 1.1.5 shows it.
+    fn current() -> Value {
+        json!({
+            "id": "/shop/web", "cmd": "sleep 1", "args": null, "user": null, "instances": 1, "cpus": 0.1, "mem": 32.0, "disk": 0.0,
+            "env": {"PASSWORD": "hunter2", "KEPT": "1"}, "labels": {"a": ""}, "constraints": [["hostname", "UNIQUE"]],
+            "uris": [], "fetch": [], "ports": [10000], "portDefinitions": [{"port": 10000, "protocol": "tcp", "labels": {}}],
+            "healthChecks": [{"protocol": "HTTP", "path": "/", "portIndex": 0, "gracePeriodSeconds": 300, "intervalSeconds": 5}],
+            "upgradeStrategy": {"minimumHealthCapacity": 1.0, "maximumOverCapacity": 1.0}, "version": "2030-01-01T00:00:00.000Z",
+        })
+    }
+
+    fn body(call: &Call) -> Value {
+        serde_json::from_str(&call.body).unwrap()
+    }
+
+    #[test]
+    fn what_has_left_the_file_is_shown_and_set_back() {
+        let file = json!({"id": "shop/web", "cmd": "sleep 2", "cpus": 0.1, "mem": 32, "env": {"KEPT": "2"}, "healthChecks": [{}]});
+        let update = Update { wanted: &file.try_into().unwrap(), current: &current() };
+        let expected = [
+            r#"~ cmd: "sleep 1" → "sleep 2""#,
+            r#"~ constraints: [["hostname","UNIQUE"]] → []"#,
+            "~ env.KEPT: … → …",
+            "- env.PASSWORD",
+            "- healthChecks.0.intervalSeconds",
+            "- labels.a",
+        ];
+        assert_eq!(update.difference(), expected);
+        let sent = body(&update.alone(false).unwrap());
+        assert_eq!([&sent["labels"], &sent["constraints"]], [&json!({}), &json!([])]);
+    }
+
+    #[test]
+    fn what_marathon_shows_does_not_differ_from_itself() {
+        let mut files = super::super::Definitions::default();
+        files.add(current()).unwrap();
+        assert_eq!(Update { wanted: &files.apps[0], current: &current() }.difference(), Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_command_is_taken_away_through_the_group_whose_other_apps_stay() {
+        let file = json!({"id": "shop/web", "args": ["sleep", "1"]});
+        let update = Update { wanted: &file.try_into().unwrap(), current: &current() };
+        assert_eq!(update.alone(false), None);
+        let other =
+            json!({"id": "/shop/db", "cmd": "db", "uris": ["a"], "fetch": [{"uri": "a"}], "version": "1"});
+        let call = update.in_group(&json!({"apps": [other, current()]}), false).unwrap();
+        assert_eq!(call.path, "/v2/groups/shop");
+        let apps = json!([{"id": "/shop/db", "cmd": "db", "fetch": [{"uri": "a"}]}, {"id": "/shop/web", "args": ["sleep", "1"]}]);
+        assert_eq!(body(&call), json!({"apps": apps}));
+        assert_eq!(update.in_group(&json!({"apps": []}), false), None);
+    }
+}

@@ -1,0 +1,157 @@
+//! Persistent volumes, and the changes that they do not outlast.
+//!
+//! An agent keeps its volumes through reboots and new identities. But Marathon 1.1.5 gives a volume only to the task that it was made
+//! for, and only if it has seen that task end. A task that is lost with its agent is replaced by one with an empty volume
+//! (`LaunchedOnReservation` in Task.scala), and a volume whose task Marathon does not know is destroyed (OfferMatcherReconciler.scala).
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::view::{Volume, app_of, task_names};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use facts::finding::{Finding, Level};
+use facts::{Answer, Question};
+use model::HostName;
+use model::diagnostic::{commas, shortened};
+
+/// The name of the check, which `--abandon-volumes` turns into a warning.
+pub const CHECK: &str = "volumes";
+
+/// The file on an agent that says in which folder its volumes are.
+pub const FOLDER_SETTING: &str = "/etc/mesos-slave/work_dir";
+
+const LIST: &str = include_str!("volumes.sh");
+
+/// What a run does to the volumes of an agent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Threat {
+    /// Its tasks are lost, because it reboots or gets a new identity without a drain.
+    Undrained,
+    /// It leaves for good, or begins in another folder.
+    Left,
+    /// Marathon forgets the tasks that it has made since this time.
+    Forgotten(Timestamp),
+}
+
+/// The role in which Marathon reserves resources. Without one there are no volumes.
+pub fn role(cluster: &Cluster) -> Option<&str> {
+    let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
+    cluster.with_role("marathon").find_map(|host| {
+        places
+            .iter()
+            .find_map(|(var, key)| host.vars.get(*var)?[key].as_str().filter(|role| !role.is_empty()))
+    })
+}
+
+/// The folder of a volume on its agent.
+pub(super) fn folder(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
+    let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);
+    let role = role(cluster).unwrap_or("*");
+    format!("{}/volumes/roles/{role}/{}", work.unwrap_or("the work folder"), volume.persistence_id)
+}
+
+impl Threat {
+    /// The questions for an agent: its volumes and its tasks. It answers them even while the masters are gone.
+    pub fn questions(desired: &DesiredHost) -> Vec<Question> {
+        let tasks = desired.facts.iter().filter(|fact| fact.name.as_str() == "mesos_agent_tasks");
+        let scripts = [LIST.to_owned()].into_iter().chain(tasks.map(|fact| fact.script.to_string()));
+        scripts.map(Question::Script).collect()
+    }
+
+    /// Names the applications that would lose volumes on a host, given its answers. `is_accepted`: the operator has agreed to that.
+    pub fn finding(self, host: &HostName, answers: &[Answer], is_accepted: bool) -> Option<Finding> {
+        let volumes = answers.first().and_then(Answer::text);
+        let tasks = answers.get(1).and_then(task_names);
+        let whose = match &volumes {
+            Some(volumes) => commas(self.victims(volumes, tasks.as_ref())),
+            None => "any application, since the host does not say which it has,".to_owned(),
+        };
+        if whose.is_empty() {
+            return None;
+        }
+        let whose = shortened(whose, 2000);
+        let (seen, remedy) = match self {
+            Self::Undrained => (
+                format!("without a drain, the tasks of {whose} would start again on empty volumes"),
+                "Let the agent be drained, or scale these applications to 0 until it is back.",
+            ),
+            Self::Left => (
+                format!("the volumes of {whose} would be left behind in its work folder"),
+                "Save their data first.",
+            ),
+            Self::Forgotten(time) => (
+                format!(
+                    "the backup of {time:.0} does not know the newer volumes of {whose}, so Marathon would destroy them"
+                ),
+                "Save their data first.",
+            ),
+        };
+        Some(match is_accepted {
+            true => Finding::new(CHECK, Some(host), Level::Warned, seen),
+            false => Finding::new(CHECK, Some(host), Level::Failed, seen)
+                .with_remedy(format!("{remedy} `--abandon-volumes` accepts the loss.")),
+        })
+    }
+
+    /// The applications of the volumes in a list that are hit. `tasks` are those of the agent, if it has told them.
+    fn victims(self, volumes: &str, tasks: Option<&BTreeSet<String>>) -> BTreeSet<String> {
+        let running: Option<BTreeSet<String>> =
+            tasks.map(|ids| ids.iter().filter_map(|id| app_of(id)).collect());
+        let victim = |id: &str| {
+            let app = format!("/{}", id.split_once('#')?.0.replace('_', "/"));
+            let is_hit = match self {
+                Self::Undrained => running.as_ref().is_none_or(|running| running.contains(&app)),
+                Self::Left => true,
+                Self::Forgotten(time) => created(id).is_none_or(|created| created >= time),
+            };
+            is_hit.then_some(app)
+        };
+        volumes.split_whitespace().filter_map(victim).collect()
+    }
+}
+
+/// The time at which Marathon has made a volume, whose id ends with a UUID of version 1 (RFC 4122).
+fn created(id: &str) -> Option<Timestamp> {
+    /// The time from the beginning of the Gregorian calendar to 1970, in a UUID's units of 100 ns.
+    const BEFORE_1970: i128 = 0x01b2_1dd2_1381_4000;
+    let parts: Vec<&str> = id.rsplit('#').next()?.split('-').collect();
+    let [low, middle, high, _, _] = parts[..] else { return None };
+    let ticks = u64::from_str_radix(&format!("{}{middle}{low}", high.strip_prefix('1')?), 16).ok()?;
+    Timestamp::from_nanosecond((i128::from(ticks) - BEFORE_1970) * 100).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first was made on 22 February 2022, the second a year later.
+    const VOLUMES: &str =
+        "2 shop_db#data#c232ab00-9414-11ec-b3c8-9f6bdeced846 queue#q#c232ab00-b2e6-11ed-b3c8-9f6bdeced846";
+
+    fn finding(threat: Threat, volumes: &str, is_accepted: bool) -> Option<Finding> {
+        let answers = [volumes, "2 shop_db.1 web.1"].map(|text| Answer::Bytes(text.into()));
+        threat.finding(&"agent-1".parse().unwrap(), &answers, is_accepted)
+    }
+
+    #[test]
+    fn each_threat_names_the_applications_that_it_hits() {
+        let seen = |threat| finding(threat, VOLUMES, false).unwrap().seen;
+        assert!(seen(Threat::Undrained).contains(" of /shop/db would"), "the other has no task");
+        assert!(seen(Threat::Left).contains(" of /queue, /shop/db would"));
+        let backup = |time: &str| Threat::Forgotten(time.parse().unwrap());
+        assert!(seen(backup("2022-02-22T19:22:23Z")).contains(" of /queue, so"));
+        assert!(seen(backup("2022-02-22T19:22:21Z")).contains(" of /queue, /shop/db, so"));
+        assert_eq!(finding(backup("2024-01-01T00:00:00Z"), VOLUMES, false), None);
+        assert_eq!(finding(Threat::Left, "0", false), None);
+    }
+
+    #[test]
+    fn a_loss_refuses_the_run_unless_it_is_accepted() {
+        let level = |is_accepted| finding(Threat::Left, VOLUMES, is_accepted).unwrap().level;
+        assert_eq!([false, true].map(level), [Level::Failed, Level::Warned]);
+        assert!(Threat::Left.finding(&"agent-1".parse().unwrap(), &[], false).unwrap().fails());
+    }
+}

@@ -1,0 +1,80 @@
+//! Keeps the tasks with persistent volumes for the return of their agent.
+//!
+//! Such a task must end before its agent leaves: see [`crate::apps::volumes`]. Marathon would launch it again at once, so its
+//! application is scaled down by it. When the agent has left, the application gets its instances back. Marathon then waits for the
+//! volume that it has, and makes no new one (`inferForResidents` in TaskOpFactoryImpl.scala of 1.1.5).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::access::Access;
+use super::serving::Spread;
+use super::{Load, PAUSE, because};
+use crate::apps::api::Call;
+use crate::apps::view::App;
+use crate::components::{OnHost, Stop};
+use model::diagnostic::few;
+
+/// Refuses an application whose task might not get its own volume again.
+pub(super) fn can_return(app: &App) -> Result<(), Stop> {
+    let suspended = || app.tasks.iter().filter(|task| task.is_suspended());
+    // Marathon counts a lost task when it scales down, and ends a running one in its place (ScalingProposition.scala).
+    let (task, why) = if let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) {
+        (lost, "was lost with its agent, so Marathon would end other tasks too")
+    } else if let Some(spare) = suspended().nth(app.missing()).filter(|_| !app.is_deploying()) {
+        (spare, "has ended and keeps its volume, which Marathon could take in place of this agent's")
+    } else {
+        return Ok(());
+    };
+    Err(because(
+        &format!("the task {} of {} on {} {why}", task.id, app.id, task.host),
+        "Save its data and wipe it, as docs/maintenance.md#persistent-volumes shows, and run again.",
+    ))
+}
+
+/// The applications that cannot spare their tasks on the agent yet: another one is on its way, perhaps after the last drain.
+pub(super) fn awaited(load: &Load) -> Vec<&str> {
+    let is_awaited = |app: &&App| {
+        let spread = Spread::of(app, &load.tasks);
+        spread.is_deploying || spread.elsewhere == 0 && spread.starting > 0
+    };
+    load.resident.iter().filter(is_awaited).map(|app| app.id.as_str()).collect()
+}
+
+/// Ends the tasks with volumes, and waits until Marathon has seen that. The caller scales their applications back.
+pub(super) fn suspend(
+    access: &Access,
+    on: &mut dyn OnHost,
+    load: &Load,
+    until: Duration,
+) -> Result<(), Stop> {
+    let remedy = "Look at the application with `apps list`, and run again.";
+    for app in &load.resident {
+        let here = app.live_tasks().filter(|task| load.tasks.contains(&task.id));
+        for host in here.map(|task| &task.host).collect::<BTreeSet<_>>() {
+            if !access.change(on, &Call::scale_down_on(&app.id, host))? {
+                return Err(because(
+                    &format!("Marathon does not end the tasks of {} that have volumes", app.id),
+                    remedy,
+                ));
+            }
+        }
+    }
+    let mut running: Vec<&str> = load.resident.iter().map(|app| app.id.as_str()).collect();
+    while !running.is_empty() {
+        if on.elapsed() >= until {
+            return Err(because(
+                &format!("the tasks of {} that have volumes do not end", few(running)),
+                remedy,
+            ));
+        }
+        on.waits("its tasks with volumes to end", &few(&running));
+        let apps = match access.apps(on, PAUSE) {
+            Err(Stop::Because(_)) => continue,
+            apps => apps?,
+        };
+        let runs_here = |app: &App| app.live_tasks().any(|task| load.tasks.contains(&task.id));
+        running.retain(|id| apps.iter().any(|app| app.id == *id && runs_here(app)));
+    }
+    Ok(())
+}

@@ -1,0 +1,282 @@
+//! Drains of the agent `a` in a cluster in memory.
+
+use serde_json::{Value, json};
+
+use super::vacate::Vacate;
+use super::*;
+use crate::apps::view::tests::{http, typed};
+use facts::{Answer, HttpRequest};
+
+const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+const LEAVES: &str = "have the agent end its tasks and leave the cluster";
+const STARTS: &str = "start the agent again";
+
+/// A cluster with one application.
+struct Cluster {
+    agents: Vec<Value>,
+    /// The application at first, and after each change.
+    app: Vec<Value>,
+    /// The number of requests to Marathon until the operator interrupts the run.
+    requests_left: usize,
+    /// The commands and the changing requests.
+    done: Vec<String>,
+    waits: BTreeSet<String>,
+    drains: Arc<Drains>,
+    elapsed: Duration,
+}
+
+impl Cluster {
+    fn new(agents: &[Value], app: &[Value]) -> Self {
+        Self {
+            agents: agents.to_vec(),
+            app: app.to_vec(),
+            requests_left: usize::MAX,
+            done: Vec::new(),
+            waits: BTreeSet::new(),
+            drains: Arc::default(),
+            elapsed: Duration::ZERO,
+        }
+    }
+
+    fn answer(&mut self, question: &Question) -> Answer {
+        match question {
+            Question::Script(list) => Answer::Bytes(list.clone().into_bytes()),
+            Question::Http(request) if request.port == 5050 => {
+                http(&json!({"elected_time": 1, "slaves": self.agents}))
+            }
+            Question::Http(request) if request.method == "GET" => {
+                http(&json!({"apps": [self.app[self.done.len().min(self.app.len() - 1)]]}))
+            }
+            Question::Http(request) => {
+                self.done.push(format!("{} {}", request.path, request.body).trim().to_owned());
+                http(&json!({}))
+            }
+            _ => Answer::Nothing,
+        }
+    }
+}
+
+impl OnHost for Cluster {
+    fn ask(&mut self, questions: &[Question], pause: Duration) -> Result<Vec<Answer>, Stop> {
+        self.elapsed += pause;
+        Ok(questions.iter().map(|question| self.answer(question)).collect())
+    }
+
+    fn ask_other(
+        &mut self,
+        _: &HostName,
+        questions: &[Question],
+        pause: Duration,
+    ) -> Result<Vec<Answer>, Stop> {
+        self.requests_left = self.requests_left.checked_sub(1).ok_or(Stop::Host)?;
+        self.ask(questions, pause)
+    }
+
+    fn undo_on_other(&mut self, _: &HostName, request: Question, _: Duration) -> Option<Answer> {
+        Some(self.answer(&request))
+    }
+
+    fn run(&mut self, what: &str, _command: Command) -> Result<(), Stop> {
+        self.done.push(what.to_owned());
+        Ok(())
+    }
+
+    fn waits(&mut self, what: &str, reason: &str) {
+        self.waits.insert(format!("{what}: {reason}"));
+    }
+
+    fn drains(&self) -> Arc<Drains> {
+        Arc::clone(&self.drains)
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.elapsed
+    }
+}
+
+/// An agent with 8 CPUs.
+fn agent(name: &str, used: f64) -> Value {
+    json!({"hostname": name, "active": true, "resources": {"cpus": 8, "mem": 1024}, "used_resources": {"cpus": used}})
+}
+
+fn task(id: &str, host: &str) -> Value {
+    json!({"id": id, "host": host, "state": "TASK_RUNNING", "stagedAt": "1"})
+}
+
+fn app(instances: usize, tasks: &[Value]) -> Value {
+    json!({"id": "/web", "instances": instances, "cpus": 0.01, "tasksRunning": tasks.len(), "tasks": tasks})
+}
+
+/// The drain of an agent with these tasks, whose restart ends those in `ended`.
+fn procedure(tasks: &str, ended: &str) -> Move {
+    let masters = vec![Question::Http(HttpRequest::get(HERE, 5050, "/state"))];
+    let marathons = vec![("master".parse().unwrap(), HttpRequest::get(HERE, 8080, "/"))];
+    Move {
+        host: "a".parse().unwrap(),
+        address: HERE,
+        unit: "mesos-slave.service".parse().unwrap(),
+        lists: vec![ended.to_owned()],
+        tasks: tasks.to_owned(),
+        returns: true,
+        within: Duration::from_secs(60),
+        access: Access { masters, marathons },
+    }
+}
+
+/// The first line of the refusal of a drain that ends `web.1` and `web.2`, or nothing. A dry run must foresee it.
+fn drain(cluster: &mut Cluster) -> String {
+    let procedure = procedure("2 web.1 web.2", "1 web.1");
+    let view = procedure.look(cluster).unwrap();
+    let foreseen = procedure.foresee(cluster, &view).map(drop);
+    let result = procedure.run(cluster);
+    assert_eq!(foreseen, if cluster.done.is_empty() { result.clone() } else { Ok(()) });
+    match result {
+        Ok(()) => String::new(),
+        Err(Stop::Because(why)) => why.lines().next().unwrap().to_owned(),
+        Err(Stop::Host) => "interrupted".to_owned(),
+    }
+}
+
+/// An application with both tasks on the agent, of which so many run elsewhere afterwards.
+fn moving(room: usize) -> [Value; 2] {
+    let after = [task("web.3", "b"), task("web.4", "b")];
+    [app(2, &[task("web.1", "a"), task("web.2", "a")]), app(2, &after[..room])]
+}
+
+#[test]
+fn an_agent_leaves_if_others_can_take_its_tasks() {
+    let mut full = Cluster::new(&[agent("a", 8.0), agent("b", 0.0)], &moving(2));
+    assert_eq!((drain(&mut full).as_str(), full.done), ("", vec![LEAVES.to_owned()]));
+
+    let mut unknown = Cluster::new(&[agent("b", 0.0)], &moving(2));
+    assert_eq!(drain(&mut unknown), "", "the master has lost it at its old address");
+
+    let mut idle = Cluster::new(&[], &moving(2));
+    assert_eq!(procedure("1 web.1", "0").run(&mut idle), Ok(()));
+    assert!(idle.done.is_empty(), "a restart that ends no task moves none");
+}
+
+#[test]
+fn no_task_is_ended_that_has_no_place_elsewhere() {
+    let refusal = |agents: &[Value], constraints: Value| {
+        let mut cluster = Cluster::new(agents, &moving(2));
+        cluster.app[0]["constraints"] = constraints;
+        let why = drain(&mut cluster);
+        assert!(cluster.done.is_empty(), "{why}");
+        why
+    };
+    assert!(refusal(&[agent("a", 1.0)], json!([])).starts_with("it is the only active agent"));
+    let crowded = refusal(&[agent("a", 5.0), agent("b", 4.0)], json!([]));
+    assert_eq!(crowded, "its tasks use 5 CPUs, 0 MiB, and the other agents have only 4 CPUs, 1024 MiB free");
+    let spread = refusal(&[agent("a", 1.0), agent("b", 0.0)], json!([["hostname", "GROUP_BY", "2"]]));
+    assert_eq!(
+        spread,
+        "other agents can take 1 of its 2 tasks of /web (0.01 CPUs, 0 MiB, hostname GROUP_BY 2)"
+    );
+}
+
+#[test]
+fn an_agent_takes_the_tasks_back_that_do_not_come_elsewhere() {
+    let mut cluster = Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], &moving(1));
+    cluster.app[1]["constraints"] = json!([["@zone", "IS", "x"]]);
+    let lacking = "/web (1 of 2, perhaps because of @zone IS x)";
+    assert!(
+        drain(&mut cluster)
+            .starts_with(&format!("after 1m other agents do not run all of its tasks: {lacking}"))
+    );
+    assert_eq!(cluster.done, [LEAVES, STARTS]);
+    assert_eq!(Vec::from_iter(cluster.waits), [format!("its tasks to run on other agents: {lacking}")]);
+}
+
+#[test]
+fn agents_that_leave_together_do_not_count_on_the_same_room() {
+    let others: [Agent; 2] = [agent("b", 1.0), agent("c", 4.0)].map(typed);
+    let fits =
+        |moving: &Moving, cpus| moving.has_room(Resources { cpus, mem: 0.0 }, &others.each_ref()).is_ok();
+    let (mut moving, first) = (Moving::default(), "b".parse().unwrap());
+    assert!(fits(&moving, 11.0));
+    let before = moving.clone();
+    moving.begin(&first, Resources { cpus: 1.0, mem: 0.0 });
+    assert!(
+        fits(&moving, 3.0) && !fits(&moving, 3.5),
+        "neither what is free there counts, nor what its task will use"
+    );
+    assert!(!moving.begin_unless_changed(&before, &"a".parse().unwrap(), Resources::default()));
+    moving.end(&first);
+    assert!(fits(&moving, 11.0));
+}
+
+fn with_volume(id: &str, host: &str, state: &str) -> Value {
+    let staged = (state != "TASK_STAGING").then_some("1");
+    json!({"id": id, "host": host, "state": state, "stagedAt": staged, "localVolumes": [{"persistenceId": "v"}]})
+}
+
+/// An application with two volumes on the agent and one on another, before and after it is scaled down.
+fn resident() -> [Value; 2] {
+    let tasks = |state| {
+        [
+            with_volume("web.1", "a", state),
+            with_volume("web.2", "a", state),
+            with_volume("web.3", "b", "TASK_RUNNING"),
+        ]
+    };
+    [app(3, &tasks("TASK_RUNNING")), app(1, &tasks("TASK_STAGING"))]
+}
+
+const DOWN: &str = "/v2/apps/web/tasks?host=a&scale=true";
+const UP: &str = r#"/v2/apps/web?force=true {"instances":3}"#;
+
+#[test]
+fn tasks_with_volumes_end_before_their_agent_leaves_and_need_no_other_place() {
+    let mut cluster = Cluster::new(&[agent("a", 0.02), agent("b", 8.0)], &resident());
+    assert_eq!(drain(&mut cluster), "");
+    assert_eq!(cluster.done, [DOWN, LEAVES, UP]);
+}
+
+#[test]
+fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
+    let mut deaf = Cluster::new(&[], &resident()[..1]);
+    assert_eq!(drain(&mut deaf), "the tasks of /web that have volumes do not end");
+    assert_eq!(deaf.done, [DOWN, UP, STARTS]);
+
+    let mut interrupted = Cluster { requests_left: 4, ..Cluster::new(&[], &resident()) };
+    assert_eq!(drain(&mut interrupted), "interrupted");
+    assert_eq!(interrupted.done, [DOWN, UP, STARTS]);
+}
+
+#[test]
+fn a_task_is_not_ended_that_could_come_back_on_another_volume() {
+    for (state, why) in [("TASK_LOST", "was lost"), ("TASK_STAGING", "has ended")] {
+        let mut cluster = Cluster::new(&[], &resident());
+        cluster.app[0]["tasks"].as_array_mut().unwrap().push(with_volume("web.0", "c", state));
+        assert!(drain(&mut cluster).starts_with(&format!("the task web.0 of /web on c {why}")));
+        assert!(cluster.done.is_empty());
+    }
+}
+
+#[test]
+fn a_replica_ends_only_when_the_last_one_is_back() {
+    let mut cluster = Cluster::new(&[], &resident());
+    cluster.app[0]["deployments"] = json!([{}]);
+    let stopped = procedure("2 web.1 web.2", "1 web.1").run(&mut cluster);
+    assert!(
+        matches!(stopped, Err(Stop::Because(why)) if why.starts_with("after 1m no other agent serves /web"))
+    );
+    assert!(cluster.done.is_empty());
+}
+
+#[test]
+fn an_interrupted_split_gives_the_instances_back_and_starts_the_agent() {
+    let vacate = Vacate { agent: procedure("0", "0"), rejoined: None };
+    let tasks = ["web.1", "web.2", "web.3"];
+    let gathered = app(3, &tasks.map(|id| task(id, "a")));
+    let done = |requests_left| {
+        let mut cluster = Cluster { requests_left, ..Cluster::new(&[], &[app(2, &[])]) };
+        let split = vacate.split(&mut cluster, &tasks.map(str::to_owned).into(), &[&typed(gathered.clone())]);
+        assert_eq!(split, Err(Stop::Host));
+        cluster.done
+    };
+    let down = r#"/v2/apps/web?force=false {"instances":2}"#;
+    assert_eq!(done(1), [down, UP, STARTS]);
+    assert_eq!(done(2), [down, "stop the agent", UP, STARTS]);
+}
