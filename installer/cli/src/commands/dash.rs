@@ -62,7 +62,7 @@ pub(super) fn open_backup<'f>(
             "`-` would read the backup from a terminal\nPipe it in from a program such as age or gpg, or name a file.",
         ));
     }
-    let name = "the backup on standard input";
+    let name = "standard input";
     Ok((Archive::receive(name, stdin.lock())?, name))
 }
 

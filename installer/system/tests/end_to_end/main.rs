@@ -26,6 +26,7 @@ mod everything;
 mod external;
 mod firewall;
 mod foreign;
+mod from_git;
 mod guides;
 mod hardened;
 mod harness;

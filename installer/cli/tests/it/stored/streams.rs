@@ -1,7 +1,9 @@
 //! The path `-`: backups in pipes, and no file of that name.
 
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 use std::process::{Command, Output, Stdio};
+
+use planner::archive::{Archive, Writer};
 
 use crate::stored::{Folder, path};
 
@@ -37,6 +39,39 @@ fn shell(line: &str, input: &[u8]) -> (Output, String) {
 fn assert_refused(line: &str, input: &[u8], status: i32, why: &str) {
     let (output, said) = shell(line, input);
     assert!(output.status.code() == Some(status) && said.contains(why), "{line}: {output:?}");
+}
+
+#[test]
+fn no_option_creates_a_file_named_dash() {
+    for words in [
+        "plan inventory.toml --out -",
+        "plan inventory.toml --out=./-",
+        "render inventory.toml --out=-/hosts",
+        "logs inventory.toml --out=-/",
+        "verify inventory.toml --junit -",
+        "policy inventory.toml --html -",
+        "report last --html -",
+        "backup inventory.toml --out ./-",
+        "apps render inventory.toml --out -",
+        "man --out -",
+        "build --release lab --out -",
+        "build --release lab --junit -",
+        "sources fetch --release lab --offline --cache -",
+        "sources lock --release lab --offline --lock -",
+        "lab status --dir -",
+        "--log-file - status inventory.toml",
+        "backup inventory.toml --out - --log-file -",
+    ] {
+        assert_refused(&format!("tool {words}"), b"", 2, "no file or folder is named `-`");
+    }
+    assert_refused(
+        "CALICO_MESOS_INSTALL_CACHE=- tool sources list --release lab",
+        b"",
+        2,
+        "`--cache -` is refused",
+    );
+    let line = "printf '[access]\\nsecrets = \"-\"\\n' >>inventory.toml; tool plan inventory.toml";
+    assert_refused(line, b"", 2, "no file or folder is named `-`");
 }
 
 #[test]
@@ -78,4 +113,24 @@ fn a_stream_that_is_not_whole_is_refused_before_any_host_is_asked() {
     assert_refused(restore, b"", 4, "standard input is empty");
     assert_refused(&format!("yes | {restore}"), b"", 4, "standard input is no backup");
     assert_refused("tool restore - - --yes", &whole, 2, "cannot both");
+}
+
+#[test]
+fn a_backup_for_a_stream_has_the_bytes_of_a_file() {
+    let received = Archive::receive("a pipe", stored().as_slice()).unwrap();
+    let manifest = &received.manifest;
+    let write = |mut writer: Writer| {
+        for (part, (content, _)) in received.parts() {
+            let mut bytes = Vec::new();
+            content.clone().read_to_end(&mut bytes).unwrap();
+            writer.sink().append(&bytes).unwrap();
+            writer.end_part(part).unwrap();
+        }
+        writer.finish(manifest).unwrap()
+    };
+    let folder = Folder::new();
+    write(Writer::create(&folder.path("file"), manifest.created).unwrap());
+    let mut streamed = Vec::new();
+    write(Writer::for_stream(manifest.created).unwrap()).whole.read_to_end(&mut streamed).unwrap();
+    assert!(streamed == fs_err::read(folder.path("file")).unwrap());
 }
