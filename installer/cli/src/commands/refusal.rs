@@ -49,12 +49,16 @@ fn refusal(failed: &[Finding]) -> Failure {
     hosts.sort_unstable();
     hosts.dedup();
     let one_by_one = hosts.iter().map(|host| format!("!{host}")).collect::<Vec<_>>().join(",");
+    // A problem of the whole cluster stays with any limit.
+    let opening = match hosts.is_empty() {
+        true => "To".to_owned(),
+        false => format!("To continue without these hosts, add `--limit '{one_by_one}'`; to"),
+    };
     Failure::new(
         Exit::Refused,
         format!(
             "checks failed, and nothing was changed:\n{}\
-             Fix this and run again. To continue without these hosts, add `--limit '{one_by_one}'`; to continue without a check, \
-             `apply` has `--skip-check NAME`.",
+             Fix this and run again. {opening} continue without a check, `apply` has `--skip-check NAME`.",
             show_findings(failed, &|_| None)
         ),
     )
