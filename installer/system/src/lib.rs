@@ -9,7 +9,7 @@
     clippy::panic,
     reason = "a test stops at the first surprise"
 )]
-#![allow(missing_docs, reason = "only tests use this crate")]
+#![allow(missing_docs, clippy::new_without_default, reason = "only tests use this crate")]
 
 pub mod packages;
 pub mod sshd;
