@@ -55,7 +55,7 @@ fn an_edited_app_equals_its_file(lab: &Lab) {
     .exit(0);
     let other = shown("/edit/other");
 
-    let fewer = json!({"id": "/edit/web", "cmd": "true", "instances": 0});
+    let fewer = json!({"id": "/edit/web", "cmd": "true", "instances": 0, "dependencies": ["/infra/db"]});
     assert_eq!(difference(&fewer), "it would be changed\n- env.OLD");
     assert_eq!(shown("/edit/web")["env"]["OLD"], "hunter2");
     for app in [fewer, json!({"id": "/edit/web", "args": ["true"], "instances": 0})] {
