@@ -64,7 +64,10 @@ fn an_edited_app_equals_its_file(lab: &Lab) {
     }
     let web = shown("/edit/web");
     assert_eq!([&web["cmd"], &web["env"]], [&Value::Null, &json!({})]);
-    assert_eq!(shown("/edit/other"), other);
+    // Marathon gives a changed app a new version.
+    let now = shown("/edit/other");
+    assert!(other["version"].is_string(), "{other}");
+    assert_eq!([&now["version"], &now["env"]], [&other["version"], &other["env"]]);
     lab.apps("remove", &["/edit/web", "/edit/other", "/infra/db"]).exit(0);
 }
 
