@@ -284,7 +284,7 @@ pub struct ManagedUnit {
     pub image: Option<UnitImage>,
 }
 
-/// How the members of an ensemble know each other. It determines how they change, see [`planner::ensemble`].
+/// How the members of an ensemble know each other. It determines how they change, see `planner::ensemble`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Protocol {
     /// The service stores one list, as etcd does.

@@ -23,7 +23,7 @@ pub struct Asked<'a> {
     pub desired: &'a DesiredHost,
     /// Its installed packages.
     pub packages: &'a BTreeMap<PackageName, InstalledPackage>,
-    /// Its answers to [`services::verify::questions`].
+    /// Its answers to `services::verify::questions`.
     pub answers: Vec<(Question, Answer)>,
 }
 

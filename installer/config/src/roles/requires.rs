@@ -1,7 +1,7 @@
 //! `[[requires]]`: requirements of a role on other software of its hosts, with remedies.
 //!
 //! Requirements are checked before any change, on every host with the role. Each belongs to a check, which
-//! `--skip-check` can skip. [`planner::checks`] evaluates them.
+//! `--skip-check` can skip. `planner::checks` evaluates them.
 
 use schemars::JsonSchema;
 use serde::Deserialize;

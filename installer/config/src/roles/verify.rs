@@ -1,5 +1,5 @@
 //! `[[verify]]`: tests of a role's running services. A rule defines the question, the part of the answer to read, and
-//! the expected value. [`services::verify`] evaluates the answers.
+//! the expected value. `services::verify` evaluates the answers.
 
 use schemars::JsonSchema;
 use serde::Deserialize;

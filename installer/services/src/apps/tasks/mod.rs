@@ -1,6 +1,6 @@
 //! `verify --tasks` and `verify --policy`: tests with probe tasks on two agents.
 //!
-//! Both launch [`Probes`], have them make each [`Attempt`] to connect, compare the results with [`policy`], and remove the probes,
+//! Both launch [`Probes`], have them make each [`Attempt`] to connect, compare the results with the policy, and remove the probes,
 //! also after a failure. They reach Marathon and the hosts through the trait [`Access`].
 
 mod attempt;
