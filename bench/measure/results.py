@@ -13,8 +13,7 @@ from workloads import BY_HAND, FLOOR
 
 BENCH = ROOT / "bench"
 BEGIN, END = "<!-- bench/run -->\n", "<!-- end of bench/run -->\n"
-COLOURS = {FLOOR: "#888888", "SSH, tuned": "#bbbbbb", BY_HAND: "#4f9d69", "calico-mesos-install": "#1b6ac9", "pyinfra": "#d98324",
-           "Mitogen": "#7b4fa3", "Ansible": "#b5333c"}
+COLOURS = {FLOOR: "#888888", "SSH, tuned": "#bbbbbb", BY_HAND: "#4f9d69", "calico-mesos-install": "#1b6ac9", "pyinfra": "#d98324"}
 PHASES = ["start", "facts", "survey", "execute", "confirm"]
 
 
@@ -57,14 +56,14 @@ def verdicts(measured):
     return table(["workload", "target", "measured", ""], rows)
 
 
-def durations(rows, ratios):
-    """A table of durations by row and tool, and with `ratios` as multiples of plain SSH too."""
-    def cell(took, floor):
+def durations(rows):
+    """A table of durations by row and tool."""
+    def cell(took):
         spread = f" ({min(took):.2f}–{max(took):.2f})" if len(took) > 1 else ""
-        return f"{median(took):.2f}{spread}" + (f" · {median(took) / median(floor):.2f}" if ratios else "")
+        return f"{median(took):.2f}{spread}"
 
     names = [name for name in COLOURS if any(name in by_tool for by_tool in rows.values())]
-    return table(["workload", *names], [[row, *(cell(by[name], by[FLOOR]) if name in by else "–" for name in names)]
+    return table(["workload", *names], [[row, *(cell(by[name]) if name in by else "–" for name in names)]
                                         for row, by in rows.items()])
 
 
@@ -75,48 +74,13 @@ def cluster(figures: dict[str, Any]) -> str:
             f"{quick['apply']:.0f} s and `verify --tasks` {quick['verify']:.0f} s.\n")
 
 
-def hosts(figures):
-    return f"### {figures['hosts']} hosts with three small services\n\n{profiled(figures)}"
-
-
 def profiled(figures: dict[str, Any]) -> str:
     profiles = [[workload, *(f"{median(run.get(key, 0) for run in runs):.2f}" for key in [*PHASES, "tool", "machine"])]
                 for workload, runs in figures["profiles"].items()]
     return ("Seconds: the median, in brackets the lowest and the highest of several runs."
-            f"\n\n{durations(figures['seconds'], ratios=False)}\n"
+            f"\n\n{durations(figures['seconds'])}\n"
             "The profile of this tool: the seconds of each phase, and the processor time of the tool and of the whole machine, "
             f"hosts included.\n\n{table(['workload', *PHASES, 'CPU of the tool', 'CPU of the machine'], profiles)}")
-
-
-def sizes(runs):
-    rows = {f"{workload}, N = {run['hosts']}": by_tool for run in runs for workload, by_tool in run["seconds"].items()}
-    return f"### Other numbers of booted hosts\n\nSeconds, and the ratio to plain SSH.\n\n{durations(rows, ratios=True)}"
-
-
-def load(runs):
-    rows = [[idle.what, f"{loaded.measured / idle.measured - 1:+.0%}"]
-            for idle, loaded in zip(*map(targets.ratios, runs))]
-    return ("### On a loaded machine\n\nHow an endless loop on each processor changes the ratios.\n\n"
-            + table(["workload", "change"], rows))
-
-
-def wire(figures):
-    rows = [[workload, name, *(f"{run[key]:,}" for key in ("connections", "turns", "up", "down")), f"{run['seconds']:.2f}"]
-            for workload, by_tool in figures.items() for name, run in by_tool.items()]
-    return ("### Round trips and bytes of one host\n\nCounted by a proxy. A tool that fails at the cut is started again.\n\n"
-            + table(["workload", "tool", "connections", "round trips", "bytes to the host", "bytes from the host", "seconds"], rows))
-
-
-def mirror(runs):
-    return ("### Two mirrors\n\nThe size of the packages, and all bytes that this machine sends in a first run.\n\n"
-            + table(list(runs[0]), [[f"{value:,}" for value in run.values()] for run in runs]))
-
-
-def light(runs):
-    rows = [[f"{run['hosts']:,}", f"{run['bytes'] / run['hosts'] / 1000:.0f}", f"{run['seconds']:.0f}"] for run in runs]
-    return ("### Many hosts, nothing to do\n\n`plan` for simulated hosts, with a limit of 1,024 open files and sshd's own "
-            "`MaxStartups`. The time includes that of the one sshd that stands for all of them.\n\n"
-            + table(["hosts", "KB a host on the wire", "seconds"], rows))
 
 
 def offline(figures):
@@ -133,22 +97,7 @@ def limits(figures):
             + "\n" + table(["refused", "cost"], [[what, cost(run)] for what, run in figures["refusals"].items()]))
 
 
-def page(figures):
-    return f"### The report page\n\nThe page of a first run on {figures['hosts']:,} hosts has {figures['bytes'] / 1e6:.1f} MB.\n"
-
-
-def quickstart(_):
-    return "### The quick start\n\nIn a new clone without cached crates, sources and base image, but with Debian's packages installed.\n"
-
-
-def release(figures):
-    slow = {name: took for name, took in figures["crates"].items() if took >= 15}
-    rows = [*slow.items(), (f"{len(figures['crates']) - len(slow)} others", sum(figures["crates"].values()) - sum(slow.values()))]
-    return (f"### A release build\n\nIt takes {figures['seconds']:.0f} s, and the program has {figures['bytes'] / 1e6:.1f} MB. The seconds "
-            "of each crate, from `cargo build --timings`:\n\n" + table(["crate", "seconds"], [[name, f"{took:.0f}"] for name, took in rows]))
-
-
-TEXTS = {text.__name__: text for text in (cluster, hosts, sizes, load, wire, mirror, light, offline, limits, page, quickstart, release)}
+TEXTS = {text.__name__: text for text in (cluster, offline, limits)}
 
 
 def chart(seconds):

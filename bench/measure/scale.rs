@@ -1,9 +1,8 @@
-//! Measures what a cluster costs without its hosts, and lets one server answer for many hosts; see `bench/run`.
+//! Measures what a cluster costs without its hosts; see `bench/run`.
 //!
 //! `scale stages INVENTORY` prints the duration and the peak memory of each stage up to the checks, with hosts on which
-//! nothing is to do. `scale answers INVENTORY DIR` writes what each of these hosts would answer to the query for its facts,
-//! without the first and the last line, which depend on the query. `scale tasks INVENTORY` prints the same figures for judging
-//! 10,000 tasks from the answers of Marathon and the master.
+//! nothing is to do. `scale tasks INVENTORY` prints the same figures for judging 10,000 tasks
+//! from the answers of Marathon and the master.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -36,11 +35,8 @@ fn main() -> Result<(), Failure> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match &arguments[..] {
         [command, inventory] if command == "stages" => stages(inventory.as_ref()),
-        [command, inventory, folder] if command == "answers" => answers(inventory.as_ref(), folder.as_ref()),
         [command, inventory] if command == "tasks" => tasks(inventory.as_ref()),
-        _ => {
-            Err("usage: scale stages INVENTORY | scale tasks INVENTORY | scale answers INVENTORY DIR".into())
-        }
+        _ => Err("usage: scale stages INVENTORY | scale tasks INVENTORY".into()),
     }
 }
 
@@ -54,18 +50,6 @@ fn load(path: &Utf8Path) -> Result<(Cluster, Vec<DesiredHost>), Failure> {
     let cluster = Cluster::resolve(&inventory, roles).map_err(refused)?;
     let hosts = render::render(&cluster, &templates).map_err(refused)?;
     Ok((cluster, hosts))
-}
-
-fn answers(inventory: &Utf8Path, folder: &Utf8Path) -> Result<(), Failure> {
-    let (cluster, hosts) = load(inventory)?;
-    for (desired, place) in hosts.iter().zip(&cluster.hosts) {
-        let host = MemoryHost::settled(desired, &cluster.name, place.address);
-        let answer = host.answer(&FactsQuery::about(desired), &Nonce::new(0), 0);
-        let records: Vec<&str> = answer.lines().collect();
-        let records = records.get(2..records.len() - 1).unwrap_or_default();
-        fs_err::write(folder.join(place.address.to_string()), records.join("\n") + "\n")?;
-    }
-    Ok(())
 }
 
 /// The answers about 1,000 applications of ten tasks, with the fields of Marathon 1.1.5 and Mesos 0.28.2.

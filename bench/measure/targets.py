@@ -44,22 +44,6 @@ def wire(figures):
     yield Target(CUT, "× the bytes", 1.05, figures[CUT][Ours.name]["up"] / figures[FIRST][Ours.name]["up"])
 
 
-def mirror(runs):
-    for run in runs:
-        sent = (run["to mirrors"] + run["to agents"]) / (2 * run["packages"])
-        yield Target(f"uplink for {run['agents']} agents", "× the packages, for each mirror", 1.05, sent)
-
-
-def light(runs):
-    few, some, many = runs
-    each = lambda run, key: run[key] / run["hosts"]
-    yield Target("CPU a host at 3,000 hosts", "× that at 100", 1.1, each(many, "cpu") / each(few, "cpu"))
-    yield Target("CPU a host at 3,000 hosts, handshake included", "ms", 5, 1000 * each(many, "cpu"))
-    yield Target("bytes a host at 3,000 hosts", "× those at 100", 1.0, each(many, "bytes") / each(few, "bytes"))
-    yield Target("memory at 1,000 hosts", "MB", 150, megabytes(some))
-    yield Target("memory at 3,000 hosts", "MB", 400, megabytes(many))
-
-
 def offline(figures):
     for what in ("validate", "render", "plan"):
         yield Target(f"{what}, {figures['hosts']:,} hosts", "s", 2, figures["runs"][what]["seconds"])
@@ -75,18 +59,8 @@ def limits(figures):
     yield Target("the largest refusal", "MB", 200, max(map(megabytes, figures["refusals"].values())))
 
 
-def page(figures):
-    yield Target(f"report page of {figures['hosts']:,} hosts in Chromium", "s", 1, figures["seconds"])
-
-
-def quickstart(runs):
-    yield Target("`scripts/quickstart`", "s", 360, runs[0])
-    yield Target("`scripts/quickstart` again", "s", 40, runs[1])
-    yield Target("the packages of the lab", "s", 30, runs[2])
-
-
 def megabytes(run):
     return run["memory"] * 2**20 / 1e6
 
 
-OF_PART = {"cluster": cluster, "wire": wire, "mirror": mirror, "light": light, "offline": offline, "limits": limits, "page": page, "quickstart": quickstart}
+OF_PART = {"cluster": cluster, "offline": offline, "limits": limits}

@@ -1,16 +1,12 @@
 """The workloads on booted hosts."""
 
 import collections
-import contextlib
 import dataclasses
-import os
-import subprocess
 import sys
-import tempfile
 import time
 
 from hosts import TUNED, proxied, scp, ssh
-from shell import Failed, call, seconds
+from shell import Failed, seconds
 from tools import Ours
 
 FLOOR = "SSH"
@@ -90,22 +86,6 @@ class Comparison:
         self.seconds[workload][FLOOR].append(copy + seconds(ssh, hosts, "dnf -y install /root/docker.rpm", FLOORS[FLOOR]))
 
 
-@contextlib.contextmanager
-def load():
-    """Keeps every processor busy with something else.
-
-    Linux divides the processors among sessions and control groups first. Loops in this session would take their time from the
-    clients alone, and less from ten processes of `ssh` than from one tool.
-    """
-    loops = [subprocess.Popen(["sh", "-c", "while :; do :; done"], start_new_session=True) for _ in range(os.cpu_count())]
-    try:
-        yield
-    finally:
-        for loop in loops:
-            loop.kill()
-            loop.wait()
-
-
 def wire(host, tools, rpm):
     """What passes between each tool and one host, by workload and tool."""
     figures, listings = collections.defaultdict(dict), {}
@@ -137,23 +117,3 @@ def wire(host, tools, rpm):
             compare([host], listings, FIRST, tool.name)
         count(LATENCY, tool.name, tool.run, delay=0.025)
     return figures
-
-
-def mirror(hosts, program, folder, sizes):
-    """The bytes from this machine to two mirrors and to `sizes` agents, in first runs."""
-    dist, key = folder / "signed", folder / "packages.asc"
-    with tempfile.TemporaryDirectory() as home:
-        keyring = os.environ | {"GNUPGHOME": home}
-        call("gpg", "--batch", "--passphrase", "", "--quick-gen-key", "bench", "rsa2048", "sign", "never", env=keyring)
-        key.write_text(call("gpg", "--armor", "--export", "bench", env=keyring))
-        call(program, "build", "docker", "nginx", "--release", "lab", "--out", dist, "--sign", "bench", env=keyring)
-        call("gpgconf", "--kill", "all", env=keyring)
-    rpms, runs, listings = list(dist.glob("lab/*/*/*.rpm")), [], {}
-    for agents in sizes:
-        ssh(hosts[:2 + agents], f"systemctl stop calico-mesos-package-mirror; {CLEAN}")
-        with proxied(hosts[:2 + agents]) as (behind, counts):
-            Ours(program, folder, rpms[0]).run(behind, mirrors=behind[:2], packages=f'distribution = "mirror"\nkeys = ["{key}"]')
-        compare(hosts[2:2 + agents], listings, FIRST, Ours.name)
-        runs.append({"agents": agents, "packages": sum(rpm.stat().st_size for rpm in rpms),
-                     "to mirrors": sum(count.up for count in counts[:2]), "to agents": sum(count.up for count in counts[2:])})
-    return runs

@@ -1,4 +1,4 @@
-//! What passes between the tool and its hosts when nothing is to do: the short form of `bench/run wire light`. A real sshd
+//! What passes between the tool and its hosts when nothing is to do. A real sshd
 //! answers for many hosts that are as the inventory wants them, and a proxy counts. Commands stand for round trips: without
 //! latency, their number depends on how the scheduler divides messages.
 
