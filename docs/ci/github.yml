@@ -1,4 +1,4 @@
-# Builds the RPMs in GitHub Actions. Copy it to .github/workflows/packages.yml; docs/ci.md explains it.
+# Builds the RPMs in GitHub Actions. Copy it to .github/workflows/packages.yml; docs/distributing.md explains it.
 name: packages
 
 on:

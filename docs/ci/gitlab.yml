@@ -1,4 +1,4 @@
-# Builds the RPMs in GitLab. Copy it to .gitlab-ci.yml; docs/ci.md explains it.
+# Builds the RPMs in GitLab. Copy it to .gitlab-ci.yml; docs/distributing.md explains it.
 stages: [packages, report]
 
 # Without these rules, pipelines of merge requests would lack `packages`, which `comment` needs.

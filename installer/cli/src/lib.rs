@@ -4,7 +4,7 @@
 //! front page like this one: [`config`] → [`facts`] → [`planner`] → [`deploy`]. `installer/README.md` lists all crates.
 //!
 //! To follow one command, start with its file in [`commands`], for example `apply`. [`report`] shows the events of a
-//! run, [`journal`] parses the journals of past runs. `docs/design.md` explains the design decisions.
+//! run, [`journal`] parses the journals of past runs. `docs/contributing/design.md` explains the design decisions.
 
 pub mod alike;
 pub mod commands;

@@ -51,7 +51,7 @@ impl Shared {
         let seen = format!("`{cluster}` shares {} with the cluster {}", self.path, list(&self.others));
         let remedy = format!(
             "Give each a copy with `secrets` in `[access]` and `dir` in `[tls]`, as \"Parting two clusters\" in \
-             docs/credentials.md says. Remove a former name from the line `{MARK}` in {}.",
+             docs/team.md says. Remove a former name from the line `{MARK}` in {}.",
             self.marked_in
         );
         (seen, remedy)

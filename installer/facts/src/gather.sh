@@ -186,6 +186,6 @@ if [ -n "$all_unit" ] && command -v systemctl >/dev/null; then
 fi
 
 flush
-# docs/scripts.md describes the variables that the scripts of roles get.
+# docs/writing-a-role.md describes the variables that the scripts of roles get.
 [ "$questions" = 0 ] || nonce=$nonce UNITS=$units PENDING_UNITS=$pending INSTALLED_ROLES=$roles LAST_RUN=$last_run bash -c "$ask" bash "$questions"
 end

@@ -1,7 +1,7 @@
 //! The format numbers of the files that the tool stores.
 //!
 //! Every such file has the key `format`. A change of its shape takes the next number, a migration beside its type, and
-//! a row in `docs/updating-the-tool.md`.
+//! a row in `docs/upgrades.md`.
 
 use std::num::NonZeroU64;
 

@@ -15,7 +15,7 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
+use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
 /// The repository.
 pub fn root() -> PathBuf {
@@ -36,6 +36,14 @@ pub struct Page {
     pub generated: bool,
     /// Code within sentences, with its line.
     pub words: Vec<(usize, String)>,
+    headings: Vec<Heading>,
+}
+
+#[derive(Debug)]
+struct Heading {
+    line: usize,
+    level: HeadingLevel,
+    anchor: String,
 }
 
 /// A block of code.
@@ -66,6 +74,27 @@ impl Page {
         Self::parse(path, &text)
     }
 
+    /// The page with only the blocks of one section and its subsections.
+    pub fn section(mut self, anchor: &str) -> Self {
+        let lines = self.lines_of(anchor);
+        self.blocks.retain(|block| lines.contains(&block.line));
+        self
+    }
+
+    /// The page without the blocks of one section and its subsections.
+    pub fn without(mut self, anchor: &str) -> Self {
+        let lines = self.lines_of(anchor);
+        self.blocks.retain(|block| !lines.contains(&block.line));
+        self
+    }
+
+    fn lines_of(&self, anchor: &str) -> Range<usize> {
+        let mut rest = self.headings.iter().skip_while(|heading| heading.anchor != anchor);
+        let first = rest.next().unwrap_or_else(|| panic!("{} has no section {anchor}", self.path.display()));
+        let next = rest.find(|heading| heading.level <= first.level);
+        first.line..next.map_or(usize::MAX, |heading| heading.line)
+    }
+
     fn parse(path: &Path, text: &str) -> Self {
         let generated = text.starts_with("<!-- Generated");
         let mut page = Self { path: path.to_owned(), generated, ..Self::default() };
@@ -88,8 +117,10 @@ impl Page {
                     code.iter_mut().for_each(|block| block.text.push_str(&said));
                 }
                 Event::Start(Tag::Heading { .. }) => heading = Some(String::new()),
-                Event::End(TagEnd::Heading(_)) => {
-                    page.anchors.extend(heading.take().map(|title| slug(&title)));
+                Event::End(TagEnd::Heading(level)) => {
+                    let anchor = slug(&heading.take().unwrap_or_default());
+                    page.anchors.push(anchor.clone());
+                    page.headings.push(Heading { line: line(&range), level, anchor });
                 }
                 Event::Text(said) | Event::Code(said) if heading.is_some() => {
                     heading.iter_mut().for_each(|title| title.push_str(&said));

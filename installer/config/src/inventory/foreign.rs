@@ -46,7 +46,7 @@ fn recognise(source: &Source, has_cluster: bool) -> Option<Mistake> {
     } else {
         return None;
     };
-    let help = "print one with `calico-mesos-install init`; docs/from-ansible.md shows how an inventory of Ansible becomes one";
+    let help = "print one with `calico-mesos-install init`; docs/inventory.md shows how an inventory of Ansible becomes one";
     let expected = match source.folder() {
         Some(_) => "an included file is TOML or JSON",
         None => "an inventory is TOML",

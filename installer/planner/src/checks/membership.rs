@@ -75,7 +75,7 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     }
     let seen =
         format!("it had the role {role} and may have the data, and the members would start a new ensemble");
-    let remedy = "Restore the data on a member, from there or from a backup (docs/backup.md). To begin without it, `reset` this \
+    let remedy = "Restore the data on a member, from there or from a backup (docs/emergencies.md#erased-masters). To begin without it, `reset` this \
                   host with `--limit`, or add `--skip-check membership`.";
     let former = input.hosts.iter().filter(|subject| subject.leaves(role.as_str()));
     let former = former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy));
@@ -88,7 +88,7 @@ fn earlier_data(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let emptied = input.hosts.iter().find(was_member).map(|subject| {
         let seen = format!("no member of {role} has its data any more, so the ensemble would begin anew, empty");
         if ensemble.role.backup.as_ref().is_some_and(|backup| backup.omits.is_none()) {
-            let remedy = "Run `restore` with a backup (docs/backup.md). To begin without the data, add `--skip-check membership`.";
+            let remedy = "Run `restore` with a backup (docs/emergencies.md#erased-masters). To begin without the data, add `--skip-check membership`.";
             subject.problem(Level::Failed, seen, remedy)
         } else {
             subject.warn(seen, "If that data is still somewhere, put it back before the run.")

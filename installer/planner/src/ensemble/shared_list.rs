@@ -12,7 +12,7 @@ pub(super) fn stages() -> Vec<Stage> {
 /// The remedy for a change that the strict check of etcd 3.4 would refuse (server/etcdserver at v3.4.23).
 pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
     let unhealthy = Some(names(&roster.with(State::Unhealthy))).filter(|names| !names.is_empty())?;
-    let restore = " If a majority has lost its data, use `restore` (docs/backup.md).";
+    let restore = " If a majority has lost its data, use `restore` (docs/emergencies.md#erased-masters).";
     let restore = if roster.with(State::Serving).is_empty() { restore } else { "" };
     Some(format!(
         "Repair {unhealthy} first: {service} adds and removes members only while the others are healthy.{restore}"

@@ -74,7 +74,7 @@ impl<'a> Restoration<'a> {
         self.roles_on(host).next()?;
         let remedy = match self.is_member(host) {
             true => "Its data is to be replaced. Bring it back, or change the inventory: put a new host in its place, or go on with \
-                     fewer (docs/backup.md#new-hosts)."
+                     fewer (docs/emergencies.md#on-new-hosts)."
                 .to_owned(),
             false => format!(
                 "Its tasks may hold addresses that the backup takes for free. Include it in the run, or switch it off and add \

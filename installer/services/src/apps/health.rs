@@ -250,7 +250,7 @@ fn lost_volumes(cluster: &Cluster, app: &App) -> Vec<Finding> {
             few(folders)
         );
         Finding::new(VOLUMES, host.map(|host| &host.name), Level::Warned, seen)
-            .with_remedy("Get the data back: docs/maintenance.md#after-an-unplanned-reboot")
+            .with_remedy("Get the data back: docs/emergencies.md#a-lost-volume")
     };
     lost.map(finding).collect()
 }

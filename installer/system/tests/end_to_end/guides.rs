@@ -74,14 +74,19 @@ impl Drop for Desk {
 fn the_guides_lead_where_they_say() {
     let desk = Desk::new();
     std::os::unix::fs::symlink(packages(), desk.root().join("dist")).unwrap();
-    let mut count = 0;
-    for page in testkit::page::book() {
-        let done = desk.follow(&page, "lab", &[]);
-        count += done.len();
-        // The README shows the same installation, and goes on from there.
-        if page.path.ends_with("quick-start.md") {
-            assert!(!desk.follow(&Page::read("README.md".as_ref()), "lab", &done).is_empty());
-        }
-    }
+    let mut boot = Page::read("docs/quick-start.md".as_ref());
+    boot.blocks.retain(|block| block.text.contains("lab up"));
+    let booted = desk.follow(&boot, "lab", &[]);
+    plan_the_inventory_of_the_readme(&desk);
+    let count: usize = testkit::page::book().iter().map(|page| desk.follow(page, "lab", &booted).len()).sum();
     assert!(count > 10, "only {count} commands are marked");
+}
+
+/// The hosts must still be bare.
+fn plan_the_inventory_of_the_readme(desk: &Desk) {
+    let readme = Page::read("README.md".as_ref());
+    let inventory = readme.blocks.iter().find(|block| block.kind == "toml").unwrap();
+    let text = inventory.text.replace("172.24.197", &desk.subnet.prefix);
+    fs_err::write(desk.root().join("inventory.toml"), text).unwrap();
+    assert!(!desk.follow(&readme, "lab", &[]).is_empty());
 }

@@ -21,6 +21,7 @@ mod credentials;
 mod dead_member;
 mod docker;
 mod draining;
+mod emergencies;
 mod ensemble;
 mod everything;
 mod external;

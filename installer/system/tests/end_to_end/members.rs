@@ -1,5 +1,6 @@
 //! Masters are added, replaced and removed without loss of data.
 
+use crate::emergencies::Procedure;
 use crate::harness::Lab;
 
 const MASTERS: [&str; 5] = ["master-1", "master-2", "master-3", "master-4", "master-5"];
@@ -118,9 +119,9 @@ fn members_come_and_go_and_all_data_stays() {
 
     // The only master with a log gets a new registry, although none of its files changes.
     for master in ["master-1", "master-3"] {
-        lab.on(master, "systemctl stop mesos-master; rm -r /var/lib/mesos/replicated_log");
+        lab.on(master, "systemctl stop mesos-master");
     }
-    lab.apply().exit(0);
+    Procedure::of("a-lost-quorum").finish(&lab);
     lab.on("master-2", &format!("ls {backup}/registry-with-master-1-with-master-3/replicated_log"));
     a_member_moves_with_its_data(&mut lab);
     lab.await_tasks(2);

@@ -166,7 +166,7 @@ fn assert_stars(lab: &Lab, wanted: &[(&str, &[&str])]) {
     });
 }
 
-/// The demonstration in docs/stars.md.
+/// The demonstration in docs/policy.md.
 fn the_stars(lab: &Lab) {
     apps(lab, "launch", &["stars-mesos"]);
     assert_stars(

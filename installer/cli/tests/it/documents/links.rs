@@ -43,11 +43,15 @@ fn normal(path: &Path) -> PathBuf {
     normal
 }
 
+/// The table of contents, and a file that only sends the readers of old messages on.
+const OUTSIDE: [&str; 2] = ["SUMMARY.md", "from-ansible.md"];
+
 #[test]
 fn the_book_has_every_document() {
     let has: BTreeSet<PathBuf> = testkit::page::book().into_iter().map(|page| page.path).collect();
     let there = testkit::page::pages().into_iter().map(|page| page.path);
-    let there = there.filter(|path| path.starts_with("docs") && !path.ends_with("SUMMARY.md"));
+    let there =
+        there.filter(|path| path.starts_with("docs") && !OUTSIDE.iter().any(|name| path.ends_with(name)));
     let missing: Vec<PathBuf> = there.filter(|path| !has.contains(path)).collect();
     assert!(missing.is_empty(), "write them into docs/SUMMARY.md: {missing:?}");
 }
@@ -65,29 +69,4 @@ fn documents_of_the_book_link_to_each_other_only() {
         }
     }
     assert!(out.is_empty(), "write the path as code instead:\n{}", out.join("\n"));
-}
-
-/// The links to documents in the tool's messages.
-#[test]
-fn what_messages_link_to_is_there() {
-    let guide = Page::read(Path::new("docs/troubleshooting.md"));
-    let mut links = BTreeSet::new();
-    for entry in walkdir::WalkDir::new(testkit::page::root().join("installer")) {
-        let path = entry.unwrap().into_path();
-        let is_code = path.components().any(|part| part.as_os_str() == "src");
-        if is_code && path.extension().is_some_and(|extension| extension == "rs") {
-            let text = fs_err::read_to_string(&path).unwrap();
-            let anchors = text.split("docs/troubleshooting.md#").skip(1);
-            // The variable part of a link is the name of a check.
-            let anchors = anchors.filter(|rest| !rest.starts_with('{'));
-            links.extend(anchors.map(|rest| {
-                rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '-').collect::<String>()
-            }));
-        }
-    }
-    let roles = config::roles::Catalogue::load(&data::Data::built_in()).unwrap();
-    links.extend(services::verify::all(&roles).into_iter().map(|(name, _)| name.to_owned()));
-    assert!(links.len() > 8, "{links:?}");
-    let missing: Vec<&String> = links.iter().filter(|link| !guide.anchors.contains(link)).collect();
-    assert!(missing.is_empty(), "write these entries: {missing:?}");
 }

@@ -1,5 +1,6 @@
 //! The documents agree with the behaviour of the tool.
 
+mod addresses;
 mod commands;
 mod links;
 

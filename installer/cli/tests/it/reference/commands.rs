@@ -1,4 +1,4 @@
-//! The pages of commands and of exit statuses.
+//! The pages of commands and of checks.
 
 use std::fmt::Write as _;
 
@@ -28,7 +28,7 @@ pub(crate) fn page() -> String {
     page.push_str("\n## Options of every command\n");
     let global: Vec<&Arg> = tool.get_arguments().filter(|arg| arg.is_global_set()).collect();
     options(&global, &mut page);
-    page
+    page + &exit_statuses()
 }
 
 fn one(command: &Command, page: &mut String, level: usize) {
@@ -193,10 +193,10 @@ pub(crate) fn checks(data: &Data) -> String {
 }
 
 pub(crate) fn exit_statuses() -> String {
-    let mut page = head(
-        "Exit statuses",
-        "The same for every command, except for a question to `policy`: there 0 means allowed, 1 denied, and 2 also that the answer\n\
-         depends on addresses.\n\n| status | meaning |\n|---|---|",
+    let mut page = String::from(
+        "\n## Exit statuses\n\n\
+         The same for every command, except for a question to `policy`: there 0 means allowed, 1 denied, and 2 also that the answer\n\
+         depends on addresses.\n\n| status | meaning |\n|---|---|\n",
     );
     for exit in Exit::ALL {
         writeln!(page, "| {} | {} |", exit as u8, cell(exit.meaning())).unwrap();

@@ -61,11 +61,6 @@ fn installing_by_hand() {
 }
 
 #[test]
-fn exit_statuses() {
-    compare("exit-statuses.md", &commands::exit_statuses());
-}
-
-#[test]
 fn checks() {
     compare("checks.md", &commands::checks(&Data::built_in()));
 }

@@ -98,7 +98,7 @@ fn clusters_that_share_a_folder_keep_working_and_can_part() {
         assert!(problems.len() == 2 && problems.iter().all(is_warning), "{problems:?}");
     }
 
-    // As docs/credentials.md says.
+    // As docs/team.md says.
     fs_err::copy(operator.file("secrets.toml"), operator.file("own.toml")).unwrap();
     for (file, name) in [("secrets.toml", "production"), ("own.toml", "staging")] {
         let text = fs_err::read_to_string(operator.file(file)).unwrap();

@@ -1,8 +1,9 @@
-//! Masters lose their data, and are brought back as docs/backup.md says.
+//! Masters lose their data, and are brought back as docs/emergencies.md says.
 
 use std::collections::BTreeSet;
 
 use super::keeping_tasks;
+use crate::emergencies::Procedure;
 use crate::harness::Lab;
 
 const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
@@ -46,7 +47,7 @@ pub(crate) fn restore_all_masters(lab: &mut Lab) {
     refused.assert_check("restore", "agent-1", &["--powered-off agent-1"]);
     plan_without_an_agent_that_is_off(lab, file.as_str());
     interrupt_a_restore(lab, file.as_str());
-    lab.run("restore", &[file.as_str(), "--yes"]).exit(0);
+    let procedure = Procedure::of("erased-masters").until(lab, "restore");
 
     lab.on("master-1", "ls /var/lib/calico-mesos-install/backup/before-restore-*/var/lib/etcd/*/member/wal");
     assert_eq!(lab.on("agent-1", "docker inspect -f {{.State.Running}} newer"), "false");
@@ -54,8 +55,8 @@ pub(crate) fn restore_all_masters(lab: &mut Lab) {
     assert_eq!(lab.on("master-3", &format!("{ETCDCTL} get saved --print-value-only")), "by version 3");
     // Docker refuses that for a network which it does not have, or which has endpoints.
     lab.on("agent-1", "docker network rm kept");
-    let verified = lab.run("verify", &["--tasks"]).exit(0);
-    assert_eq!(lab.await_tasks(tasks.len()), tasks, "the saved tasks have kept running: {verified}");
+    procedure.finish(lab);
+    assert_eq!(lab.await_tasks(tasks.len()), tasks, "the saved tasks have kept running");
     new_tasks_get_addresses_of_their_own(lab);
     lab.await_tasks(tasks.len());
 }

@@ -1,8 +1,8 @@
-//! The certificates of a cluster of three masters have expired, and are renewed as docs/tls.md says.
+//! The certificates of a cluster of three masters have expired, and are renewed as docs/emergencies.md says.
 
 use std::process::Command;
 
-use super::replacing_tasks;
+use crate::emergencies::Procedure;
 use crate::harness::{Lab, text};
 
 /// Prints the certificate of the host `$0` with yesterday as its end.
@@ -15,9 +15,12 @@ pub(crate) fn renew_expired_certificates(lab: &mut Lab) {
     }
     let status = lab.run("status", &[]).exit(1);
     assert!(status.host("master-2").to_string().contains("expired"), "{status}");
+    let tasks = lab.tasks();
     lab.set("rollout", "drain", "never");
-    replacing_tasks(lab, || drop(lab.apply().exit(0)));
+    let procedure = Procedure::of("expired-certificates").until(lab, "apply");
+    assert_ne!(lab.await_tasks(tasks.len()), tasks, "Docker has restarted");
     lab.unset("rollout", "drain");
+    procedure.finish(lab);
 }
 
 /// Gives the certificate of a host an end in the past, here and on the host, which saves waiting for it.

@@ -1,4 +1,4 @@
-//! A Docker image in the Mesos containerizer, on agents without Docker, as `docs/mesos-containerizer.md` shows it.
+//! A Docker image in the Mesos containerizer, on agents without Docker, as `docs/containerizers.md` shows it.
 
 use std::io::{BufRead as _, BufReader};
 use std::net::Ipv4Addr;
@@ -82,7 +82,7 @@ fn commands(lab: &Lab, block: &Block) -> Vec<Shown> {
 }
 
 pub(super) fn a_task_runs_from_an_image_and_obeys_its_net_group() {
-    let page = Page::read(Path::new("docs/mesos-containerizer.md"));
+    let page = Page::read(Path::new("docs/containerizers.md")).section("docker-images-without-docker");
     let blocks: Vec<&Block> = page.blocks.iter().filter(|block| block.kind == "console").collect();
     let [archive, serve, connect] = blocks[..] else { panic!("the page has other blocks: {blocks:?}") };
     let lab = cluster(&page);

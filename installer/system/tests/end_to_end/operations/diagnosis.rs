@@ -1,5 +1,6 @@
 //! `status` names causes, and `logs` collects them.
 
+use crate::emergencies::Procedure;
 use crate::harness::Lab;
 
 const DATA: &str = "/var/lib/zookeeper";
@@ -33,6 +34,7 @@ pub(super) fn a_full_disk_is_named(lab: &Lab) {
     let services = status.host("master-1")["services"].as_array().unwrap();
     assert!(services[0]["log"].to_string().contains("No space left"), "{status}");
     assert!(services.iter().all(|service| service["healthy"] == false || service["log"].is_null()));
+    let procedure = Procedure::of("a-full-disk").until(lab, "du -a");
     on_disk("rm filler; mount -o remount,size=1500m .");
 
     // The stand-in of Felix logs only failures.
@@ -44,6 +46,7 @@ pub(super) fn a_full_disk_is_named(lab: &Lab) {
     assert!(read("agent-1/files/var/log/calico/felix/current").contains("a line of Felix"));
     assert_eq!(read("agent-1/config/etc/mesos-slave/ip").trim(), lab.address(102));
     lab.run("logs", &["--out", out.as_str()]).exit(2);
+    procedure.finish(lab);
 }
 
 /// The agent does not answer.

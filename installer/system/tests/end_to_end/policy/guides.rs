@@ -1,4 +1,4 @@
-//! Follows docs/policy.md and docs/stars.md.
+//! Follows docs/policy.md: its guide, and the stars demonstration.
 
 use std::path::Path;
 
@@ -8,10 +8,11 @@ use crate::harness::Lab;
 use testkit::page::Page;
 
 const MARKER: &str = "run by installer/system/tests/end_to_end/policy/guides.rs";
+const PAGE: &str = "docs/policy.md";
+const STARS: &str = "the-stars-demonstration";
 
 /// Runs the commands of a page in the lab's folder, and calls `after` with each.
-fn follow(lab: &Lab, path: &str, mut after: impl FnMut(&str)) {
-    let page = Page::read(path.as_ref());
+fn follow(lab: &Lab, page: &Page, mut after: impl FnMut(&str)) {
     let tool = Path::new(system::TOOL).parent().unwrap();
     let blocks = page.blocks.iter().filter(|block| block.kind == "console");
     for block in blocks.filter(|block| block.marker.as_deref().is_none_or(|marker| marker == MARKER)) {
@@ -20,7 +21,7 @@ fn follow(lab: &Lab, path: &str, mut after: impl FnMut(&str)) {
             shown.output = shown.output.filter(|_| block.marker.is_some());
             match shown.command.strip_prefix("ssh root@agent-2 ") {
                 Some(command) => drop(lab.on("agent-2", command)),
-                None => testkit::page::run(&page, block, &shown, lab.path("").as_std_path(), tool),
+                None => testkit::page::run(page, block, &shown, lab.path("").as_std_path(), tool),
             }
             after(&shown.command);
         }
@@ -28,7 +29,7 @@ fn follow(lab: &Lab, path: &str, mut after: impl FnMut(&str)) {
 }
 
 pub(crate) fn policy(lab: &Lab) {
-    follow(lab, "docs/policy.md", |_| {});
+    follow(lab, &Page::read(PAGE.as_ref()).without(STARS), |_| {});
     let left = by_hand(lab, "docker ps -a; docker images");
     assert!(!left.contains("probe") && lab.tasks().is_empty(), "{left}");
     take_back(lab);
@@ -38,7 +39,7 @@ pub(crate) fn stars(lab: &Lab) {
     const OPENED: [(&str, &str); 3] = [("client", "frontend"), ("frontend", "backend"), ("a", "c")];
     lab.load_images();
     let mut looks = 0;
-    follow(lab, "docs/stars.md", |command| {
+    follow(lab, &Page::read(PAGE.as_ref()).section(STARS), |command| {
         if command.contains("apps launch") {
             let to_all = ["frontend", "backend"].map(|star| ("management-ui", star));
             assert_stars(lab, &[&to_all[..], &[("d", "c")]].concat(), &OPENED);

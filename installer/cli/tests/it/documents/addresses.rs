@@ -1,0 +1,84 @@
+//! The addresses of pages that messages print lead to their text: those of today, and those of every release.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use testkit::page::{Page, root};
+
+/// What the messages of releases print, each with a word of the text that it is printed for.
+const RELEASED: &[(&str, &str)] = &[
+    ("backup.md", "emergencies.md#erased-masters"),
+    ("backup.md#new-hosts", "emergencies.md#on-new-hosts"),
+    ("credentials.md", "# A lost password of ZooKeeper"),
+    ("from-ansible.md", "inventory.md#from-an-ansible-inventory"),
+    ("limits.md", "hosts in an inventory"),
+    ("maintenance.md#when-a-run-stops", "--timeout"),
+    ("members.md#restoring-a-backup", "emergencies.md#erased-masters"),
+    ("policy.md", "[netgroups."),
+    ("security.md", "tls.md#enabling-tls-for-a-running-cluster"),
+    ("security.md", "tls.md#replacing-the-ca"),
+    ("tls.md", "# Enabling TLS for a running cluster"),
+    ("tls.md", "# Replacing the CA"),
+    ("vagrant.md", "vagrant up"),
+];
+
+/// The entries of troubleshooting.md that releases link to: first for errors, then for the checks of `verify`.
+const RELEASED_ENTRIES: &str = "
+    a-command-ended-with-another-status-than-0 a-host-cannot-be-reached a-package-arrived-damaged
+    a-service-does-not-become-healthy another-run-holds-the-lock the-hosts-answer-cannot-be-read
+    the-hosts-answer-cannot-be-relied-on the-receipt-is-damaged
+
+    bgp-established disk-space dns-leader dns-task docker-cluster-store etcd-cluster etcd-leader etcd-member etcd-relay
+    foreign-keys-refused left-hosts marathon-lb-apps marathon-leader marathon-registered mesos-agent-containerizers
+    mesos-agent-registered mesos-followers mesos-leader network-module-active no-drift packets-forwarded policy-reach
+    policy-rules reachable running-version services-healthy strangers-refused task-addresses task-reach task-runs
+    tasks-removed tls-authority tls-expiry unfinished-restore zookeeper-leader";
+
+/// Pages of Mesos' own manual, which comments cite.
+const OF_MESOS: [&str; 2] = ["monitoring.md", "operational-guide.md"];
+
+/// The text of the page that an address below `docs/` names, if it has the anchor.
+fn text_at(address: &str) -> Option<String> {
+    let (file, anchor) = address.split_once('#').unwrap_or((address, ""));
+    let path = Path::new("docs").join(file);
+    let text = fs_err::read_to_string(root().join(&path)).ok()?;
+    let has_anchor = anchor.is_empty() || Page::read(&path).anchors.iter().any(|known| known == anchor);
+    has_anchor.then_some(text)
+}
+
+/// The addresses of pages in a text, without `docs/`.
+fn addresses_in(text: &str) -> impl Iterator<Item = String> {
+    let is_part = |c: &char| c.is_ascii_alphanumeric() || "-/.#".contains(*c);
+    let words =
+        text.split("docs/").skip(1).map(move |rest| rest.chars().take_while(is_part).collect::<String>());
+    words.filter(|word| word.contains(".md")).map(|word| word.trim_end_matches('.').to_owned())
+}
+
+#[test]
+fn the_addresses_that_releases_print_lead_to_their_text() {
+    for (address, words) in RELEASED {
+        assert!(text_at(address).is_some_and(|text| text.contains(words)), "{address} lacks {words}");
+    }
+    for entry in RELEASED_ENTRIES.split_whitespace() {
+        assert!(text_at(&format!("troubleshooting.md#{entry}")).is_some(), "{entry}");
+    }
+}
+
+#[test]
+fn the_addresses_in_messages_and_comments_exist() {
+    let mut addresses = BTreeSet::new();
+    for folder in ["installer", "roles", "templates", "scripts", "docs/ci", "docs/examples"] {
+        let files = walkdir::WalkDir::new(root().join(folder)).into_iter();
+        for file in files.filter_entry(|entry| entry.file_name() != "tests") {
+            let text = fs_err::read_to_string(file.unwrap().path()).unwrap_or_default();
+            addresses.extend(addresses_in(&text));
+        }
+    }
+    assert!(addresses.len() > 15, "{addresses:?}");
+    // `verify` makes an address from the name of each check.
+    let roles = config::roles::Catalogue::load(&data::Data::built_in()).unwrap();
+    let checks = services::verify::all(&roles).into_iter();
+    addresses.extend(checks.map(|(name, _)| format!("troubleshooting.md#{name}")));
+    addresses.retain(|address| text_at(address).is_none() && !OF_MESOS.contains(&address.as_str()));
+    assert!(addresses.is_empty(), "these lead nowhere: {addresses:?}");
+}
