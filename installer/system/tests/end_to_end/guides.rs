@@ -21,6 +21,11 @@ pub(crate) struct Desk {
 
 impl Desk {
     pub(crate) fn new() -> Self {
+        Self::with_options("", "")
+    }
+
+    /// The tool gets further options, as words of the shell, for `lab up` and for `build`.
+    pub(crate) fn with_options(lab_up: &str, build: &str) -> Self {
         let folder = tempfile::Builder::new().prefix("guides-").tempdir().unwrap();
         let subnet = Subnet::claim();
         let cidr = subnet.cidr();
@@ -29,7 +34,14 @@ impl Desk {
         // The tool as a reader would call it, except for the network. `report last` must not find the runs of other tests.
         fs_err::create_dir(root.join("bin")).unwrap();
         let script = format!(
-            "#!/bin/sh\nexport XDG_STATE_HOME={root}/.state\nif [ \"${{1:-}} ${{2:-}}\" = 'lab up' ]; then\n  shift 2\n  exec {TOOL} lab up --subnet {cidr} \"$@\"\nfi\nexec {TOOL} \"$@\"\n"
+            r#"#!/bin/sh
+export XDG_STATE_HOME={root}/.state
+case "${{1:-}} ${{2:-}}" in
+'lab up') exec {TOOL} "$@" --subnet {cidr} {lab_up} ;;
+'build '*) exec {TOOL} "$@" {build} ;;
+*) exec {TOOL} "$@" ;;
+esac
+"#
         );
         let tool = root.join("bin/calico-mesos-install");
         fs_err::write(&tool, script).unwrap();

@@ -34,6 +34,7 @@ mod harness;
 mod hostile;
 mod interruption;
 mod life;
+mod like_el;
 mod locked_out;
 mod members;
 mod network;

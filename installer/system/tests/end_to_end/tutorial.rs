@@ -7,7 +7,10 @@ const MARKER: &str = "run by installer/system/tests/end_to_end/tutorial.rs";
 
 #[test]
 fn the_tutorial_leads_from_bare_hosts_to_a_restored_backup() {
-    let desk = Desk::new();
+    follow(&Desk::new());
+}
+
+pub(crate) fn follow(desk: &Desk) {
     let done = desk.follow(&Page::read("docs/tutorial.md".as_ref()), MARKER, &[]);
 
     // A block that lost its marker must not shorten the test unnoticed.
