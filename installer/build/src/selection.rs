@@ -195,6 +195,7 @@ mod tests {
             mirrors: vec![crate::sources::Mirror::Folder(store.clone())],
             offline: true,
             lock: crate::sources::Lock::default(),
+            lock_file: store.join("sources.lock"),
         };
         let left = |named: &[&str], options: &Options| {
             let named: Vec<_> = named.iter().map(ToString::to_string).collect();

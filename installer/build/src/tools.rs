@@ -145,8 +145,13 @@ pub(super) fn ccache(store: &Utf8Path) -> Option<Ccache> {
         let folder = Utf8Path::new(path);
         folder.join("g++").exists() || folder.join("c++").exists()
     })?;
-    let ccache = Ccache { compilers: compilers.into(), folder: store.join("ccache") };
+    let ccache = Ccache { compilers: compilers.into(), folder: ccache_folder(store)? };
     on_path("ccache").then_some(ccache)
+}
+
+/// The folder of ccache's own cache. It is absolute, because compilers run in other folders than the tool.
+fn ccache_folder(store: &Utf8Path) -> Option<camino::Utf8PathBuf> {
+    camino::absolute_utf8(store.join("ccache")).ok()
 }
 
 /// Whether a program is in the search path.
@@ -166,6 +171,12 @@ fn is_there(require: &BuildRequire) -> bool {
 mod tests {
     use super::*;
     use data::Data;
+
+    #[test]
+    fn ccache_gets_an_absolute_folder() {
+        let folder = ccache_folder("cache".into()).unwrap();
+        assert_eq!(folder, std::env::current_dir().unwrap().join("cache/ccache"));
+    }
 
     #[test]
     #[ignore = "needs rpm"]

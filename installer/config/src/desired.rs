@@ -267,7 +267,7 @@ pub struct ManagedUnit {
     pub cleanup: Option<Text>,
     /// The time limit from start to healthy.
     pub patience: Duration,
-    /// Whether a wait ends before that limit if the service keeps crashing.
+    /// Whether a wait ends at the second crash of the service, because nothing is repaired meanwhile.
     #[serde(skip)]
     pub gives_up_on_crashes: bool,
     /// The identity that its service stores, if it does.

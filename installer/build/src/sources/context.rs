@@ -24,6 +24,8 @@ pub struct Options {
     pub offline: bool,
     /// The recorded digests of files without published checksum.
     pub lock: Lock,
+    /// The file in which the operator records digests.
+    pub lock_file: Utf8PathBuf,
 }
 
 /// A mirror, with files under their own names and git repositories as `SOURCE.git`.

@@ -22,8 +22,8 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
     if let Some(before) = options.lock.get(&key).filter(|before| before.sha256 != digest) {
         return Err(wanted.unavailable(format!(
                 "{path} differs from the file that was used first\n  expected SHA-256 {}\n  found    SHA-256 {digest}\n\
-                 If you trust the new file, delete [\"{key}\"] from the lock file.",
-                before.sha256
+                 If you trust the new file, delete [\"{key}\"] from the lock file {}.",
+                before.sha256, options.lock_file
             )));
     }
     let origin = Origin { uri: format!("file:{file}") };

@@ -10,7 +10,7 @@ use super::mixed_builds::MixedBuildsArgs;
 use super::volumes::VolumeArgs;
 use super::{Common, Exit, Failure, journals, saved_plan};
 use crate::line::Answer;
-use crate::report::{json_line, println, show_addresses};
+use crate::report::{json_line, println, show_addresses, show_verbatim};
 use deploy::run::{HostRun, Run};
 use model::diagnostic::{few, quantity};
 
@@ -54,7 +54,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     })?;
     if is_first && exit == Exit::Done && !common.json {
         let addresses = show_addresses(&prepared.cluster, prepared.desired.iter().map(AsRef::as_ref));
-        println!("\n{addresses}Next: {}", args.next_command(common));
+        show_verbatim(&format!("\n{addresses}Next: {}\n", args.next_command(common)));
     }
     Ok(exit)
 }

@@ -99,7 +99,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         .inspect_err(|failure| {
             if common.json {
                 failure.json_lines();
-                json_line(&totals(&Shown::new(Format::Json, None), None, started));
+                json_line(&totals(&Shown::new(Format::Json, false, None), None, started));
             }
         })?;
     // The build itself reports mistakes in the release.
@@ -130,7 +130,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         base_url: args.base_url.as_deref(),
         cancel: &cancel,
     };
-    let shown = Mutex::new(Shown::new(Format::detect(common.json), common.log()?));
+    let shown = Mutex::new(Shown::new(Format::detect(common.json), common.verbose > 0, common.log()?));
     let observe = |event: BuildEvent| shown.lock().unwrap_or_else(PoisonError::into_inner).event(event);
     let result = match &args.verify {
         Some(folder) => build::verify(&request, folder, &observe),

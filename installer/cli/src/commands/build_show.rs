@@ -8,7 +8,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::escape::escape;
 use crate::report::{Bars, Format, Log, Paint as _, json_line};
-use build::{BuildError, BuildEvent, Difference, Progress};
+use build::{BuildError, BuildEvent, Difference, Progress, Reason};
 use model::PackageName;
 use model::diagnostic::with_causes;
 
@@ -41,6 +41,7 @@ impl Pace {
 /// The results so far.
 pub(super) struct Shown {
     format: Format,
+    is_verbose: bool,
     bars: Bars,
     paces: BTreeMap<PackageName, Pace>,
     log: Option<Log>,
@@ -48,8 +49,8 @@ pub(super) struct Shown {
 }
 
 impl Shown {
-    pub(super) fn new(format: Format, log: Option<Log>) -> Self {
-        Self { format, bars: Bars::new(format), paces: BTreeMap::new(), log, told: Vec::new() }
+    pub(super) fn new(format: Format, is_verbose: bool, log: Option<Log>) -> Self {
+        Self { format, is_verbose, bars: Bars::new(format), paces: BTreeMap::new(), log, told: Vec::new() }
     }
 
     /// The number of packages that failed or were skipped.
@@ -97,7 +98,10 @@ impl Shown {
                 let what = differences.first().map(|first| format!(": {first}")).unwrap_or_default();
                 let more = differences.len().saturating_sub(1);
                 let more = if more > 0 { format!(", and {more} more") } else { String::new() };
-                self.bars.line(&format!("building  {package} ({reason}{what}{more})"));
+                // Only a repeated build needs a reason.
+                if self.is_verbose || *reason != Reason::New {
+                    self.bars.line(&format!("building  {package} ({reason}{what}{more})"));
+                }
                 self.bars.show(package.as_str(), String::new(), None);
             }
             BuildEvent::PackageProgress { package, progress: Progress { step, done, total } } => {

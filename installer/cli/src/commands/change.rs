@@ -6,12 +6,16 @@ use std::time::Instant;
 
 use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
-use super::{Common, Exit, Failure, finish, lock_owner};
-use crate::report::{Changes, Format, Paint as _, Reporter, eprint, print, show_findings, show_plan};
+use super::{Common, Exit, Failure, finish, lock_owner, refusal};
+use crate::alike::AddressOf;
+use crate::report::{
+    Changes, Format, Paint as _, Reporter, eprint, print, show_brief_plan, show_findings, show_plan,
+};
 use deploy::event::Event;
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run};
 use facts::finding::{Finding, Level};
+use model::diagnostic::quantity;
 use planner::plan::HostPlan;
 
 /// The options of a command that changes hosts.
@@ -23,8 +27,6 @@ pub(super) struct Change<'a> {
     pub(super) yes: bool,
     /// Whether the run ends after showing its plan.
     pub(super) dry_run: bool,
-    /// Whether a refusal for lack of a terminal shows the plan, because the command `plan` shows another one.
-    pub(super) shows_own_plan: bool,
     /// The saved plan that the operator agreed to.
     pub(super) saved: Option<SavedPlan>,
     /// The names of skipped checks.
@@ -50,7 +52,7 @@ pub(super) fn change<M: Mission>(
         operator.dry_run(&mut run, &mission)?;
         Changes::Pending
     } else {
-        run.complete(&mission, &operator)?;
+        run.complete(&mission, &operator).map_err(|stopped| refusal::of_run(stopped, &run))?;
         Changes::Made
     };
     let mut reports = run.reports();
@@ -70,32 +72,18 @@ pub(super) struct Terminal<'a> {
 impl Terminal<'_> {
     /// Shows what a mission would change, and changes nothing.
     pub(super) fn dry_run(&self, run: &mut Run<'_>, mission: &dyn Mission) -> Result<(), Failure> {
-        run.dry_run(mission, self)?;
+        run.dry_run(mission, self).map_err(|error| refusal::of_run(error.into(), run))?;
         self.show_drafts(&run.plans());
-        self.show(&run.plans());
+        self.show(show_plan, &run.plans());
         Ok(())
     }
 
     /// Shows the plans of the hosts. With `--json`, they were sent as events.
-    fn show(&self, plans: &[&HostPlan]) {
+    fn show(&self, text: fn(&[&HostPlan], AddressOf<'_>) -> String, plans: &[&HostPlan]) {
         if self.reporter.format() != Format::Json {
             self.reporter.flush();
-            print!("{}", show_plan(plans, &|host| self.prepared.address_of(host)));
+            print!("{}", text(plans, &|host| self.prepared.address_of(host)));
         }
-    }
-
-    /// The refusal to change hosts without confirmation.
-    fn cannot_ask(&self, plans: &[&HostPlan]) -> Failure {
-        if !self.how.shows_own_plan {
-            return Failure::usage(
-                "changes need confirmation, and there is no terminal to ask on\n\
-                 Look at the plan with `calico-mesos-install plan`, then add `--yes`.",
-            );
-        }
-        self.show(plans);
-        Failure::usage(
-            "these steps need confirmation, and there is no terminal to ask on\nLook at the plan above, then add `--yes`.",
-        )
     }
 
     /// Shows the part of the plan that is about this machine.
@@ -133,14 +121,17 @@ impl Operator for Terminal<'_> {
         let changes: usize = plans.iter().map(|plan| plan.changes()).sum();
         self.show_drafts(plans);
         if changes == 0 || self.how.yes {
+            self.show(show_brief_plan, plans);
             return self.save_drafts(plans);
         }
+        self.show(show_plan, plans);
         if self.reporter.format() == Format::Json || !std::io::stdin().is_terminal() {
-            return Err(self.cannot_ask(plans));
+            return Err(Failure::usage(
+                "these steps need confirmation, and there is no terminal to ask on\nLook at the plan above, then add `--yes`.",
+            ));
         }
-        self.show(plans);
         let hosts = plans.iter().filter(|plan| plan.changes() > 0).count();
-        let question = format!("{changes} changes on {hosts} hosts. Continue?");
+        let question = format!("{} on {}. Continue?", quantity(changes, "change"), quantity(hosts, "host"));
         match self.prepared.interrupts.free(|| super::ask(&question))? {
             true => self.save_drafts(plans),
             false => Err(Failure::new(Exit::Refused, "nothing was changed: the answer was not `y`")),

@@ -7,22 +7,23 @@ Examples:
   calico-mesos-install validate clusters/demo.toml --json
   calico-mesos-install validate clusters/demo.toml --hosts
 
-Each mistake is shown with its file, line and column, and with what to write instead. Exit status 2 where there is one.";
+Each mistake is shown with its file, line and column, and with what to write
+instead. Exit status 2 where there is one.";
 
 pub(super) const RENDER: &str = "\
 Examples:
   calico-mesos-install render inventory.toml --out rendered
   calico-mesos-install render clusters/demo.toml --out rendered
 
-The same inventory gives the same bytes: keep the folder in version control and see what a change of the inventory
-changes on every host.";
+The same inventory gives the same bytes: keep the folder in version control and
+see what a change of the inventory changes on every host.";
 
 pub(super) const BUILD: &str = "\
 Examples:
   calico-mesos-install build --release lab
   calico-mesos-install build --inventory inventory.toml --check
   calico-mesos-install build --release lab calico-mesos-install
-  calico-mesos-install build --release 0.28 --source NAME=/srv/sources.git --out /srv/repository
+  calico-mesos-install build --release 0.28 --source NAME=/srv/sources.git
 
 What was built before from the same inputs is not built again.";
 
@@ -33,50 +34,56 @@ Examples:
   calico-mesos-install plan inventory.toml --out agreed.json
   calico-mesos-install plan inventory.toml --json --detailed-exitcode
 
-Nothing is changed. `apply --plan agreed.json` later does exactly what was shown, or refuses.";
+Nothing is changed. `apply --plan agreed.json` later does exactly what was
+shown, or refuses.";
 
 pub(super) const APPLY: &str = "\
 Examples:
   calico-mesos-install apply inventory.toml
   calico-mesos-install apply inventory.toml --yes --limit 'master-*'
   calico-mesos-install apply inventory.toml --yes --plan agreed.json
-  calico-mesos-install apply inventory.toml --yes --json --log-file apply.jsonl
+  calico-mesos-install apply inventory.toml --yes --log-file apply.jsonl
   calico-mesos-install apply inventory.toml --resume
 
-A terminal is asked before anything is changed. Run it again after an interruption: it goes on where it stopped.
-`report last` shows the run afterwards.";
+A terminal is asked before anything is changed. Run it again after an
+interruption: it goes on where it stopped. `report last` shows the run
+afterwards.";
 
 pub(super) const REBOOT: &str = "\
 Examples:
   calico-mesos-install reboot inventory.toml --dry-run
   calico-mesos-install reboot inventory.toml --limit @agent
   calico-mesos-install reboot inventory.toml --yes --run 'dnf -y upgrade'
-  calico-mesos-install reboot inventory.toml --yes --if '! dnf needs-restarting -r'
+  calico-mesos-install reboot inventory.toml --if '! dnf needs-restarting -r'
 
-Agents are drained and come first, leaders last. The first host that fails stops the run.";
+Agents are drained and come first, leaders last. The first host that fails stops
+the run.";
 
 pub(super) const BACKUP: &str = "\
 Examples:
   calico-mesos-install backup inventory.toml --out cluster.backup
-  calico-mesos-install backup inventory.toml --out - | age -R recipients.txt > cluster.backup.age
+  calico-mesos-install backup inventory.toml --out - | age -R keys > backup.age
 
-No service is stopped. The command lists what the file contains, and what you must keep yourself.";
+No service is stopped. The command lists what the file contains, and what you
+must keep yourself.";
 
 pub(super) const RESTORE: &str = "\
 Examples:
   calico-mesos-install restore inventory.toml cluster.backup --dry-run
   calico-mesos-install restore inventory.toml cluster.backup
-  calico-mesos-install restore inventory.toml cluster.backup --powered-off agent-3
-  age -d -i key.txt cluster.backup.age | calico-mesos-install restore inventory.toml - --yes
+  calico-mesos-install restore inventory.toml old.backup --powered-off agent-3
+  age -d -i key backup.age | calico-mesos-install restore inventory.toml - --yes
 
-New hosts are installed on the way. Existing data is set aside, and an interrupted restore can be repeated.";
+New hosts are installed on the way. Existing data is set aside, and an
+interrupted restore can be repeated.";
 
 pub(super) const RESET: &str = "\
 Examples:
   calico-mesos-install reset inventory.toml --limit agent-3
   calico-mesos-install reset inventory.toml --yes --purge-data
 
-What the tool did not put there stays. Data stays too, unless --purge-data says otherwise.";
+What the tool did not put there stays. Data stays too, unless --purge-data says
+otherwise.";
 
 pub(super) const ROLLBACK: &str = "\
 Examples:
@@ -92,19 +99,21 @@ Examples:
 pub(super) const LOGS: &str = "\
 Examples:
   calico-mesos-install logs inventory.toml --out logs
-  calico-mesos-install logs inventory.toml --out night --since 12h --limit @master
+  calico-mesos-install logs inventory.toml --out night --since 12h
 
 Hosts that do not answer are named, and the exit status is 1 then.";
 
 pub(super) const VERIFY: &str = "\
 Examples:
   calico-mesos-install verify inventory.toml
+  calico-mesos-install verify inventory.toml -v
   calico-mesos-install verify inventory.toml --json
   calico-mesos-install verify inventory.toml --policy
   calico-mesos-install verify inventory.toml --tasks --junit verify.xml
 
---tasks changes the cluster for a while: it launches applications below /verify-tasks and removes them again, after
-Ctrl-C too. A second Ctrl-C ends at once and leaves them.
+--tasks changes the cluster for a while: it launches applications below
+/verify-tasks and removes them again, after Ctrl-C too. A second Ctrl-C ends at
+once and leaves them.
 
 Exit status 1 where something does not hold.";
 
@@ -143,12 +152,14 @@ Examples:
   calico-mesos-install lab mend
   calico-mesos-install lab down
 
-The hosts are containers of this machine that boot systemd. `.lab/inventory.toml` is their inventory.";
+The hosts are containers of this machine that boot systemd.
+`.lab/inventory.toml` is their inventory.";
 
 pub(super) const LAB_UP: &str = "\
 Examples:
   calico-mesos-install lab up
-  calico-mesos-install lab up --masters 3 --agents 5 --subnet 172.24.198.0/24 --dir other-lab";
+  calico-mesos-install lab up --masters 3 --agents 5
+  calico-mesos-install lab up --subnet 172.24.198.0/24 --dir other-lab";
 
 pub(super) const LAB_DOWN: &str = "\
 Examples:
@@ -188,9 +199,12 @@ Examples:
 
 pub(super) const COMPLETIONS: &str = "\
 Examples:
-  calico-mesos-install completions bash > ~/.local/share/bash-completion/completions/calico-mesos-install
+  calico-mesos-install completions bash > calico-mesos-install.bash
   calico-mesos-install completions zsh > ~/.zfunc/_calico-mesos-install
-  calico-mesos-install completions fish > ~/.config/fish/completions/calico-mesos-install.fish";
+  calico-mesos-install completions fish > calico-mesos-install.fish
+
+Put the file of bash into ~/.local/share/bash-completion/completions, and that
+of fish into ~/.config/fish/completions.";
 
 pub(super) const MAN: &str = "\
 Examples:

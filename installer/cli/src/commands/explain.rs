@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::report::{eprintln, print, println};
+use crate::report::{eprintln, println, show_verbatim};
 use camino::Utf8PathBuf;
 
 use super::{Common, Exit, Failure, load};
@@ -23,7 +23,8 @@ Examples:
   calico-mesos-install explain inventory.toml --host agent-1 > agent-1.md
   calico-mesos-install explain inventory.toml --host agent-1 --var ip_pool
 
-The page has every package, file, command and wait of `apply` for a bare host, in the same order. Secrets are not in it.")]
+The page has every package, file, command and wait of `apply` for a bare host,
+in the same order. Secrets are not in it.")]
 pub struct Args {
     /// The inventory, or `-` for standard input.
     #[arg(value_hint = clap::ValueHint::FilePath)]
@@ -73,7 +74,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let hosts = hosts.map_err(Failure::usage)?;
     let Inventory { name, rollout, .. } = &loaded.inventory;
     let explanation = Explanation::new(name, &hosts, *rollout);
-    print!("{}", explanation.of(&host).map_err(Failure::usage)?);
+    show_verbatim(&explanation.of(&host).map_err(Failure::usage)?);
     Ok(Exit::Done)
 }
 

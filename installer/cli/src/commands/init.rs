@@ -1,6 +1,6 @@
 //! `init`: prints a commented inventory.
 
-use crate::report::print;
+use crate::report::show_verbatim;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -18,7 +18,8 @@ Examples:
   calico-mesos-install init > inventory.toml
   calico-mesos-install init --masters 3 --agents 10 > inventory.toml
 
-It asks nothing, and what it prints has no mistake. Write your hosts' names and addresses over the examples.")]
+It asks nothing, and what it prints has no mistake. Write your hosts' names and
+addresses over the examples.")]
 pub struct Args {
     /// The number of masters, which must be odd.
     #[arg(long, default_value_t = 1, value_name = "N")]
@@ -41,7 +42,7 @@ const LARGEST: u32 = 10_000;
 pub(super) const TEMPLATE: &str = "templates/inventory.toml";
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    print!("{}", inventory(args, &common.data()?)?);
+    show_verbatim(&inventory(args, &common.data()?)?);
     Ok(Exit::Done)
 }
 

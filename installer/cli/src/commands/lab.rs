@@ -9,7 +9,7 @@ use ipnet::Ipv4Net;
 
 use super::{Common, Exit, Failure, cache, examples, init};
 use crate::line::{Answer, LabState, Summary};
-use crate::report::{eprintln, json_line, print, println};
+use crate::report::{eprintln, json_line, println, show_table, show_verbatim};
 use config::roles::{Catalogue, HostKind};
 use deploy::event::{Outcome, Totals};
 use lab::{self, Contents, HostStatus, Kind, LabEvent, Systemd};
@@ -259,7 +259,7 @@ fn up(output: &Output, args: &Up, contents: Contents) -> Result<Counts, lab::Err
     if args.dry_run {
         let inventory = lab::dry_run(&options)?;
         if !output.json {
-            print!("{inventory}");
+            show_verbatim(&inventory);
         }
         return Ok((0, 0));
     }
@@ -317,13 +317,11 @@ fn status(output: &Output, dir: &Utf8Path) -> Result<Counts, lab::Error> {
             });
         }
     } else {
-        let mut table = comfy_table::Table::new();
-        table.load_style(comfy_table::presets::NOTHING).set_header(["HOST", "ADDRESS", "STATE", "SYSTEMD"]);
-        for host in &hosts {
+        let row = |host: &HostStatus| {
             let systemd = host.systemd.as_ref().map_or("-".to_owned(), describe);
-            table.add_row([host.name.clone(), host.address.to_string(), state(host).to_string(), systemd]);
-        }
-        println!("{}", table.trim_fmt());
+            [host.name.clone(), host.address.to_string(), state(host).to_string(), systemd]
+        };
+        println!("{}", show_table(["host", "address", "state", "systemd"], hosts.iter().map(row).collect()));
     }
     Ok((0, hosts.len()))
 }

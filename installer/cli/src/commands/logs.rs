@@ -80,7 +80,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let of_cluster = [
         ("inventory.toml", prepared.inventory.source.text().to_owned()),
         ("included-files.txt", prepared.inventory.included.iter().map(with_name).collect()),
-        ("status.txt", plain(&status.text(&prepared))),
+        ("status.txt", plain(&status.text(&prepared, true))),
         ("missing-hosts.txt", plain(&missing)),
     ];
     for (name, text) in of_cluster.iter().filter(|(_, text)| !text.is_empty()) {

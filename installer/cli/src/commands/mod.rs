@@ -15,6 +15,7 @@ mod examples;
 mod exit;
 mod explain;
 mod finish;
+mod help;
 mod host_args;
 mod hosts;
 mod init;
@@ -96,15 +97,21 @@ pub struct Common {
     pub json: bool,
     /// A folder with `roles/`, `templates/` and `specs/`. Its files override those in /etc/calico-mesos-install, in
     /// /usr/share/calico-mesos-install and in the program itself.
-    #[arg(long, global = true, value_name = "DIR", env = "CALICO_MESOS_INSTALL_DATA", value_hint = ValueHint::DirPath)]
+    #[arg(long, global = true, value_name = "DIR", env = "CALICO_MESOS_INSTALL_DATA", hide_env_values = true, value_hint = ValueHint::DirPath)]
     pub data: Option<Utf8PathBuf>,
     /// A folder of additional role files, with their `templates/` inside or beside it.
-    #[arg(long, global = true, value_name = "DIR", env = "CALICO_MESOS_INSTALL_ROLES")]
+    #[arg(
+        long,
+        global = true,
+        value_name = "DIR",
+        env = "CALICO_MESOS_INSTALL_ROLES",
+        hide_env_values = true
+    )]
     pub roles: Option<Utf8PathBuf>,
     /// Append all events to this file, as JSON with timestamps.
     #[arg(long, global = true, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub log_file: Option<Utf8PathBuf>,
-    /// Show more details; can be repeated.
+    /// Show each check, step and journal line; twice, also the start of each step.
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     pub verbose: u8,
     /// When to use colours. `NO_COLOR` is honoured.
@@ -151,7 +158,7 @@ impl Common {
 pub enum Command {
     /// Print a commented inventory.
     Init(init::Args),
-    /// Check an inventory without contacting hosts, and report all mistakes at once.
+    /// Check an inventory, and report all mistakes at once.
     #[command(after_long_help = examples::VALIDATE)]
     Validate(validate::Args),
     /// Write all files of all hosts to a folder.
@@ -168,7 +175,7 @@ pub enum Command {
     /// Bring every host to the state that the inventory describes.
     #[command(after_long_help = examples::APPLY)]
     Apply(apply::Args),
-    /// Reboot hosts in turn, while the cluster keeps serving; optionally patch each one first.
+    /// Patch and reboot hosts in turn, while the cluster keeps serving.
     #[command(after_long_help = examples::REBOOT)]
     Reboot(reboot::Args),
     /// Remove everything that the tool installed, and nothing else.
@@ -180,15 +187,15 @@ pub enum Command {
     /// Show the current state of every host's services.
     #[command(after_long_help = examples::STATUS)]
     Status(status::Args),
-    /// Collect journals, log files, configuration and status in a folder, without secrets.
+    /// Collect logs and configuration in a folder, without secrets.
     #[command(after_long_help = examples::LOGS)]
     Logs(logs::Args),
     /// Verify that the cluster works.
     #[command(after_long_help = examples::VERIFY)]
     Verify(verify::Args),
-    /// Show which connections the network policy allows, or import the policy of a running cluster.
+    /// Show what the network policy allows, or import it.
     Policy(policy::Args),
-    /// Save the data of the running cluster to a file or to standard output.
+    /// Save the data of the running cluster to a file or a pipe.
     #[command(after_long_help = examples::BACKUP)]
     Backup(backup::Args),
     /// Bring the cluster back with the data of a backup.
@@ -198,13 +205,13 @@ pub enum Command {
     Explain(explain::Args),
     /// Show a past run, optionally as an HTML page.
     Report(report::Args),
-    /// Launch sample applications or your own.
+    /// Launch, list and remove applications.
     #[command(after_long_help = examples::APPS)]
     Apps(apps::Args),
     /// Create local hosts for development and tests.
     #[command(after_long_help = examples::LAB)]
     Lab(lab::Args),
-    /// Print the JSON schema of inventories, roles, releases, distributions or events.
+    /// Print the JSON schema of inventories, roles or other files.
     Schema(schema::Args),
     /// Print the completion script of a shell.
     #[command(after_long_help = examples::COMPLETIONS)]
@@ -216,7 +223,7 @@ pub enum Command {
 
 /// Runs the tool with the arguments of this process and returns its exit status.
 pub fn main() -> ExitCode {
-    let mut command = Cli::command();
+    let mut command = help::grouped(Cli::command());
     let matches = command.get_matches_mut();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut command).exit());
     match cli.common.color {

@@ -53,7 +53,6 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         command: "reboot",
         yes: args.yes,
         dry_run: args.dry_run,
-        shows_own_plan: true,
         skip: args.volumes.skipped().into_iter().collect(),
         ..Change::default()
     };

@@ -1,9 +1,12 @@
 //! The exit status and message of a run that ended before any change.
 
+use std::collections::BTreeSet;
+
 use super::{Exit, Failure};
 use crate::report::show_findings;
-use deploy::run::{RunError, Stopped};
+use deploy::run::{Run, RunError, Stopped};
 use facts::finding::Finding;
+use model::HostName;
 use planner::archive::ArchiveError;
 
 impl From<RunError> for Failure {
@@ -14,7 +17,7 @@ impl From<RunError> for Failure {
             RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Cycle(_) => {
                 Self::new(Exit::Refused, error)
             }
-            RunError::Checks(failed) => refusal(&failed),
+            RunError::Checks(failed) => refusal(&failed, None),
             RunError::Whole(ref failed) => Self::new(
                 Exit::Refused,
                 format!("{error}:\n{}Fix this and run again.", show_findings(failed, &|_| None)),
@@ -34,25 +37,28 @@ impl From<ArchiveError> for Failure {
     }
 }
 
-impl From<Stopped<Self>> for Failure {
-    fn from(stopped: Stopped<Self>) -> Self {
-        match stopped {
-            Stopped::Refused(error) => error.into(),
-            Stopped::Operator(failure) => failure,
-        }
+/// The failure of a run that has stopped before any change.
+pub(super) fn of_run(stopped: Stopped<Failure>, run: &Run<'_>) -> Failure {
+    match stopped {
+        Stopped::Refused(RunError::Checks(failed)) => refusal(&failed, limit(&failed, run.hosts.len())),
+        Stopped::Refused(error) => error.into(),
+        Stopped::Operator(failure) => failure,
     }
 }
 
+/// The selector that leaves out the hosts with failed checks; `None` if no host would remain, or a problem of the whole cluster.
+fn limit(failed: &[Finding], hosts: usize) -> Option<String> {
+    let concerned: BTreeSet<&HostName> =
+        failed.iter().map(|finding| finding.host.as_ref()).collect::<Option<_>>()?;
+    let excluded: Vec<String> = concerned.iter().map(|host| format!("!{host}")).collect();
+    (excluded.len() < hosts).then(|| excluded.join(","))
+}
+
 /// The failure of a run with failed checks.
-fn refusal(failed: &[Finding]) -> Failure {
-    let mut hosts: Vec<&str> = failed.iter().filter_map(|f| Some(f.host.as_ref()?.as_str())).collect();
-    hosts.sort_unstable();
-    hosts.dedup();
-    let one_by_one = hosts.iter().map(|host| format!("!{host}")).collect::<Vec<_>>().join(",");
-    // A problem of the whole cluster stays with any limit.
-    let opening = match hosts.is_empty() {
-        true => "To".to_owned(),
-        false => format!("To continue without these hosts, add `--limit '{one_by_one}'`; to"),
+fn refusal(failed: &[Finding], limit: Option<String>) -> Failure {
+    let opening = match limit {
+        None => "To".to_owned(),
+        Some(limit) => format!("To continue without these hosts, add `--limit '{limit}'`; to"),
     };
     Failure::new(
         Exit::Refused,
@@ -62,4 +68,17 @@ fn refusal(failed: &[Finding]) -> Failure {
             show_findings(failed, &|_| None)
         ),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_is_advised_only_if_it_helps() {
+        let failed = |host: &str| Finding::proof("ports", host.parse().ok().as_ref(), false, "taken");
+        assert_eq!(limit(&["b", "a", "b"].map(failed), 3).as_deref(), Some("!a,!b"));
+        assert_eq!(limit(&["b", "a"].map(failed), 2), None);
+        assert_eq!(limit(&["a", ""].map(failed), 3), None);
+    }
 }

@@ -19,11 +19,12 @@ Examples:
   calico-mesos-install report last --html run.html
   calico-mesos-install report 20260601T120000Z-4711 --html run.html
 
-`plan`, `apply`, `reset`, `rollback`, `verify`, `apps launch` and `apps remove` record what happens. The last 50 runs,
-and ten earlier ones that changed hosts, are kept
-below $XDG_STATE_HOME/calico-mesos-install/runs, else below ~/.local/state, readable by you only.
-`status` and `validate --hosts` change nothing and may run every minute, which would push these runs out.
-The page needs no network: send it to those who ask what happened.")]
+`plan`, `apply`, `reset`, `rollback`, `verify`, `apps launch` and `apps remove`
+record what happens. The last 50 runs, and ten earlier ones that changed hosts,
+are kept below $XDG_STATE_HOME/calico-mesos-install/runs, else below
+~/.local/state, readable by you only. `status` and `validate --hosts` change
+nothing and may run every minute, which would push these runs out. The page
+needs no network: send it to those who ask what happened.")]
 pub struct Args {
     /// The run: its name, `last`, or a file written by `--log-file`. Without it, all runs are listed.
     #[arg(value_hint = clap::ValueHint::FilePath)]

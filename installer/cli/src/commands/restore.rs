@@ -53,14 +53,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if let Some(mismatch) = Restoration::new(&prepared.cluster, &archive, &prepared.run).mismatch() {
         return Err(Failure::new(Exit::Refused, format!("{name} {mismatch}")));
     }
-    let how = Change {
-        command: "restore",
-        yes: args.yes,
-        dry_run: args.dry_run,
-        shows_own_plan: true,
-        saved: None,
-        skip,
-    };
+    let how = Change { command: "restore", yes: args.yes, dry_run: args.dry_run, saved: None, skip };
     change(common, &prepared, &how, |run| {
         let cluster = run.installed().unwrap_or(&prepared.cluster);
         let restoration = Restoration::new(cluster, &archive, &prepared.run);

@@ -2,7 +2,7 @@
 
 use super::{Common, Exit, Failure};
 use crate::line;
-use crate::report::println;
+use crate::report::show_verbatim;
 use config::roles::Catalogue;
 use config::schema;
 
@@ -50,6 +50,6 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Subject::Distribution => schema::of::<build::Distro>(),
         Subject::Events => line::schema(),
     };
-    println!("{}", serde_json::to_string_pretty(&schema).map_err(Failure::usage)?);
+    show_verbatim(&(serde_json::to_string_pretty(&schema).map_err(Failure::usage)? + "\n"));
     Ok(Exit::Done)
 }

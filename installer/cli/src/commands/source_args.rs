@@ -14,7 +14,7 @@ const LOCK: &str = "specs/sources.lock";
 #[derive(Debug, clap::Args)]
 pub struct SourceArgs {
     /// The folder of downloaded sources [default: $XDG_CACHE_HOME/calico-mesos-install].
-    #[arg(long, value_name = "DIR", env = "CALICO_MESOS_INSTALL_CACHE")]
+    #[arg(long, value_name = "DIR", env = "CALICO_MESOS_INSTALL_CACHE", hide_env_values = true)]
     pub cache: Option<Utf8PathBuf>,
     /// Use a local source: an archive or another file, a folder, or a git repository.
     #[arg(long = "source", value_name = "NAME=PATH", value_parser = named_path)]
@@ -66,6 +66,7 @@ impl SourceArgs {
             mirrors,
             offline: self.offline,
             lock,
+            lock_file: self.lock_file(common),
         })
     }
 

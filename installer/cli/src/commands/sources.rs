@@ -9,7 +9,7 @@ use super::selection::Selection;
 use super::source_args::SourceArgs;
 use super::{Common, Exit, Failure};
 use crate::line::{Answer, Summary};
-use crate::report::{Paint as _, Transfers, eprintln, json_line, println, show_table};
+use crate::report::{Paint as _, Transfers, eprintln, json_line, println, show_verbatim};
 use build::sources::{self, LockOrigin, NewRecord, Options, Source, SourceRequest};
 use build::{Distro, Release, os_release};
 use data::Data;
@@ -37,8 +37,8 @@ Examples:
     #[command(after_long_help = "\
 Examples:
   calico-mesos-install sources fetch --release 0.28
-  calico-mesos-install sources fetch --release 0.28 --mirror https://mirror.example.org/sources
-  calico-mesos-install sources fetch --release 0.28 --source NAME=/srv/git/sources.git --offline")]
+  calico-mesos-install sources fetch --release 0.28 --mirror /srv/mirror
+  calico-mesos-install sources fetch --release 0.28 --source NAME=/srv/a.git")]
     Fetch(Fetch),
     /// Record the digests of files without a published checksum.
     #[command(after_long_help = "\
@@ -157,7 +157,6 @@ impl Chosen {
 fn list(common: &Common, which: &Which, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, which)?;
     let wanted = chosen.wanted(&chosen.packages)?;
-    let mut rows = Vec::new();
     for (source, packages) in &wanted {
         let (kind, from, pinned) = describe(source, &chosen.options);
         let here = sources::is_here(source, &chosen.options);
@@ -171,16 +170,17 @@ fn list(common: &Common, which: &Which, started: Instant) -> Result<Exit, Failur
                 pinned: pinned.as_deref(),
                 here,
             });
+        } else {
+            // A table would break the addresses and commands apart.
+            let of = if packages == source.name { String::new() } else { format!(" of {packages}") };
+            let pinned = pinned.map_or_else(|| "not locked".to_owned(), |pin| format!("pinned to {pin}"));
+            println!("{}{of}: {pinned}; {}", source.name.bold(), if here { "here" } else { "not here" });
+            show_verbatim(&format!("    {kind}: {from}\n"));
         }
-        let here = if here { "yes" } else { "no" };
-        let pinned = pinned.unwrap_or_else(|| "not locked".to_owned());
-        rows.push([source.name.to_owned(), packages.clone(), kind.to_owned(), pinned, here.to_owned(), from]);
     }
     if common.json {
         let summary = Summary::without_hosts("sources list", started);
         json_line(&Summary { sources: Some(wanted.len()), ..summary });
-    } else {
-        println!("{}", show_table(["source", "packages", "kind", "pinned to", "here", "from"], rows));
     }
     Ok(Exit::Done)
 }
@@ -194,7 +194,8 @@ fn describe(wanted: &SourceRequest<'_>, options: &Options) -> (&'static str, Str
             let version = version_of
                 .as_ref()
                 .map_or("any version".to_owned(), |_| format!("version {}", wanted.version));
-            ("deb", format!("apt: {first} and {others} more"), Some(format!("{version}, signed")))
+            let more = if others == 0 { String::new() } else { format!(" and {others} more") };
+            ("deb", format!("apt: {first}{more}"), Some(format!("{version}, signed")))
         }
         Source::Folder { path } => ("folder", format!("specs/{path}"), Some("this program".to_owned())),
         Source::Itself {} => ("self", "this program".to_owned(), Some(format!("version {}", wanted.version))),

@@ -7,16 +7,17 @@ use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish};
 use crate::line::Summary;
 use crate::report::{
-    Format, HostStatus, count_services, json_line, print, show_findings, show_services, show_summary_as,
+    Format, HostStatus, count_services, json_line, print, show_findings, show_problems, show_services,
+    show_summary_as,
 };
 use config::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::host::{telling_lines, until_last_failure};
 use deploy::run::{HostRun, Run};
 use facts::finding::Finding;
-use facts::problems;
 use facts::redact::Redactor;
-use model::diagnostic::{quantity, with_causes};
+use facts::{leaders, problems};
+use model::diagnostic::{commas, quantity, with_causes};
 use model::{HostName, UnitName};
 
 /// An unhealthy service that is younger than this may be between two crashes.
@@ -40,7 +41,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if format == Format::Json {
         status.events().for_each(|event| json_line(&event));
     } else {
-        print!("{}", status.text(&prepared));
+        print!("{}", status.text(&prepared, common.verbose > 0));
     }
     let totals = Totals::count(status.reports().map(|report| report.outcome));
     let (hosts, failed) = (status.hosts, status.of_applications.iter().filter(|it| it.fails()).count());
@@ -58,6 +59,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 /// The services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
     hosts: Vec<(HostName, Result<HostStatus, String>)>,
+    /// A line for each host that leads an ensemble.
+    leaders: Vec<String>,
     findings: Vec<Finding>,
     of_applications: Vec<Finding>,
 }
@@ -75,14 +78,22 @@ impl ClusterStatus {
             }
             (host.name().clone(), status)
         })?;
-        Ok(Self { hosts, findings: run.standing(), of_applications: run.problems_of_applications()? })
+        let leaders = run.hosts.iter().filter_map(leads).collect();
+        Ok(Self {
+            hosts,
+            leaders,
+            findings: run.standing(),
+            of_applications: run.problems_of_applications()?,
+        })
     }
 
-    /// The status for people.
-    pub(super) fn text(&self, prepared: &Prepared) -> String {
+    /// The status for people. Unless it `is_verbose`, it lacks the journals of services that were merely stopped.
+    pub(super) fn text(&self, prepared: &Prepared, is_verbose: bool) -> String {
         let address_of = |host: &str| prepared.address_of(host);
         let findings = [&*self.findings, &self.of_applications].concat();
-        show_services(&self.hosts, &address_of) + &show_findings(&findings, &address_of)
+        let table = show_services(&self.hosts, &address_of);
+        let problems = show_problems(&self.hosts, is_verbose, &address_of);
+        [table, self.leaders.concat(), problems, show_findings(&findings, &address_of)].concat()
     }
 
     fn reports(&self) -> impl Iterator<Item = HostReport> {
@@ -99,6 +110,13 @@ impl ClusterStatus {
         let findings = self.findings.iter().chain(&self.of_applications);
         self.reports().map(Event::Host).chain(findings.cloned().map(Event::Check))
     }
+}
+
+/// A line with the roles in which a host is the leader, if it is.
+fn leads(host: &HostRun<'_>) -> Option<String> {
+    let units = leaders(&host.desired().units, host.facts()?);
+    let roles = commas(units.iter().map(|unit| &unit.role));
+    (!units.is_empty()).then(|| format!("{} leads {roles}\n", host.name()))
 }
 
 /// The end of the journal of an installed unit, without secrets.

@@ -7,7 +7,9 @@ use super::host_args::HostArgs;
 use super::hosts::Prepared;
 use super::{Common, Exit, Failure, finish, load};
 use crate::line::Summary;
-use crate::report::{Format, count_checks, junit, print, show_checks, show_summary_as};
+use crate::report::{
+    Format, count_checks, eprintln, junit, print, show_checks, show_summary_as, show_verdict,
+};
 use deploy::event::Event;
 use deploy::run::Run;
 use facts::finding::Finding;
@@ -51,21 +53,29 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let mission = prepared.converge();
     run.plan(&mission);
     let format = reporter.format();
+    let is_verbose = format != Format::Json && common.verbose > 0;
+    let is_brief = format != Format::Json && !is_verbose;
     let mut checks = Vec::new();
     let mut show = |found: Vec<Finding>| {
         found.iter().for_each(|check| reporter.send(Event::Check(check.clone())));
         reporter.flush();
-        if format != Format::Json {
+        if is_verbose {
             print!("{}", show_checks(&found, &|host| prepared.address_of(host)));
         }
         checks.extend(found);
     };
     show(run.verify(&mission)?);
+    if is_brief && (args.tasks || args.policy) {
+        eprintln!("launching tasks and testing their connections");
+    }
     if args.tasks {
         super::apps::tasks::run(tasks::run, &prepared, &mut run, args.timeout, &mut show);
     }
     if args.policy {
         super::apps::tasks::run(tasks::verify_policy, &prepared, &mut run, args.timeout, &mut show);
+    }
+    if is_brief {
+        print!("{}", show_verdict(&checks, &|host| prepared.address_of(host)));
     }
     if let Some(file) = &args.junit {
         let text = junit("verify", &checks, begun.elapsed()).map_err(Failure::usage)?;

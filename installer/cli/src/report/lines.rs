@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::steps::{Finished, Steps};
 use super::{Show, eprintln};
 use deploy::event::{Event, Phase};
 use model::HostName;
@@ -9,6 +10,7 @@ use model::diagnostic::{elapsed, few, quantity};
 
 pub(super) struct Lines {
     verbosity: u8,
+    finished: Steps,
     /// The phase, and the steps in progress.
     phase: Option<String>,
     steps: BTreeMap<(HostName, usize), String>,
@@ -16,7 +18,7 @@ pub(super) struct Lines {
 
 impl Lines {
     pub(super) fn new(verbosity: u8) -> Self {
-        Self { verbosity, phase: None, steps: BTreeMap::new() }
+        Self { verbosity, finished: Steps::new(verbosity), phase: None, steps: BTreeMap::new() }
     }
 }
 
@@ -49,18 +51,19 @@ impl Show for Lines {
         }
         match event {
             Event::Phase { phase, hosts } => eprintln!("{}", phase_line(*phase, *hosts)),
-            Event::Facts { host, os } if self.verbosity > 0 => eprintln!("{host}: {os}"),
-            Event::StepStarted { host, step, .. } if self.verbosity > 0 => {
+            Event::Facts { host, os } if self.verbosity > 1 => eprintln!("{host}: {os}"),
+            Event::StepStarted { host, step, .. } if self.verbosity > 1 => {
                 eprintln!("{host}: {} ({}) …", step.action, step.reason);
             }
-            Event::StepFinished { host, step, duration, error: None, .. } => {
-                eprintln!("{host}: {step} ({})", elapsed(*duration));
-            }
-            Event::StepFinished { host, step, error: Some(_), .. } => eprintln!("{host}: {step}: failed"),
             Event::Settling { host, waits_for, reason } => {
                 eprintln!("{}", settling_line(host.as_ref(), waits_for, reason));
             }
             _ => {}
+        }
+        match self.finished.follow(event) {
+            Some(Finished { text, took: Some(took) }) => eprintln!("{text} ({})", elapsed(took)),
+            Some(Finished { text, took: None }) => eprintln!("{text}: failed"),
+            None => {}
         }
     }
 }

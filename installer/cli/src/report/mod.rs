@@ -1,6 +1,7 @@
 //! The output of events: progress bars, lines or JSON. Only this module and its children use the terminal library.
 
 mod bars;
+mod checks;
 mod ending;
 mod findings;
 mod json;
@@ -10,22 +11,25 @@ mod log;
 mod plan;
 mod progress;
 mod screen;
+mod steps;
 mod table;
 mod transfers;
+mod wrap;
 
 pub use bars::Bars;
+pub use checks::{show_checks, show_verdict};
 pub use ending::{count_checks, count_services, show_addresses};
 pub use findings::show_findings;
 pub use junit::junit;
 pub use log::Log;
-pub use plan::show_plan;
+pub use plan::{show_brief_plan, show_plan};
 pub use screen::screen;
 pub(crate) use screen::{
     Paint, copy_to_output, divert_output, eprint, eprintln, indented, lost_output, on_terminal, own, plain,
-    print, println, show, show_raw, tell,
+    print, println, show, show_raw, show_verbatim, tell,
 };
 pub use table::{
-    Changes, HostStatus, show_apps, show_checks, show_earlier_runs, show_grid, show_hosts, show_paragraphs,
+    Changes, HostStatus, show_apps, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_problems,
     show_runs, show_services, show_table,
 };
 pub use transfers::Transfers;
@@ -103,7 +107,7 @@ impl Reporter {
     pub fn new(format: Format, verbosity: u8, mut logs: Vec<Log>) -> Result<Self, local::NoThread> {
         let (events, messages) = Events::channel();
         let mut show: Box<dyn Show> = match format {
-            Format::Terminal => Box::new(progress::Progress::default()),
+            Format::Terminal => Box::new(progress::Progress::new(verbosity)),
             Format::Lines => Box::new(lines::Lines::new(verbosity)),
             Format::Json => Box::new(json::Json),
         };

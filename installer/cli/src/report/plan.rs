@@ -1,11 +1,16 @@
-//! Plans as text: each host with its steps, reasons and diffs.
+//! Plans as text: each host with its steps, reasons and diffs, or in brief.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::screen::{Paint as _, indented};
 use crate::alike::{AddressOf, Alike, groups, names};
 
-use planner::plan::{HostPlan, Sign, Step};
+use model::diagnostic::{commas, quantity};
+use planner::plan::{Action, HostPlan, PackageChange, Sign, Step};
+
+/// The number of changes above which a brief plan only counts the routine ones.
+const LISTED: usize = 12;
 
 /// The plans as text. Hosts without changes are left out, and hosts whose plans differ in their own names and addresses only
 /// are grouped: the plan of the first one is shown.
@@ -17,14 +22,7 @@ pub fn show_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
         let _ = writeln!(text, "{}", names(hosts).bold());
         for step in &plan.steps {
             let action = step.action.kind();
-            let sign = match action.sign() {
-                Sign::Add => "+".green(),
-                Sign::Remove => "-".red(),
-                Sign::Restart => "↻".yellow(),
-                Sign::Neutral => "·".dimmed(),
-            };
-            let said = format!("{} {}", step.action, format!("({})", step.reason).dimmed());
-            let _ = writeln!(text, "  {sign} {}", indented(&said, 6));
+            text.push_str(&line(step));
             match action.diff() {
                 Some(diff) => text.push_str(&coloured(diff)),
                 None if action.keeps_backup() => {
@@ -36,6 +34,91 @@ pub fn show_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
         text.push('\n');
     }
     text
+}
+
+/// The plans without diffs, uploads and waits, for a run that does not ask for confirmation.
+pub fn show_brief_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
+    let plans =
+        plans.iter().map(|plan| (plan.host.as_str(), brief(plan))).filter(|(_, lines)| !lines.is_empty());
+    let alike = groups(plans.map(|(host, lines)| (host, lines.concat(), lines)), address_of);
+    alike.into_iter().map(|group| format!("{}\n{}\n", names(group.hosts).bold(), group.first)).collect()
+}
+
+/// The lines of a host's brief plan.
+fn brief(plan: &HostPlan) -> Vec<String> {
+    let changes: Vec<&Step> =
+        plan.steps.iter().filter(|step| step.action.kind().sign() != Sign::Neutral).collect();
+    let mut counts: BTreeMap<Routine, usize> = BTreeMap::new();
+    let mut lines = Vec::new();
+    for step in &changes {
+        match Routine::of(&step.action).filter(|_| changes.len() > LISTED) {
+            Some((routine, count)) => *counts.entry(routine).or_default() += count,
+            None => lines.push(line(step)),
+        }
+    }
+    if let Some(first) = counts.keys().next() {
+        let sign = if *first == Routine::Remove { Sign::Remove } else { Sign::Add };
+        let counted = commas(counts.iter().map(|(routine, count)| routine.text(*count)));
+        lines.insert(0, format!("  {} {counted}\n", mark(sign)));
+    }
+    lines
+}
+
+/// The changes of which an installation or a reset has dozens. Restarts, upgrades and losses of data are not among them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Routine {
+    Install,
+    Write,
+    Remove,
+    Start,
+    Other,
+}
+
+impl Routine {
+    /// The kind of a routine action, and the number of things that it changes.
+    fn of(action: &Action) -> Option<(Self, usize)> {
+        let is_new = |change: &PackageChange| {
+            matches!(change, PackageChange::Install { .. } | PackageChange::InstallProvided { .. })
+        };
+        Some(match action {
+            Action::Packages(packages) if packages.changes.iter().all(is_new) => {
+                (Self::Install, packages.changes.len())
+            }
+            Action::WriteFile(_) | Action::WriteBlock(_) => (Self::Write, 1),
+            Action::RemoveFile(_) | Action::RemoveBlock(_) => (Self::Remove, 1),
+            Action::Start(_) => (Self::Start, 1),
+            Action::Hold(_) | Action::Enable(_) | Action::ReloadSystemd(_) | Action::RestoreFile(_) => {
+                (Self::Other, 1)
+            }
+            Action::Set(_) | Action::SetSystem(_) | Action::UnsetSystem(_) => (Self::Other, 1),
+            _ => return None,
+        })
+    }
+
+    fn text(self, count: usize) -> String {
+        match self {
+            Self::Install => format!("install {}", quantity(count, "package")),
+            Self::Write => format!("write {}", quantity(count, "file")),
+            Self::Remove => format!("remove {}", quantity(count, "file")),
+            Self::Start => format!("start {}", quantity(count, "service")),
+            Self::Other => quantity(count, "other change"),
+        }
+    }
+}
+
+/// A step with its sign and its reason.
+fn line(step: &Step) -> String {
+    let said = format!("{} {}", step.action, format!("({})", step.reason).dimmed());
+    format!("  {} {}\n", mark(step.action.kind().sign()), indented(&said, 6))
+}
+
+fn mark(sign: Sign) -> String {
+    match sign {
+        Sign::Add => "+".green(),
+        Sign::Remove => "-".red(),
+        Sign::Restart => "↻".yellow(),
+        Sign::Neutral => "·".dimmed(),
+    }
 }
 
 /// A step as it is shown.
@@ -55,4 +138,34 @@ fn coloured(diff: &str) -> String {
         let _ = writeln!(text, "      {line}");
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::plain;
+    use super::*;
+
+    #[test]
+    fn a_brief_plan_counts_only_routine_changes_and_only_if_there_are_many() {
+        let plan = |(host, starts): (&str, usize)| -> HostPlan {
+            let actions = [vec!["start"; starts], vec!["restart", "enable", "await-healthy"]].concat();
+            let steps = actions
+                .iter()
+                .map(|action| json!({ "action": action, "unit": "a.service", "reason": "why" }));
+            serde_json::from_value(json!({ "host": host, "steps": steps.collect::<Vec<_>>() })).unwrap()
+        };
+        let plans = [("a", LISTED), ("b", LISTED), ("c", 1)].map(plan);
+        insta::assert_snapshot!(plain(&show_brief_plan(&plans.each_ref(), &|_| None)), @"
+        a, b
+          + start 12 services, 1 other change
+          ↻ restart a.service (why)
+
+        c
+          + start a.service (why)
+          ↻ restart a.service (why)
+          + enable a.service (why)
+        ");
+    }
 }

@@ -8,13 +8,13 @@ use indicatif::{MultiProgress, ProgressBar};
 
 use super::bars::style;
 use super::lines::{phase_line, settling_line};
+use super::steps::{Finished, Steps};
 use super::{Show, on_terminal, screen};
 use crate::alike::SINGLE;
 use deploy::event::{Event, Phase};
 use model::HostName;
 use model::diagnostic::elapsed;
 
-#[derive(Default)]
 pub(super) struct Progress {
     screen: MultiProgress,
     total: Option<ProgressBar>,
@@ -23,9 +23,22 @@ pub(super) struct Progress {
     steps: usize,
     /// The number of hosts in this phase.
     count: usize,
+    finished: Steps,
 }
 
 impl Progress {
+    pub(super) fn new(verbosity: u8) -> Self {
+        let finished = Steps::new(verbosity);
+        Self {
+            screen: MultiProgress::new(),
+            total: None,
+            hosts: BTreeMap::new(),
+            steps: 0,
+            count: 0,
+            finished,
+        }
+    }
+
     fn phase(&mut self, phase: Phase, hosts: usize) {
         self.clear();
         self.count = hosts;
@@ -64,6 +77,13 @@ impl Show for Progress {
     }
 
     fn event(&mut self, event: &Event) {
+        // The steps of many hosts would push the plan off the screen. Their failures follow at the end, in groups.
+        if let Some(Finished { text, took }) = self.finished.follow(event).filter(|_| self.count <= SINGLE) {
+            self.line(&match took {
+                Some(took) => format!("{} {text} {}", "✓".green(), format!("({})", elapsed(took)).dimmed()),
+                None => format!("{} {text}", "✗".red()),
+            });
+        }
         match event {
             Event::Phase { phase, hosts } => self.phase(*phase, *hosts),
             Event::Facts { .. } => self.total.iter().for_each(|bar| bar.inc(1)),
@@ -84,12 +104,7 @@ impl Show for Progress {
                 }
                 bar.set_position(*sent);
             }
-            Event::StepFinished { host, step, duration, error, .. } => {
-                let mark = if error.is_none() { "✓".green() } else { "✗".red() };
-                // The steps of many hosts would push the plan off the screen. Their failures follow at the end, in groups.
-                if self.count <= SINGLE {
-                    self.line(&format!("{mark} {host}: {step} {}", elapsed(*duration).dimmed()));
-                }
+            Event::StepFinished { host, .. } => {
                 self.total.iter().for_each(|bar| bar.inc(1));
                 if let Some(bar) = self.hosts.remove(host) {
                     bar.finish_and_clear();

@@ -11,6 +11,7 @@ use anstream::{AutoStream, ColorChoice};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 
+use super::wrap::fitted;
 use crate::escape::escape;
 
 /// Marks the tool's own colours until they are printed. Hosts cannot imitate the mark,
@@ -28,12 +29,13 @@ pub(crate) fn plain(text: &str) -> String {
     anstream::adapter::strip_str(&screen(text)).to_string()
 }
 
-/// Escapes a text for libraries that print on standard error themselves.
+/// Escapes and wraps a text for standard error.
 pub(crate) fn on_terminal(text: &str) -> String {
-    match AutoStream::choice(&std::io::stderr()) {
-        ColorChoice::Never => plain(text),
-        _ => screen(text),
-    }
+    fitted(escaped(text, AutoStream::choice(&std::io::stderr())), std::io::stderr())
+}
+
+fn escaped(text: &str, colours: ColorChoice) -> String {
+    if colours == ColorChoice::Never { plain(text) } else { screen(text) }
 }
 
 /// Marks the colours of a library's output as the tool's own. The texts in it must be escaped already.
@@ -84,13 +86,17 @@ pub(crate) fn indented(text: &str, columns: usize) -> String {
     text.replace('\n', &format!("\n{:columns$}", ""))
 }
 
-/// Prints on standard output, without colours if it is not a terminal. See [`print!`](crate::report::print).
+/// Prints on standard output: wrapped for a terminal, without colours otherwise. See [`print!`](crate::report::print).
 pub(crate) fn show(text: &str) {
     if IS_DIVERTED.load(Ordering::SeqCst) {
         return tell(text);
     }
-    let is_plain = AutoStream::choice(&std::io::stdout()) == ColorChoice::Never;
-    show_raw(&if is_plain { plain(text) } else { screen(text) });
+    show_raw(&fitted(escaped(text, AutoStream::choice(&std::io::stdout())), std::io::stdout()));
+}
+
+/// Prints a file or a command on standard output. It is not wrapped, so that it can be copied from a terminal.
+pub(crate) fn show_verbatim(text: &str) {
+    show_raw(&plain(text));
 }
 
 /// Prints a text that needs no escaping on standard output. A failure does not stop a run that is changing hosts.

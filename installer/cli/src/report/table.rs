@@ -1,9 +1,9 @@
-//! Tables of hosts, services, runs, apps and findings.
+//! Tables of hosts, services, runs and apps.
 
 use std::fmt;
 
-use super::findings::grouped;
 use super::screen::{Paint as _, indented, own, screen};
+use super::wrap::COLUMNS;
 use crate::alike::{AddressOf, Alike, SINGLE, groups, names};
 use comfy_table::{ContentArrangement, Table, presets};
 
@@ -11,7 +11,6 @@ use crate::escape::escape;
 use crate::journal::Run;
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
-use facts::finding::{Edge, Finding, Level};
 use model::HostName;
 use model::diagnostic::{commas, elapsed, quantity, shortened};
 use services::apps::api::AppState;
@@ -20,6 +19,9 @@ use services::apps::view::View;
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
+
+/// The maximum number of characters in a line of a journal, without `-v`.
+const LONGEST_LOG_LINE: usize = 200;
 
 /// Whether a run has made its changes, or was a dry run.
 #[derive(Debug, Clone, Copy)]
@@ -92,14 +94,17 @@ pub fn show_paragraphs<'a>(
 
 /// A table of the runs that hosts can return to, oldest first.
 pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
-    let mut table = table(["run", "hosts", "packages"]);
+    let mut table = table(["run", "hosts", "packages unlike now"]);
+    let present: Vec<&String> = runs.iter().filter(|run| run.current).flat_map(|run| &run.packages).collect();
     for run in runs {
         let name = match run {
             EarlierRun { name, current: true, .. } => format!("{name} (now)"),
             EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
-        table.add_row([name, commas(&run.hosts), run.packages.join(", ")]);
+        let others = commas(run.packages.iter().filter(|package| !present.contains(package)));
+        let others = if others.is_empty() { "-".to_owned() } else { others };
+        table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), others]);
     }
     let closed = |run: &EarlierRun| {
         Some(format!("no way back to {}: {}\n", run.name, run.error.as_ref()?.lines().next()?))
@@ -116,7 +121,7 @@ pub struct HostStatus {
     pub drift: Result<usize, String>,
 }
 
-/// A table of hosts with their services, followed by the problems of unhealthy ones.
+/// A table of hosts with their services.
 pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_of: AddressOf<'_>) -> String {
     let mut table = table(["host", "service", "version", "state", "health", "drift of host"]);
     let rows = hosts.iter().map(|(host, status)| (host.as_str(), status, rows_of_services(status).concat()));
@@ -125,14 +130,23 @@ pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_o
             table.add_row([names.clone()].into_iter().chain(row));
         }
     }
+    format!("{table}\n")
+}
+
+/// The problems of hosts and their services, as paragraphs.
+pub fn show_problems(
+    hosts: &[(HostName, Result<HostStatus, String>)],
+    is_verbose: bool,
+    address_of: AddressOf<'_>,
+) -> String {
     let found: Vec<(&str, String)> = hosts
         .iter()
         .flat_map(|(host, status)| {
-            problems_of(status).into_iter().map(move |problem| (host.as_str(), problem))
+            problems_of(status, is_verbose).into_iter().map(move |problem| (host.as_str(), problem))
         })
         .collect();
     let found = found.iter().map(|(host, problem)| (*host, problem.as_str()));
-    format!("{table}\n{}", show_paragraphs(found, address_of))
+    show_paragraphs(found, address_of)
 }
 
 /// The rows about a host, without its name.
@@ -157,17 +171,21 @@ fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
     rows
 }
 
-fn problems_of(status: &Result<HostStatus, String>) -> Vec<String> {
+fn problems_of(status: &Result<HostStatus, String>, is_verbose: bool) -> Vec<String> {
     let HostStatus { services, drift } = match status {
         Ok(status) => status,
         Err(error) => return vec![error.clone()],
     };
     let of_service = |service: &Service| {
         let problem = format!("{}: {}", service.name, service.problem.as_ref()?);
-        Some(match service.log.is_empty() {
-            true => problem,
-            false => format!("{problem}; its journal ends:\n{}", service.log.join("\n")),
-        })
+        // A service that has failed or crashes has another state.
+        let is_merely_stopped = service.state == "inactive";
+        if service.log.is_empty() || (is_merely_stopped && !is_verbose) {
+            return Some(problem);
+        }
+        let longest = if is_verbose { usize::MAX } else { LONGEST_LOG_LINE };
+        let log: Vec<String> = service.log.iter().map(|line| shortened(line.clone(), longest)).collect();
+        Some(format!("{problem}; its journal ends:\n{}", log.join("\n")))
     };
     let unknown = drift.as_ref().err().map(|error| format!("its drift cannot be told: {error}"));
     services.iter().filter_map(of_service).chain(unknown).collect()
@@ -200,6 +218,9 @@ pub fn show_runs(runs: &[Run]) -> String {
 
 /// A table of applications with the state of their tasks.
 pub fn show_apps(view: &View) -> String {
+    if view.apps.is_empty() {
+        return "Marathon has no applications.\n".to_owned();
+    }
     let mut table = table(["app", "tasks", "running", "state"]);
     let mut causes = String::new();
     for app in &view.apps {
@@ -214,94 +235,6 @@ pub fn show_apps(view: &View) -> String {
         table.add_row([id, instances.to_string(), running.to_string(), state]);
     }
     format!("{table}\n{causes}")
-}
-
-/// The findings of `verify`, one a line, failed ones last.
-pub fn show_checks(checks: &[Finding], address_of: AddressOf<'_>) -> String {
-    let mut text = String::new();
-    // Connections between tasks are shown in a table below; skipped checks are grouped by reason.
-    let single = |check: &&Finding| !check.ok || (check.edge.is_none() && !is_same_skip(checks, check));
-    let (held, broken): (Vec<&Finding>, Vec<&Finding>) =
-        checks.iter().filter(single).partition(|check| check.ok);
-    for (check, hosts) in [held, broken].into_iter().flat_map(|checks| grouped(checks, address_of)) {
-        let mark = match check.level {
-            Level::Passed => "✓".green(),
-            Level::Warned => "!".yellow(),
-            Level::Excluded | Level::Failed => "✗".red(),
-            Level::Skipped => "- skipped".yellow(),
-        };
-        let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };
-        text.push_str(&format!("{mark} {}{hosts}: {}\n", check.name, indented(&check.seen, 4)));
-        if !check.ok {
-            text.extend(check.remedy.iter().map(|remedy| format!("    {}\n", indented(remedy, 4))));
-            text.push_str(&format!("    More: docs/troubleshooting.md#{}\n", check.name));
-        }
-    }
-    text.push_str(&skipped_together(checks));
-    text.push_str(&matrix(checks));
-    text
-}
-
-/// Whether another check of the same name was skipped for the same reason.
-fn is_same_skip(checks: &[Finding], check: &Finding) -> bool {
-    let same = |other: &&Finding| {
-        other.level == Level::Skipped
-            && other.name == check.name
-            && other.seen == check.seen
-            && other.host == check.host
-    };
-    check.level == Level::Skipped && checks.iter().filter(same).count() > 1
-}
-
-/// A line for each reason for skipping several checks of one name, or a check between tasks.
-fn skipped_together(checks: &[Finding]) -> String {
-    let mut counts: Vec<(&str, &str, usize)> = Vec::new();
-    let wanted = |check: &&Finding| {
-        check.level == Level::Skipped && (check.edge.is_some() || is_same_skip(checks, check))
-    };
-    for check in checks.iter().filter(wanted) {
-        match counts.iter_mut().find(|(name, seen, _)| *name == check.name && *seen == check.seen) {
-            Some((_, _, count)) => *count += 1,
-            None => counts.push((&check.name, &check.seen, 1)),
-        }
-    }
-    let mark = "- skipped".yellow();
-    counts.iter().map(|(name, seen, count)| format!("{mark} {name} ({count}): {seen}\n")).collect()
-}
-
-/// The tested connections between tasks: a row for each connecting task, a column for each target.
-fn matrix(checks: &[Finding]) -> String {
-    let edges: Vec<(&Finding, &Edge)> =
-        checks.iter().filter_map(|check| Some((check, check.edge.as_ref()?))).collect();
-    let mut names: Vec<&str> = Vec::new();
-    for name in edges.iter().flat_map(|(_, edge)| [edge.from.as_str(), edge.to.as_str()]) {
-        if !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    if !edges.iter().any(|(check, _)| check.level != Level::Skipped) {
-        return String::new();
-    }
-    let cell = |from: &str, to: &str| {
-        let Some((check, edge)) = edges.iter().find(|(_, edge)| edge.from == from && edge.to == to) else {
-            return String::new();
-        };
-        let word = match edge.reaches {
-            Some(true) => "yes",
-            Some(false) => "no",
-            None => "?",
-        };
-        match check.level {
-            Level::Passed => word.green(),
-            Level::Warned | Level::Excluded | Level::Failed => format!("{word} ✗").red(),
-            Level::Skipped => "-".yellow(),
-        }
-    };
-    let mut table = table(std::iter::once("reaches").chain(names.iter().copied()));
-    for from in &names {
-        table.add_row(std::iter::once((*from).to_owned()).chain(names.iter().map(|to| cell(from, to))));
-    }
-    format!("{table}\n")
 }
 
 fn drift(changes: &Result<usize, String>) -> String {
@@ -335,9 +268,8 @@ struct Grid(Table);
 fn table<'a>(header: impl IntoIterator<Item = &'a str>) -> Grid {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
-    // A serial console does not know its width.
     if table.width() == Some(0) {
-        table.set_width(80);
+        table.set_width(COLUMNS);
     }
     table.set_header(header.into_iter().map(escape));
     Grid(table)
@@ -360,6 +292,26 @@ impl fmt::Display for Grid {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_journal_of_a_stopped_service_is_shown_only_on_request() {
+        let shown = |state: &str, is_verbose| {
+            let service = Service {
+                log: vec!["x".repeat(300)],
+                name: "a.service".parse().unwrap(),
+                state: state.to_owned(),
+                version: None,
+                healthy: false,
+                problem: Some("it is down".to_owned()),
+            };
+            let status = HostStatus { services: vec![service], drift: Ok(1) };
+            problems_of(&Ok(status), is_verbose).concat().matches('x').count()
+        };
+        assert_eq!(
+            [shown("inactive", false), shown("failed", false), shown("inactive", true)],
+            [0, 200, 300]
+        );
+    }
 
     #[test]
     fn the_drift_of_a_host_is_shown_once() {

@@ -15,8 +15,12 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from
 /// The longest pause on a host so busy that the checks themselves are slow.
 const BUSY_PAUSE: Duration = Duration::from_secs(3);
 
-/// A service that has crashed more than once, and is down again after this time, keeps crashing.
-const CRASHING: Duration = Duration::from_secs(10);
+/// Whether a service that is down again after these crashes in this time keeps crashing. While a run changes other hosts, they may
+/// still end the cause, so it takes more evidence than a wait that `gives_up_on_crashes`.
+fn keeps_crashing(gives_up_on_crashes: bool, crashes: usize, waited: Duration) -> bool {
+    let (enough, seconds) = if gives_up_on_crashes { (2, 10) } else { (8, 90) };
+    crashes >= enough && waited >= Duration::from_secs(seconds)
+}
 
 /// When a wait says what it waits for: after 10 s, and then every 20 s.
 #[derive(Debug)]
@@ -62,10 +66,11 @@ pub fn await_healthy(
         if cancel.is_cancelled() {
             return Err(HostError::Interrupted);
         }
-        let crashed = facts.units.get(&unit.name).filter(|now| unit.gives_up_on_crashes && now.has_crashed());
+        let crashed = facts.units.get(&unit.name).filter(|now| now.has_crashed());
         crashed_starts.extend(crashed.map(|now| now.started));
-        let keeps_crashing = crashed.is_some() && crashed_starts.len() > 1 && started.elapsed() >= CRASHING;
-        if final_ || keeps_crashing || started.elapsed() >= unit.patience {
+        let is_hopeless = crashed.is_some()
+            && keeps_crashing(unit.gives_up_on_crashes, crashed_starts.len(), started.elapsed());
+        if final_ || is_hopeless || started.elapsed() >= unit.patience {
             let seconds = started.elapsed().as_secs();
             let other = displaced_by(host, unit);
             // The next member of a quorum may not restart while one is away for any reason.
@@ -117,4 +122,16 @@ fn look(unit: &ManagedUnit, facts: &Facts) -> (Option<String>, bool) {
     let problem = problems(std::slice::from_ref(unit), facts).into_iter().find_map(|(_, problem)| problem);
     let now = facts.units.get(&unit.name);
     (problem, now.is_none_or(|now| now.active == "failed" || now.load == "not-found"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_bears_a_few_crashes_and_not_many() {
+        let gives_up = |crashes, seconds| keeps_crashing(false, crashes, Duration::from_secs(seconds));
+        assert_eq!([gives_up(3, 200), gives_up(20, 30), gives_up(8, 90)], [false, false, true]);
+        assert!(keeps_crashing(true, 2, Duration::from_secs(10)));
+    }
 }

@@ -24,8 +24,7 @@ use repository::{PackageSet, RepositoryError};
 const ERROR_LIMIT: usize = 8000;
 
 /// The remedy for questions without an answer.
-pub(super) const UNKNOWN_REMEDY: &str =
-    "Look at the load of the host and at the services that it asks, and run again.";
+pub(super) const UNKNOWN_REMEDY: &str = "`status` shows whether the services that it asks are healthy; if they are, the host may be overloaded. Then run again.";
 
 /// A host of a run, with everything learned about it.
 pub struct HostRun<'a> {

@@ -13,7 +13,7 @@ use config::desired::{DesiredHost, ManagedUnit};
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::Finding;
 use facts::{FactsQuery, Question, problems};
-use planner::plan::{AwaitHealthy, HostPlan, Payload};
+use planner::plan::{Action, AwaitHealthy, HostPlan, Payload, Step};
 use services::verify::{self, Asked, Proof};
 
 /// The time within which services may need others that were just started to be ready.
@@ -262,7 +262,11 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
             None => (true, "packages, files and units match the inventory".to_owned()),
         },
         Some(Ok(plan)) => {
-            let steps = plan.steps.iter().map(|step| match step.unknown(&connected.facts).is_some() {
+            // The name of a setting does not tell what is wrong with it.
+            let needs_reason = |step: &Step| {
+                matches!(step.action, Action::Set(_)) || step.unknown(&connected.facts).is_some()
+            };
+            let steps = plan.steps.iter().map(|step| match needs_reason(step) {
                 true => format!("{} because {}", step.action, step.reason),
                 false => step.action.to_string(),
             });

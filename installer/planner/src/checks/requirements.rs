@@ -87,7 +87,8 @@ fn unanswered(subject: &Subject<'_>, requirement: &Requirement) -> Option<Proble
     let refuses = requirement.level == Severity::Refuse
         && subject.plan.is_ok_and(|plan| plan.changes() > 0 && plan.unhealthy.is_empty());
     let level = if refuses { Severity::Refuse } else { Severity::Warn };
-    Some(subject.problem(level.into(), unknown, "Look at the load of the host, and run again."))
+    let remedy = "`status` shows whether its services are healthy; if they are, the host may be overloaded. Then run again.";
+    Some(subject.problem(level.into(), unknown, remedy))
 }
 
 /// The violated bound of a version.

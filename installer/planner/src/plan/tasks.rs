@@ -193,10 +193,32 @@ pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {
         return "the host does not say which".to_owned();
     };
-    let names: Vec<&str> = words.take(5).collect();
+    let names: Vec<&str> = words.take(5).map(short_id).collect();
     match count.saturating_sub(names.len()) {
         _ if count == 0 => "none at the moment".to_owned(),
         0 => names.join(", "),
         more => format!("{} and {more} others", names.join(", ")),
+    }
+}
+
+/// The id of a task with only the first part of the UUID that Marathon gives it: `web.45c9bd77`.
+fn short_id(id: &str) -> &str {
+    const UUID: [usize; 5] = [8, 4, 4, 4, 12];
+    match id.rsplit_once('.') {
+        Some((app, uuid)) if uuid.split('-').map(str::len).eq(UUID) => &id[..=app.len() + UUID[0]],
+        _ => id,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_of_tasks_are_short() {
+        let fact: FactName = "tasks".parse().unwrap();
+        let mut facts = Facts::of_bare_host();
+        facts.values.insert(fact.clone(), "2 web.45c9bd77-02d7-11f2-86d0-0a36739994c3 db.1".to_owned());
+        assert_eq!(listed(&facts, &fact), "web.45c9bd77, db.1");
     }
 }

@@ -254,7 +254,10 @@ fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
     );
     let plan = run.events.iter().find(|event| event["type"] == "plan" && event["host"] == "agent-2");
     let steps = plan.unwrap()["steps"].to_string();
-    assert!(steps.contains(&format!("this ends tasks: {docker}")) && !steps.contains(&plain), "{steps}");
+    // A plan shows the beginning of an id: the application and eight characters.
+    let shown = |id: &str| id[..=id.rfind('.').unwrap() + 8].to_owned();
+    let ended = format!("this ends tasks: {}", shown(&docker));
+    assert!(steps.contains(&ended) && !steps.contains(&shown(&plain)), "{steps}");
     eventually("another task in Docker beside the same plain one", LIMIT, || {
         let now = running(lab);
         so(now.len() == 2 && now[0] != docker && now[1] == plain, now)

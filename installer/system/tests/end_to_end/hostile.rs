@@ -61,7 +61,7 @@ fn a_host_that_attacks_every_command_fails_alone() {
 
     // Its lock is held by nobody that this machine knows, and tasks run elsewhere.
     lab.on(LIAR, "systemd-run -q --unit=holder flock /var/lib/calico-mesos-install/lock sleep infinity");
-    let proof = command(&lab, "verify", &["--tasks"], &[1]);
+    let proof = command(&lab, "verify", &["--tasks", "-v"], &[1]);
     assert!(proof.contains("another run holds the host's lock") && proof.contains("one-a"), "{proof}");
     lab.on(LIAR, "systemctl stop holder");
 

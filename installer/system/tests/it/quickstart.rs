@@ -1,7 +1,7 @@
 //! `scripts/quickstart --release 0.28` from nothing, in a copy of the scripts, with placeholders for upstream's files.
 //!
-//! Placeholders cannot run, so the script gets a tool that plans in place of `apply`, and skips `verify` and `status`.
-//! The test of the guides runs those three on the same inventory.
+//! Placeholders cannot run, so the script gets a tool that plans in place of `apply`, and skips `verify`.
+//! The test of the guides runs those two on the same inventory.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
@@ -39,9 +39,8 @@ impl Checkout {
         // It would take most of the time.
         checkout.program("rpmlint", "");
         checkout.program("cargo", "install -D bin/tool target/debug/calico-mesos-install");
-        let tool = format!(
-            r#"case $1 in apply) '{TOOL}' plan "$2" ;; verify | status) ;; *) exec '{TOOL}' "$@" ;; esac"#
-        );
+        let tool =
+            format!(r#"case $1 in apply) '{TOOL}' plan "$2" ;; verify) ;; *) exec '{TOOL}' "$@" ;; esac"#);
         checkout.program("tool", &tool);
         checkout
     }
@@ -110,6 +109,7 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
         succeeded && said.contains("trusted at its first download") && said.contains("3 booted"),
         "{said}"
     );
+    assert!(said.contains("calico-mesos-install lab down"), "it does not say what to try next:\n{said}");
     let lock = checkout.read("sources.lock");
     for source in ["calico_mesos", "mesosphere/marathon:", "calico/node:", "calico/node-libnetwork:"] {
         assert!(lock.contains(source), "no {source} in\n{lock}");

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::{RenderArgs, rendered, version_of_release};
 use crate::commands::{Common, Exit, Failure, load};
 use crate::line::{Answer, Summary};
-use crate::report::{json_line, print, println};
+use crate::report::{json_line, println, show_verbatim};
 use model::diagnostic::quantity;
 use services::apps::Catalogue;
 
@@ -33,7 +33,7 @@ pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
             let Some(policy) = &sample.policy else { continue };
             match common.json {
                 true => json_line(Answer::Policy { sample: &sample.name, commands: policy }),
-                false => print!("{policy}"),
+                false => show_verbatim(policy),
             }
         }
     } else if let Some(folder) = &args.out {
@@ -59,7 +59,7 @@ pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
         }
     } else {
         let apps: Vec<_> = samples.iter().flat_map(|sample| sample.apps.clone()).collect();
-        print!("{}", text(&apps));
+        show_verbatim(&text(&apps));
     }
     if common.json {
         let summary = Summary::without_hosts("apps render", started);

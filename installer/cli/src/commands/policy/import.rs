@@ -6,7 +6,7 @@ use crate::commands::host_args::HostArgs;
 use crate::commands::hosts::Prepared;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Answer;
-use crate::report::{Paint as _, eprintln, json_line, print};
+use crate::report::{Paint as _, eprintln, json_line, show_verbatim};
 use deploy::run::HostRun;
 use facts::Question;
 use model::diagnostic::with_causes;
@@ -42,7 +42,7 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     let tables = import(&stored?, &declared.kinds);
     match common.json {
         true => json_line(Answer::PolicyTables { toml: &tables }),
-        false => print!("{tables}"),
+        false => show_verbatim(&tables),
     }
     if tables.is_empty() {
         eprintln!("{} the cluster has no netgroups and no networks", "note:".cyan());

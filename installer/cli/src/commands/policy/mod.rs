@@ -28,12 +28,13 @@ Examples:
   calico-mesos-install policy inventory.toml
   calico-mesos-install policy inventory.toml --html policy.html
   calico-mesos-install policy inventory.toml --from web --to db --port 5432
-  calico-mesos-install policy inventory.toml --from web,public --to 10.9.0.7 --port 53 --protocol udp
-  calico-mesos-install policy inventory.toml --from agent-1 --to db@agent-1 --protocol icmp
+  calico-mesos-install policy inventory.toml --from a,b --to 10.9.0.7 --port 80
+  calico-mesos-install policy inventory.toml --from web --to db --protocol icmp
   calico-mesos-install policy inventory.toml --import
 
-A question ends with exit status 0 if the connection is allowed, with 1 if it is denied, and with 2 if that depends on
-something that the question leaves open. Only --import contacts a host, and uses the options about hosts.")]
+A question ends with exit status 0 if the connection is allowed, with 1 if it is
+denied, and with 2 if that depends on something that the question leaves open.
+Only --import contacts a host, and uses the options about hosts.")]
 pub struct Args {
     #[command(flatten)]
     question: question::Args,

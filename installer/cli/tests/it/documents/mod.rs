@@ -77,11 +77,26 @@ fn every_command_has_examples_and_every_example_is_right() {
                 let parsed = Cli::try_parse_from(std::iter::once("tool".to_owned()).chain(words));
                 assert!(parsed.is_ok(), "{example}: {}", parsed.err().unwrap());
             }
-            assert!(help.lines().all(|line| line.chars().count() <= 120), "`{path}`: a line is too long");
+            assert!(help.lines().all(|line| line.chars().count() <= 80), "`{path}`: a line is too long");
             check(inner, &path);
         }
     }
     check(&Cli::command(), "calico-mesos-install");
+}
+
+#[test]
+fn the_help_lists_each_command_once_in_a_line_of_80_columns() {
+    let help = Command::new(env!("CARGO_BIN_EXE_calico-mesos-install")).arg("-h").output().unwrap();
+    let help = String::from_utf8(help.stdout).unwrap();
+    let groups = help.split("\n\n").filter(|part| part.starts_with("Commands "));
+    let lines: Vec<&str> = groups.flat_map(|group| group.lines().skip(1)).collect();
+    assert!(lines.iter().all(|line| line.len() <= 80), "{help}");
+    let mut listed: Vec<&str> = lines.iter().filter_map(|line| line.split_whitespace().next()).collect();
+    let tool = Cli::command();
+    let mut all: Vec<&str> = tool.get_subcommands().map(clap::Command::get_name).collect();
+    listed.sort_unstable();
+    all.sort_unstable();
+    assert_eq!(listed, all);
 }
 
 #[test]

@@ -132,6 +132,12 @@ fn output_that_cannot_be_written_is_no_panic() {
 
 #[test]
 fn a_terminal_without_a_width_has_80_columns() {
-    let (_, said) = shell("script -qec \"stty cols 0; '$0' sources list --release lab\" /dev/null >&2");
-    assert!(said.contains("zookeeper"), "{said}");
+    let on_terminal = |tables: &str| {
+        let policy = "script -qec \"stty cols 0; '$0' --color never policy i.toml\" /dev/null >&2";
+        shell(&format!("printf %s '{HEAD}{tables}' >i.toml && {policy}")).1
+    };
+    let table = on_terminal("[netgroups.frontend]");
+    assert!(table.lines().any(|line| line.starts_with(" frontend ")), "{table}");
+    let text = on_terminal("");
+    assert!(text.lines().all(|line| line.len() <= 80) && text.contains("declares no policy"), "{text}");
 }

@@ -102,7 +102,7 @@ fn command(ask: &dyn Fn(&[&str]) -> String, words: &[&str], common: &Lines, line
         let (text, first) = (line.trim_start(), line.split_whitespace().next().unwrap());
         match line.len() - text.len() {
             0 => section = line,
-            2 if section == "Commands:" && first != "help" => subcommands.push(first),
+            2 if section.starts_with("Commands") && first != "help" => subcommands.push(first),
             2 if section == "Arguments:" => option = "ARGUMENT",
             2 | 6 if section != "Examples:" && text.starts_with('-') => {
                 for word in text.split_whitespace().take_while(|word| word.starts_with('-')) {

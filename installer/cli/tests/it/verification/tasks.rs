@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-use calico_mesos_install::report::{count_checks, screen, show_checks};
+use calico_mesos_install::report::{count_checks, screen, show_checks, show_verdict};
 use config::resolve::Cluster;
 use data::Data;
 use facts::finding::{Finding, Level};
@@ -374,6 +374,22 @@ fn people_see_a_table_of_who_reaches_whom() {
     let cluster = cluster(2, "mesos");
     let mut fake = Fake { info: json!({"version": "1.5.0"}), ..Fake::new() };
     insta::assert_snapshot!("table_of_tasks_skipped", shown(&run(&setup(&cluster), &mut fake)));
+}
+
+#[test]
+fn the_result_comes_first_and_only_problems_have_details() {
+    let shown = |checks: &[Finding]| {
+        anstream::adapter::strip_str(&screen(&show_verdict(checks, &|_| None))).to_string()
+    };
+    let (mut checks, _) = outcome(Fake::new());
+    insta::assert_snapshot!("verdict_of_success", shown(&checks));
+    let host = "a1".parse().unwrap();
+    checks.push(
+        Finding::new("disk-space", Some(&host), Level::Warned, "nearly full").with_remedy("Make room."),
+    );
+    assert!(shown(&checks).starts_with("The cluster passed, with 1 warning.\n"));
+    checks.extend(policy_findings("netgroups.db.inbound = ['allow icmp']", Fake::new()).0);
+    insta::assert_snapshot!("verdict_of_failure", shown(&checks));
 }
 
 #[test]

@@ -184,7 +184,7 @@ fn answers_are_read_in_any_order_and_damaged_ones_are_unknown() {
             "v1/config/LogFilePath=b",
         ),
         // This machine lacks the task's interface, and Docker lists its container.
-        ("calico-node/leaks.read", "", "192.168.0.0"),
+        ("calico-node/leaks.read", "", "192.168.0.0, still reserved for tasks that have ended"),
         ("calico-libnetwork/leaks.read", "", "none"),
         ("etcd/left-records.fact", "CALICO_HOSTS='agent-1 127.0.0.9'", "none"),
         ("etcd/left-records.fact", "CALICO_HOSTS=", "agent-1 (172.24.160.102)"),

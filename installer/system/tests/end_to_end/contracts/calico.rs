@@ -235,7 +235,11 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
     let leaked = on(lab, "agent-1", "task ended '[]'; kill -9 $(cat /run/tasks/ended)");
     lab.eventually_on("agent-1", "the end of its interface", "[ $(ip -o link | grep -c ': cali') = 1 ]");
     assert_eq!(value(lab, "ipam/v2/handle/ended")["id"], "ended");
-    lab.run("verify", &[]).exit(1).assert_check("no-drift", "agent-1", &["leaked-addresses"]);
+    lab.run("verify", &[]).exit(1).assert_check(
+        "no-drift",
+        "agent-1",
+        &["leaked-addresses", "still reserved"],
+    );
     let plan = Value::from(lab.run("plan", &[]).exit(0).events).to_string();
     assert!(plan.contains(&format!("it is `{leaked}`")), "{plan}");
 

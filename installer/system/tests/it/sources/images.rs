@@ -175,6 +175,7 @@ fn a_saved_archive_and_its_record_of_format_1_stay_in_use() {
     for given in [["--mirror", "images"], ["--source", "thing=images/old.tar"]] {
         let refused = place.run("fetch", &given);
         assert!(refused.stderr.contains("differs from the file that was used first"), "{}", refused.stderr);
+        assert!(refused.stderr.contains("specs/sources.lock."), "{}", refused.stderr);
     }
     assert_eq!(place.lock(), lock);
 }

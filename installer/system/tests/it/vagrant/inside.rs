@@ -66,7 +66,7 @@ pub(crate) fn the_first_machine_builds(vagrant: &Vagrant, address: &str) {
         ],
     );
     tunnel.wait().unwrap();
-    assert!(said.contains("building  mesos"), "the progress is not passed on:\n{said}");
+    assert!(said.contains(" mesos: mesos-"), "the progress is not passed on:\n{said}");
     let made = run(ssh().args([address, "cd cluster && cat sources.lock && ls dist/0.28/el8/x86_64"]));
     for part in
         ["calico/node:", "mesosphere/marathon:", "\ncalico-node-image-0", "\nmarathon-1", "\nnet-modules-0"]

@@ -1,0 +1,159 @@
+//! Decides which finished steps get a line. Those of one host and topic share one, when the last of them has finished.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use deploy::event::Event;
+use model::HostName;
+use planner::plan::{Action, HostPlan};
+
+/// What a group of steps is about.
+type Topic = &'static str;
+
+/// The topic of an action; `None` if it always gets a line of its own.
+fn topic(action: &Action) -> Option<Topic> {
+    use Action as A;
+    match action {
+        A::ImportKey(_) | A::RemoveKey(_) | A::Upload(_) | A::Publish(_) | A::Packages(_) | A::Hold(_) => {
+            Some("packages")
+        }
+        A::WriteFile(_) | A::RemoveFile(_) | A::RestoreFile(_) | A::WriteBlock(_) | A::RemoveBlock(_) => {
+            Some("files")
+        }
+        A::Arm(_)
+        | A::Confirm(_)
+        | A::SetSystem(_)
+        | A::UnsetSystem(_)
+        | A::ReloadSystemd(_)
+        | A::Forget(_) => Some("files"),
+        A::PurgeData(_)
+        | A::SendData(_)
+        | A::SetAside(_)
+        | A::LoadData(_)
+        | A::Reconcile(_)
+        | A::MarkRestore(_) => Some("data"),
+        A::Enable(_)
+        | A::Start(_)
+        | A::Restart(_)
+        | A::Reload(_)
+        | A::Stop(_)
+        | A::Set(_)
+        | A::AwaitHealthy(_) => Some("services"),
+        A::SaveData(_) | A::SetPolicy(_) | A::Drain(_) | A::RunCommand(_) | A::Reboot(_) => None,
+    }
+}
+
+/// The steps of a run that are planned or in progress.
+#[derive(Default)]
+pub(super) struct Steps {
+    /// Whether each step gets a line.
+    is_verbose: bool,
+    groups: BTreeMap<HostName, BTreeMap<Topic, Group>>,
+    running: BTreeMap<(HostName, usize), Topic>,
+}
+
+/// The steps of one host and topic.
+#[derive(Default)]
+struct Group {
+    unfinished: usize,
+    begun: Option<Instant>,
+}
+
+/// A step or a group that has finished.
+pub(super) struct Finished {
+    /// Its host and what it was.
+    pub(super) text: String,
+    /// The time that it took; `None` if it failed.
+    pub(super) took: Option<Duration>,
+}
+
+impl Steps {
+    pub(super) fn new(verbosity: u8) -> Self {
+        Self { is_verbose: verbosity > 0, ..Self::default() }
+    }
+
+    /// Follows an event, and returns what it has finished.
+    pub(super) fn follow(&mut self, event: &Event) -> Option<Finished> {
+        match event {
+            Event::Plan { plan } if !self.is_verbose => {
+                self.groups.insert(plan.host.clone(), groups(plan));
+                None
+            }
+            Event::StepStarted { host, index, step } => {
+                let topic = topic(&step.action)?;
+                self.groups.get_mut(host)?.get_mut(topic)?.begun.get_or_insert_with(Instant::now);
+                self.running.insert((host.clone(), *index), topic);
+                None
+            }
+            Event::StepFinished { host, step, error: Some(_), .. } => {
+                // The steps behind a failed one never finish, and neither do their groups.
+                self.groups.remove(host);
+                self.running.retain(|(other, _), _| other != host);
+                Some(Finished { text: format!("{host}: {step}"), took: None })
+            }
+            Event::StepFinished { host, index, step, duration, error: None } => {
+                match self.running.remove(&(host.clone(), *index)) {
+                    Some(topic) => self.finish_one(host, topic),
+                    None => Some(Finished { text: format!("{host}: {step}"), took: Some(*duration) }),
+                }
+            }
+            _ => None,
+        }
+    }
+
+    /// Counts a step of a group, and returns the group if it was the last.
+    fn finish_one(&mut self, host: &HostName, topic: Topic) -> Option<Finished> {
+        let groups = self.groups.get_mut(host)?;
+        let group = groups.get_mut(topic)?;
+        group.unfinished -= 1;
+        if group.unfinished > 0 {
+            return None;
+        }
+        let begun = groups.remove(topic)?.begun?;
+        Some(Finished { text: format!("{host}: {topic} done"), took: Some(begun.elapsed()) })
+    }
+}
+
+/// The topics of which a plan has several steps.
+fn groups(plan: &HostPlan) -> BTreeMap<Topic, Group> {
+    let mut groups: BTreeMap<Topic, Group> = BTreeMap::new();
+    for topic in plan.steps.iter().filter_map(|step| topic(&step.action)) {
+        groups.entry(topic).or_default().unfinished += 1;
+    }
+    groups.retain(|_, group| group.unfinished > 1);
+    groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The lines of a run that ends at the step `failing`.
+    fn lines(verbosity: u8, failing: Option<usize>) -> Vec<String> {
+        let step = |action| serde_json::json!({ "action": action, "unit": "a.service", "reason": "" });
+        let steps = ["reload-systemd", "drain", "start", "await-healthy"].map(step);
+        let plan: HostPlan =
+            serde_json::from_value(serde_json::json!({ "host": "h", "steps": steps })).unwrap();
+        let mut events = vec![Event::Plan { plan: plan.clone() }];
+        for (index, step) in plan.steps.iter().enumerate().take(failing.map_or(usize::MAX, |last| last + 1)) {
+            events.push(Event::StepStarted { host: plan.host.clone(), index, step: step.clone() });
+            events.push(Event::StepFinished {
+                host: plan.host.clone(),
+                index,
+                step: format!("step {index}"),
+                duration: Duration::ZERO,
+                error: (failing == Some(index)).then(String::new),
+            });
+        }
+        let mut steps = Steps::new(verbosity);
+        let finished = events.iter().filter_map(|event| steps.follow(event));
+        finished.map(|it| it.text + it.took.map_or(" failed", |_| "")).collect()
+    }
+
+    #[test]
+    fn steps_of_one_topic_share_a_line_unless_one_fails_or_all_are_asked_for() {
+        assert_eq!(lines(0, None), ["h: step 0", "h: step 1", "h: services done"]);
+        assert_eq!(lines(0, Some(3)), ["h: step 0", "h: step 1", "h: step 3 failed"]);
+        assert_eq!(lines(1, None), ["h: step 0", "h: step 1", "h: step 2", "h: step 3"]);
+    }
+}

@@ -1,0 +1,65 @@
+//! Breaks long lines between words. A terminal would break them within one, and continue at its left edge.
+
+use std::os::fd::AsFd;
+
+use textwrap::core::{Word, display_width};
+use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
+
+/// The width of a terminal that does not know its own, such as a serial console.
+pub(super) const COLUMNS: u16 = 80;
+
+/// The indentation of a continued line, in addition to that of its beginning.
+const HANGING: usize = 4;
+
+/// The text for a stream: wrapped for a terminal, and unchanged for a pipe or a file.
+pub(super) fn fitted(text: String, stream: impl AsFd) -> String {
+    match rustix::termios::tcgetwinsize(stream).map(|size| size.ws_col) {
+        Err(_) => text,
+        Ok(0) => wrapped(&text, COLUMNS.into()),
+        Ok(columns) => wrapped(&text, columns.into()),
+    }
+}
+
+fn wrapped(text: &str, columns: usize) -> String {
+    let wrap = |line: &str| {
+        if display_width(line) <= columns {
+            return line.to_owned();
+        }
+        let words = line.trim_start_matches(' ');
+        let indent = &line[..line.len() - words.len()];
+        let hanging = " ".repeat((indent.len() + HANGING).min(columns / 2));
+        let options = Options::new(columns)
+            .initial_indent(indent)
+            .subsequent_indent(&hanging)
+            .break_words(false)
+            .word_separator(WordSeparator::Custom(unbroken))
+            .word_splitter(WordSplitter::NoHyphenation)
+            .wrap_algorithm(WrapAlgorithm::FirstFit);
+        textwrap::fill(words, options)
+    };
+    text.split('\n').map(wrap).collect::<Vec<_>>().join("\n")
+}
+
+/// The words of a line. A text in backquotes is one word, so that a command can be copied.
+fn unbroken(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    let mut is_quoted = false;
+    let words = line.split_inclusive(move |c: char| {
+        is_quoted ^= c == '`';
+        c == ' ' && !is_quoted
+    });
+    Box::new(words.map(Word::from))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_break_between_words_and_outside_of_commands() {
+        let text = "  \x1b[31mfailed\x1b[39m on agent-1: run `tool apply --yes` again\nContinue? ";
+        assert_eq!(
+            wrapped(text, 30),
+            "  \x1b[31mfailed\x1b[39m on agent-1: run\n      `tool apply --yes` again\nContinue? "
+        );
+    }
+}
