@@ -12,6 +12,9 @@ use model::diagnostic::{commas, quantity};
 /// The check whose table of connections is a result in itself, because it is about the operator's own groups.
 const OF_POLICY: &str = "policy-reach";
 
+/// The number of connections up to which the brief form has their table. `-v` prints one for each turn of probes.
+const MOST_CELLS: usize = 200;
+
 /// The result, a line for each kind of check, and then the details of warnings and failures.
 pub fn show_verdict(checks: &[Finding], address_of: AddressOf<'_>) -> String {
     let mut kinds: Vec<(&str, Vec<&Finding>)> = Vec::new();
@@ -31,7 +34,7 @@ pub fn show_verdict(checks: &[Finding], address_of: AddressOf<'_>) -> String {
             text.extend(shared.into_iter().map(|(check, hosts)| details(check, hosts)));
             text.push_str(&where_to_read(name));
         }
-        if !broken.is_empty() || *name == OF_POLICY {
+        if (!broken.is_empty() || *name == OF_POLICY) && of_kind.len() <= MOST_CELLS {
             text.push_str(&matrix(of_kind.iter().copied()));
         }
     }
