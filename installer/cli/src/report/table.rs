@@ -219,7 +219,7 @@ pub fn show_runs(runs: &[Run]) -> String {
 /// A table of applications with the state of their tasks.
 pub fn show_apps(view: &View) -> String {
     if view.apps.is_empty() {
-        return "Marathon has no applications.\n".to_owned();
+        return "There are no applications.\n".to_owned();
     }
     let mut table = table(["app", "tasks", "running", "state"]);
     let mut causes = String::new();

@@ -136,7 +136,9 @@ fn a_terminal_without_a_width_has_80_columns() {
         let policy = "script -qec \"stty cols 0; '$0' --color never policy i.toml\" /dev/null >&2";
         shell(&format!("printf %s '{HEAD}{tables}' >i.toml && {policy}")).1
     };
-    let table = on_terminal("[netgroups.frontend]");
+    let table = on_terminal(
+        "[[hosts]]\nname = \"a\"\naddress = \"10.0.0.2\"\nroles = [\"agent\"]\n[netgroups.frontend]",
+    );
     assert!(table.lines().any(|line| line.starts_with(" frontend ")), "{table}");
     let text = on_terminal("");
     assert!(text.lines().all(|line| line.len() <= 80) && text.contains("declares no policy"), "{text}");
