@@ -22,7 +22,7 @@ pub(super) fn fitted(text: String, stream: impl AsFd) -> String {
 
 fn wrapped(text: &str, columns: usize) -> String {
     let wrap = |line: &str| {
-        if display_width(line) <= columns {
+        if display_width(line) <= columns || is_excerpt(line) {
             return line.to_owned();
         }
         let words = line.trim_start_matches(' ');
@@ -38,6 +38,11 @@ fn wrapped(text: &str, columns: usize) -> String {
         textwrap::fill(words, options)
     };
     text.split('\n').map(wrap).collect::<Vec<_>>().join("\n")
+}
+
+/// Whether a line is part of the drawing of a mistake, whose marks must stay below their text.
+fn is_excerpt(line: &str) -> bool {
+    line.contains(['│', '┬', '▲', '╰'])
 }
 
 /// The words of a line. A text in backquotes is one word, so that a command can be copied.
@@ -61,5 +66,7 @@ mod tests {
             wrapped(text, 30),
             "  \x1b[31mfailed\x1b[39m on agent-1: run\n      `tool apply --yes` again\nContinue? "
         );
+        let excerpt = " 1 │ name = 7\n   ·        ┬";
+        assert_eq!(wrapped(excerpt, 8), excerpt);
     }
 }
