@@ -1,4 +1,4 @@
-//! `lab down`, `status`, `ssh`, `reboot`, `cut` and `mend`.
+//! `lab down`, `status`, `ssh`, `reboot`, `power-off`, `cut` and `mend`.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -134,6 +134,34 @@ pub fn reboot(dir: &Utf8Path, name: &str) -> Result<Systemd, Error> {
     let host = record.host(name, dir)?;
     let _lock = lock(&layout)?;
     machine::reboot(&layout, &record, host)
+}
+
+/// Ends a host, or all hosts, as a power loss does: only the disks are kept. Returns each name, and whether it was running.
+///
+/// # Errors
+///
+/// The host does not exist, or does not end.
+pub fn power_off(dir: &Utf8Path, name: Option<&str>) -> Result<Vec<(String, bool)>, Error> {
+    tools::check(Work::Boot)?;
+    let Lab { layout, record } = open(dir)?;
+    let hosts = match name {
+        Some(name) => vec![record.host(name, dir)?],
+        None => record.hosts.iter().collect(),
+    };
+    let _lock = lock(&layout)?;
+    let state = |host: &&Host| Ok((host.name.to_string(), machine::is_running(&record, host)?));
+    let before = hosts.iter().map(state).collect::<Result<_, Error>>()?;
+    // The networks go first, so that no peer learns of closed connections.
+    for host in &hosts {
+        network::unplug(&record, host)?;
+    }
+    for host in &hosts {
+        process::kill(|| process::of_machine(&record.id.machine(host.name.as_str())))?;
+    }
+    for host in &hosts {
+        control_group::remove_host(&record.id, host.name.as_str())?;
+    }
+    Ok(before)
 }
 
 /// Disconnects a host's network; returns whether it was connected.

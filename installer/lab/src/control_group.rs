@@ -67,13 +67,26 @@ fn allot(from: &Utf8Path, to: &Utf8Path) -> Result<(), Error> {
 ///
 /// A group still contains processes.
 pub(super) fn remove(id: &LabId) -> Result<(), Error> {
+    remove_below(id, "")
+}
+
+/// Removes the groups of one host.
+///
+/// # Errors
+///
+/// Like [`remove`].
+pub(super) fn remove_host(id: &LabId, host: &str) -> Result<(), Error> {
+    remove_below(id, host)
+}
+
+fn remove_below(id: &LabId, below: &str) -> Result<(), Error> {
     for hierarchy in hierarchies()? {
         let tops = WalkDir::new(&hierarchy.mount)
             .into_iter()
             .filter_entry(|entry| entry.file_type().is_dir())
             .flatten()
             .filter(|entry| entry.file_name() == id.control_group())
-            .map(|entry| entry.into_path());
+            .map(|entry| entry.path().join(below));
         for top in tops.collect::<Vec<_>>() {
             let folders = WalkDir::new(&top).contents_first(true).into_iter().flatten();
             for folder in folders.filter(|entry| entry.file_type().is_dir()) {

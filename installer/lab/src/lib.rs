@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use camino::Utf8PathBuf;
 
-pub use command::{Down, HostStatus, Login, cut, down, login, mend, reboot, status};
+pub use command::{Down, HostStatus, Login, cut, down, login, mend, power_off, reboot, status};
 pub use error::{Error, Kind, Missing};
 pub use image::{ImageOptions, image};
 pub use inventory::Contents;

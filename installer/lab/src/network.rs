@@ -131,12 +131,33 @@ pub(super) fn plug(record: &Record, host: &Host) -> Result<(), Error> {
         }
         ip(["link", "delete", &cable])?;
     }
-    ip(["link", "add", &cable, "type", "veth", "peer", "name", "eth0", "netns", &namespace])?;
+    // The same MAC address after every power-off, since the neighbours remember it.
+    let mac = host.address.octets().iter().fold("02:00".to_owned(), |mac, byte| format!("{mac}:{byte:02x}"));
+    ip([
+        "link", "add", &cable, "type", "veth", "peer", "name", "eth0", "address", &mac, "netns", &namespace,
+    ])?;
     ip(["link", "set", &cable, "master", record.id.bridge(), "up"])?;
     let address = format!("{}/{}", host.address, record.subnet.prefix_len());
     ip(["-n", &namespace, "address", "add", &address, "broadcast", "+", "dev", "eth0"])?;
     // Last, because `configured` checks for it.
     ip(["-n", &namespace, "link", "set", "eth0", "up"])?;
+    Ok(())
+}
+
+/// Deletes the host's network with its routes and rules, as far as it exists.
+///
+/// # Errors
+///
+/// `ip` failed.
+pub(super) fn unplug(record: &Record, host: &Host) -> Result<(), Error> {
+    let namespace = record.id.machine(host.name.as_str());
+    let cable = record.id.cable(record.subnet, host.address);
+    if device(&cable).exists() {
+        ip(["link", "delete", &cable])?;
+    }
+    if namespace_path(&namespace).exists() {
+        ip(["netns", "delete", &namespace])?;
+    }
     Ok(())
 }
 

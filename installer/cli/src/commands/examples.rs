@@ -181,6 +181,13 @@ pub(super) const LAB_REBOOT: &str = "\
 Examples:
   calico-mesos-install lab reboot agent-1";
 
+pub(super) const LAB_POWER_OFF: &str = "\
+Examples:
+  calico-mesos-install lab power-off agent-1
+  calico-mesos-install lab power-off
+
+Disks are kept, with all that was written to them, synced or not.";
+
 pub(super) const LAB_CUT: &str = "\
 Examples:
   calico-mesos-install lab cut agent-1

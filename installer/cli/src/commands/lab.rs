@@ -56,19 +56,23 @@ enum Command {
     /// Reboot a host; its disk is kept.
     #[command(after_long_help = examples::LAB_REBOOT)]
     Reboot(Host),
+    /// End a host, or all hosts, as a power loss does; `lab up` boots them again.
+    #[command(after_long_help = examples::LAB_POWER_OFF)]
+    PowerOff(Hosts),
     /// Disconnect a host from the network.
     #[command(after_long_help = examples::LAB_CUT)]
     Cut(Host),
     /// Reconnect a host to the network, or all disconnected hosts.
     #[command(after_long_help = examples::LAB_MEND)]
-    Mend(Mend),
+    Mend(Hosts),
     /// Print the path of the hosts' base image, which is built if needed.
     #[command(after_long_help = examples::LAB_IMAGE)]
     Image(Image),
 }
 
+/// One host of a lab, or all.
 #[derive(Debug, clap::Args)]
-struct Mend {
+struct Hosts {
     #[command(flatten)]
     dir: Dir,
     /// The host's name [default: all hosts]
@@ -169,6 +173,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         // `ssh` replaces this process and has its own output.
         Command::Ssh(args) => return Err(ssh(args)?.into()),
         Command::Reboot(host) => ("reboot", reboot(&output, host)),
+        Command::PowerOff(hosts) => ("power-off", power_off(&output, hosts)),
         Command::Cut(host) => ("cut", cut(&output, host)),
         Command::Mend(host) => ("mend", mend(&output, host)),
         Command::Image(args) => ("image", image(&output, args)),
@@ -190,13 +195,22 @@ fn reboot(output: &Output, Host { dir, name }: &Host) -> Result<Counts, lab::Err
     Ok((1, 0))
 }
 
+fn power_off(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab::Error> {
+    let hosts = lab::power_off(&dir.dir, name.as_deref())?;
+    for (name, changed) in &hosts {
+        output.host(name, LabState::Stopped, *changed, if *changed { "is off" } else { "was off already" });
+    }
+    let changed = hosts.iter().filter(|(_, changed)| *changed).count();
+    Ok((changed, hosts.len() - changed))
+}
+
 fn cut(output: &Output, Host { dir, name }: &Host) -> Result<Counts, lab::Error> {
     let changed = lab::cut(&dir.dir, name)?;
     output.host(name, LabState::Cut, changed, if changed { "is cut off" } else { "was cut off already" });
     Ok((usize::from(changed), usize::from(!changed)))
 }
 
-fn mend(output: &Output, Mend { dir, name }: &Mend) -> Result<Counts, lab::Error> {
+fn mend(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab::Error> {
     let names = match name {
         Some(name) => vec![name.clone()],
         None => lab::status(&dir.dir)?.into_iter().map(|host| host.name).collect(),

@@ -291,6 +291,18 @@ fn state_survives_a_reboot_from_outside_and_from_inside() {
         so(output.status.success() && stdout(&output).trim() != second, output)
     });
     assert_eq!(lab.on("agent-1", "cat /var/lib/state"), "kept");
+    a_power_off_keeps_only_the_disk(&lab);
+}
+
+fn a_power_off_keeps_only_the_disk(lab: &Lab) {
+    let at_shutdown = "systemd-run -q --remain-after-exit -p 'ExecStop=/bin/rm /var/lib/state' true";
+    lab.on("agent-1", &format!("{at_shutdown} && ip route add blackhole 192.0.2.0/24"));
+    for _ in 0..2 {
+        lab.ok(&["power-off"]);
+        assert_eq!(lab.state("agent-1"), "stopped");
+    }
+    lab.ok(&["up"]);
+    assert_eq!(lab.on("agent-1", "cat /var/lib/state && ip route show type blackhole"), "kept");
 }
 
 #[test]
@@ -418,7 +430,7 @@ fn a_wrong_name_gets_a_suggestion() {
     assert_eq!(output.status.code(), Some(2));
     assert!(stderr(&output).contains("there is no lab"), "{}", stderr(&output));
     lab.up("0", "1");
-    for verb in ["ssh", "reboot", "cut", "mend"] {
+    for verb in ["ssh", "reboot", "power-off", "cut", "mend"] {
         let output = lab.run(&[verb, "agent1"]);
         assert_eq!(output.status.code(), Some(2), "lab {verb}");
         assert!(stderr(&output).contains("did you mean `agent-1`?"), "{}", stderr(&output));
