@@ -22,6 +22,8 @@ class Master:
         self.interval, self.patience = min(2.0, ping / 3), ping * int(flags["max_slave_ping_timeouts"])
         self.leader, self.elected_time, self.recovered = None, None, False
         self.lock, self.agents, self.schedulers = threading.RLock(), {}, {}
+        # By framework: its role and user, which like the real master this one never updates.
+        self.registrations = {}
         self.credentials = read_json(flags["credentials"])["credentials"] if flags["credentials"] else []
         # The MasterInfo that this master publishes in ZooKeeper; its own `ip` is the four bytes as a number.
         address = {"hostname": identity.hostname, "ip": identity.ip, "port": identity.address[1]}
@@ -60,6 +62,7 @@ class Master:
             # Like the real master, it answers a scheduler on a connection of its own.
             socket.create_connection(tuple(told["address"]), 5).close()
             self.schedulers[told["id"]] = time.monotonic()
+            self.registrations.setdefault(told["id"], told.get("info", {}))
             return {}
         if path == "/state-summary":
             heard = self.schedulers.copy().items()
@@ -102,6 +105,8 @@ class Master:
     def state(self):
         """Returns the supported part of the real master's /state."""
         agents, frameworks = [], {}
+        for name, info in self.registrations.copy().items():
+            frameworks[name] = info | {"id": name, "name": name, "active": True, "tasks": [], "completed_tasks": []}
         for agent in self.agents.values():
             told = {key: agent[key] for key in agent.keys() - {"tasks", "ended", "heard"}}
             agents.append(told | {"active": self.is_active(agent)})

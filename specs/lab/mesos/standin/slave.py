@@ -42,9 +42,9 @@ class Agent:
         self.info["resources"] = measured(flags["work_dir"]) | pairs("resources", flags["resources"])
         self.leader, self.registered, self.news = None, False, threading.Event()
         self.tasks = Tasks(flags, commands, identity, self.news.set)
-        # After a reboot the agent is a new one.
+        # An agent that finds the record of another boot is a new one.
         boot, now = pathlib.Path(flags["work_dir"], "meta/boot_id"), pathlib.Path("/proc/sys/kernel/random/boot_id").read_text()
-        if os.path.exists(f"{self.meta}/latest/slave.info") and boot.exists() and boot.read_text() == now:
+        if os.path.exists(f"{self.meta}/latest/slave.info") and (not boot.exists() or boot.read_text() == now):
             self.recover(f"{self.meta}/latest")
         boot.parent.mkdir(parents=True, exist_ok=True)
         boot.write_text(now)

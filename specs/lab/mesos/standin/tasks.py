@@ -14,6 +14,7 @@ import threading
 import time
 import uuid
 
+from standin import health
 from standin.network import Failure, Network
 
 DOCKERS_SANDBOX = "/mnt/mesos/sandbox"
@@ -84,6 +85,7 @@ class Task:
         self.folder, self.record, self.app = folder, record, record["app"]
         self.id, self.unit = record["id"], f"mesos-{record['container']}.service"
         self.launching, self.killing, self.pid = False, False, None
+        self.healthy, self.next_check = None, 0.0
         address = self.app["ipAddress"] or {}
         labels = [{"key": key, "value": value} for key, value in address.get("labels", {}).items()]
         # The arguments that identify the task to the plugin.
@@ -105,7 +107,10 @@ class Task:
         """Returns the task as in a master's /state. A task in the host's network has the host's address."""
         statuses, app, record = [dict(status) for status in self.record["statuses"]], self.app, self.record
         if self.state == "TASK_RUNNING":
-            addresses = [{"ip_address": one} for one in record["addresses"] or [host_address]]
+            # Docker's executor sends the result of a health check without the container's addresses.
+            own = [] if record["docker"] and self.healthy is not None else record["addresses"]
+            addresses = [{"ip_address": one} for one in own or [host_address]]
+            statuses[-1] |= {} if self.healthy is None else {"healthy": self.healthy}
             statuses[-1]["container_status"] = {"network_infos": [{"ip_addresses": addresses}]}
         told = {key: record[key] for key in ("id", "slave_id", "framework_id")} | {"state": self.state}
         told |= {"name": ".".join(reversed(app["id"].split("/")[1:])), "statuses": statuses}
@@ -135,7 +140,9 @@ class Tasks(dict):
                 run("systemctl", "stop", f"mesos-{os.path.basename(folder)}.service")
                 shutil.rmtree(folder, ignore_errors=True)
                 continue
-            if task.record["slave_id"] == agent:
+            if os.path.exists(f"{folder}/executor.sentinel"):
+                self.clear(task)
+            elif task.record["slave_id"] == agent:
                 self[task.id] = task
                 if task.record["docker"] and task.state == "TASK_RUNNING" and self.has_unreadable_groups(task):
                     task.note("TASK_FAILED", "Failed to determine cgroup for the 'cpu' subsystem: Unexpected format")
@@ -143,6 +150,8 @@ class Tasks(dict):
             elif not task.record["docker"] or not run(*docker(self.flags), "ps", "-qf", f"name={task.record['docker']}").stdout:
                 self.clear(task)
         threading.Thread(target=self.watch, daemon=True, name="tasks").start()
+        watching = (lambda: list(self.values()), docker(self.flags), self.changed)
+        threading.Thread(target=health.watch, args=watching, daemon=True, name="health").start()
 
     def has_unreadable_groups(self, task):
         """Returns whether Docker names a process that is in a control group of version 2, which Mesos 0.28 cannot parse."""
@@ -170,6 +179,7 @@ class Tasks(dict):
         task = Task(f"{work_dir}/meta/{place}", record)
         for folder in (record["sandbox"], f"{task.folder}/tasks/{name}"):
             os.makedirs(folder)
+        write_json(f"{task.folder}/tasks/{name}/task.info", app)
         for volume in app.get("localVolumes", []):
             os.symlink(self.volume(app["role"], volume["persistenceId"]), f"{record['sandbox']}/{volume['containerPath']}")
         task.note()
@@ -204,6 +214,8 @@ class Tasks(dict):
                 with open(f"/sys/fs/cgroup/systemd/{SLICE}/cgroup.procs", "w", encoding="utf-8") as processes:
                     processes.write(str(pid))
             if own:
+                # systemd raises it, and a new namespace of the real agent has it down.
+                run("nsenter", f"--net=/proc/{pid}/ns/net", "ip", "link", "set", "lo", "down")
                 self.network.isolate(*task.network, pid, task.record["addresses"])
             with open(f"{task.folder}/go", "w", encoding="utf-8"):
                 pass
@@ -268,6 +280,8 @@ class Tasks(dict):
             return
         elif unit["SubState"] == "exited":
             task.note("TASK_FINISHED", "Command exited with status 0")
+        elif unit["ExecMainCode"] == "0":
+            task.note("TASK_FAILED", "Abnormal executor termination")
         else:
             how = "exited with status" if unit["ExecMainCode"] == "1" else "was ended by signal"
             words = run("tail", "-c", "1000", f"{task.record['sandbox']}/stderr").stdout.strip()

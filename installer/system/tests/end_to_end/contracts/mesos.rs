@@ -28,6 +28,7 @@ fn mesos_and_net_modules() {
     the_leader_publishes_its_master_info(&lab);
     a_docker_task_has_the_address_in_its_network(&lab);
     a_docker_task_outlives_a_restart_of_the_agent(&lab);
+    health_checks_run_in_the_network_of_the_task(&lab);
     the_module_releases_addresses_and_then_cleans_up(&lab);
     the_module_forgets_containers_when_the_agent_restarts(&lab);
     only_old_logs_of_mesos_are_deleted(&lab);
@@ -66,6 +67,28 @@ fn a_docker_task_outlives_a_restart_of_the_agent(lab: &Lab) {
     assert_eq!(task(lab, "docker").unwrap()["state"], "TASK_RUNNING");
     assert_eq!(lab.on("agent-1", "docker ps -qf name=mesos-"), container);
     remove(lab, "docker");
+}
+
+/// The result of a check in Docker comes without the container's address.
+fn health_checks_run_in_the_network_of_the_task(lab: &Lab) {
+    let docker = json!({"image": "task:1", "parameters": [{"key": "net", "value": "databases"}]});
+    let has_loopback = "ip -4 address show up dev lo | grep 127.0.0.1 && ip -4 address | grep 192.168.";
+    for (name, command, mut app, has_own_address) in [
+        ("checked-docker", ":", json!({"container": {"type": "DOCKER", "docker": docker}}), false),
+        ("checked", has_loopback, json!({"ipAddress": {"groups": ["one"]}}), true),
+    ] {
+        let check = json!({"protocol": "COMMAND", "command": {"value": command}, "intervalSeconds": 3, "timeoutSeconds": 2});
+        app["healthChecks"] = json!([check]);
+        launch(lab, name, app);
+        let status = eventually(&format!("the task {name} to be healthy"), LIMIT, || {
+            let task = task(lab, name).unwrap_or_default();
+            let mut statuses = task["statuses"].as_array().into_iter().flatten();
+            statuses.find(|status| status["healthy"] == true).cloned().ok_or_else(|| task.to_string())
+        });
+        assert_eq!(status["container_status"].to_string().contains("192.168."), has_own_address, "{status}");
+        remove(lab, name);
+    }
+    calls_until_cleanup(lab);
 }
 
 fn the_module_releases_addresses_and_then_cleans_up(lab: &Lab) {

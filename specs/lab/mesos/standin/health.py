@@ -1,0 +1,33 @@
+"""Health checks of the protocol COMMAND, which the executor of a task runs in the task's network."""
+
+import subprocess
+import time
+from collections.abc import Callable
+from typing import Any
+
+
+def check_of(app: dict[str, Any]) -> dict[str, Any] | None:
+    """Returns the first such check of an app; Mesos takes no more."""
+    return next((check for check in app["healthChecks"] if check.get("protocol") == "COMMAND"), None)
+
+
+def passes(task: Any, check: dict[str, Any], docker: list[str]) -> bool:
+    name = task.record["docker"]
+    inside = [*docker, "exec", name] if name else ["nsenter", f"--net=/proc/{task.pid}/ns/net"]
+    limit = ["timeout", str(check.get("timeoutSeconds", 20))]
+    return subprocess.run([*limit, *inside, "sh", "-c", check["command"]["value"]], capture_output=True, check=False).returncode == 0
+
+
+def watch(tasks: Callable[[], list[Any]], docker: list[str], changed: Callable[[], None]) -> None:
+    """Sets `healthy` of the running tasks. Before the first success, failures are within the grace period. Never returns."""
+    while True:
+        time.sleep(1)
+        for task in tasks():
+            check = check_of(task.app)
+            if not check or not task.pid or time.monotonic() < task.next_check:
+                continue
+            healthy = passes(task, check, docker)
+            if healthy or task.healthy is not None:
+                task.healthy = healthy
+                task.next_check = time.monotonic() + check.get("intervalSeconds", 60)
+                changed()
