@@ -38,12 +38,12 @@ def free_subnets(count):
 class Lab:
     """A lab with its inventory, on which the tool runs."""
 
-    def __init__(self, tool, folder, subnet, masters, agents):
+    def __init__(self, tool, folder, subnet, masters, agents, *options):
         self.tool, self.folder = tool, folder
         folder.mkdir(parents=True, exist_ok=True)
         # What a killed campaign left behind.
         self.lab("down")
-        self.lab("up", "--subnet", subnet, "--masters", str(masters), "--agents", str(agents), check=True)
+        self.lab("up", "--subnet", subnet, "--masters", str(masters), "--agents", str(agents), *options, check=True)
         made = tomllib.loads((folder / "lab/inventory.toml").read_text())
         self.address = {host["name"]: host["address"] for host in made["hosts"]}
         self.id = json.loads((folder / "lab/lab.json").read_text())["id"]
@@ -95,7 +95,7 @@ class Lab:
 
     def begin(self, command, *arguments):
         """Starts a command of the tool on the inventory."""
-        line = [self.tool, command, self.folder / "inventory.toml", "--json", *arguments]
+        line = [self.tool, *command.split(), self.folder / "inventory.toml", "--json", *arguments]
         errors = open(self.folder / "stderr", "w+")
         return subprocess.Popen(line, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, text=True)
 
