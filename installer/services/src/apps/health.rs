@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::view::{App, Failure, Master, Task, View, task_names};
-use super::{places, volumes};
+use super::{framework, places, volumes};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;
@@ -23,6 +23,7 @@ const VOLUMES: &str = "volumes-in-use";
 
 /// The checks of applications.
 pub const CHECKS: &[NamedCheck] = &[
+    framework::CHECK,
     NamedCheck { name: TASKS, about: "the elected master knows every task that Marathon lists as running" },
     NamedCheck { name: CONTAINERS, about: "no container runs a task that Marathon has given up" },
     NamedCheck { name: APPLICATIONS, about: "no application crashes, is unhealthy or is stuck; a warning" },
@@ -156,6 +157,7 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let Some(view) = View::of(proof) else { return Vec::new() };
     let mut findings = Vec::new();
     if let Some(master) = &view.master {
+        findings.extend(framework::finding(proof.cluster, master));
         findings.extend(tasks_known(proof, &view, master));
         let live: BTreeSet<&str> = view.apps.iter().flat_map(App::live_tasks).map(|task| &*task.id).collect();
         findings.extend(proof.hosts.iter().filter_map(|asked| containers_known(asked, master, &live)));
@@ -194,7 +196,7 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
             Some(until) => format!(
                 "The master waits until {until} for the agent to return with its former id. After that, {next}."
             ),
-            None => format!("{next}: every ten minutes, and after its restart."),
+            None => format!("{next}: by default every 30 s."),
         };
         Finding::proof(TASKS, host, false, seen).with_remedy(remedy)
     };
@@ -288,6 +290,9 @@ mod tests {
         assert_eq!(after(failure("TASK_FAILED", "11:30", "11:00")), "running: ", "long ago");
         assert_eq!(after(failure("TASK_FAILED", "11:59", "10:00")), "running: ", "corrected since");
         assert_eq!(after(failure("TASK_LOST", "11:59", "11:00")), "running: ", "its agent has left");
+        let mut rebooted = failure("TASK_FAILED", "11:59", "11:00");
+        rebooted["message"] = "Abnormal executor termination".into();
+        assert_eq!(after(rebooted), "running: ", "its host has lost power");
         let paused = json!({"tasks": [], "lastTaskFailure": failure("TASK_FAILED", "11:30", "11:00")});
         assert!(condition(paused).starts_with("failing"));
     }

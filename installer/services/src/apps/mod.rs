@@ -10,6 +10,7 @@ mod catalogue;
 mod definition;
 mod dependencies;
 mod file;
+mod framework;
 pub mod health;
 pub(crate) mod places;
 mod probe;

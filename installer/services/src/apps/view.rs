@@ -190,8 +190,11 @@ impl App {
     /// The last failure, if it is the application's own and that of its present definition.
     pub(crate) fn own_failure(&self) -> Option<&Failure> {
         let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
+        // An agent says so of a task that has not outlived the reboot of its host.
+        let is_own =
+            |last: &Failure| last.state != "TASK_LOST" && last.message != "Abnormal executor termination";
         // Marathon's times sort as texts.
-        self.last_task_failure.as_ref().filter(|last| last.state != "TASK_LOST" && last.version >= *defined)
+        self.last_task_failure.as_ref().filter(|last| is_own(last) && last.version >= *defined)
     }
 }
 
@@ -260,6 +263,8 @@ impl Task {
 #[derive(Debug, Clone)]
 pub struct Master {
     pub(crate) agents: Vec<Agent>,
+    /// Without their tasks.
+    pub(crate) frameworks: Vec<Framework>,
     /// The ids of the tasks of all frameworks.
     pub(crate) tasks: BTreeSet<String>,
     /// The time until which it waits for agents that have not registered since its election.
@@ -331,13 +336,18 @@ struct State {
     orphan_tasks: Vec<Named>,
 }
 
-#[derive(Default, Deserialize)]
+/// A registered framework.
+#[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
-struct Framework {
+pub(crate) struct Framework {
+    pub(crate) name: String,
+    pub(crate) active: bool,
+    pub(crate) role: Option<String>,
+    pub(crate) user: Option<String>,
     tasks: Vec<Named>,
 }
 
-#[derive(Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 struct Named {
     id: String,
 }
@@ -350,14 +360,14 @@ impl Master {
     pub fn elected<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Result<Self, &'static str> {
         let states = answers.into_iter().filter_map(read::<State>);
         let mut elected = states.filter(|state| state.elected_time.is_some());
-        let state = elected.next().ok_or("no elected master answers")?;
+        let mut state = elected.next().ok_or("no elected master answers")?;
         if elected.next().is_some() {
             return Err("several masters lead");
         }
         let waits_until = state.waits_until();
-        let tasks = state.frameworks.into_iter().flat_map(|framework| framework.tasks);
+        let tasks = state.frameworks.iter_mut().flat_map(|framework| std::mem::take(&mut framework.tasks));
         let tasks = tasks.chain(state.orphan_tasks).map(|task| task.id).collect();
-        Ok(Self { agents: state.slaves, tasks, waits_until })
+        Ok(Self { agents: state.slaves, frameworks: state.frameworks, tasks, waits_until })
     }
 
     /// The number of agents that take tasks.

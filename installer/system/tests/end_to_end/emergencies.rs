@@ -33,6 +33,14 @@ impl Procedure {
         Self { page, remaining }
     }
 
+    /// Fills in a word that the commands write in capitals.
+    pub(crate) fn with(mut self, word: &str, value: &str) -> Self {
+        for (_, shown) in &mut self.remaining {
+            shown.command = shown.command.replace(word, value);
+        }
+        self
+    }
+
     /// Runs the commands up to the next one that contains `text`, and that one too.
     pub(crate) fn until(mut self, lab: &Lab, text: &str) -> Self {
         let last = self.remaining.iter().position(|(_, shown)| shown.command.contains(text));

@@ -90,7 +90,11 @@ fn the_guides_lead_where_they_say() {
     boot.blocks.retain(|block| block.text.contains("lab up"));
     let booted = desk.follow(&boot, "lab", &[]);
     plan_the_inventory_of_the_readme(&desk);
-    let count: usize = testkit::page::book().iter().map(|page| desk.follow(page, "lab", &booted).len()).sum();
+    fs_err::os::unix::fs::symlink(testkit::page::root().join("docs"), desk.root().join("docs")).unwrap();
+    let mut pages = testkit::page::book();
+    // The other pages show the cluster of the quick start, and the shop changes it.
+    pages.sort_by_key(|page| page.path.ends_with("shop.md"));
+    let count: usize = pages.iter().map(|page| desk.follow(page, "lab", &booted).len()).sum();
     assert!(count > 10, "only {count} commands are marked");
 }
 

@@ -177,6 +177,15 @@ impl Lab {
         command.output().unwrap()
     }
 
+    /// Takes the power from a host, or from all hosts, and boots them again.
+    pub(crate) fn lose_power(&self, host: Option<&str>) {
+        self.addresses.keys().for_each(|host| self.disconnect(host));
+        for command in [["power-off"].into_iter().chain(host).collect(), vec!["up"]] {
+            let output = self.lab(&command);
+            assert!(output.status.success(), "{}", text(&output.stderr));
+        }
+    }
+
     fn ssh(&self) -> Command {
         let mut ssh = Command::new("ssh");
         // Its own remarks are no output of the script.

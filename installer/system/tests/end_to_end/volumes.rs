@@ -1,7 +1,8 @@
 //! Applications with persistent volumes: they keep their data through a reboot, and what they lose is named.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
+use crate::emergencies::Procedure;
 use crate::harness::Lab;
 use crate::workload::ask_marathon;
 use testkit::eventually::{LIMIT, eventually, so};
@@ -9,18 +10,34 @@ use testkit::eventually::{LIMIT, eventually, so};
 /// Prints when the data of the host's task of `/store` was first written.
 const BORN: &str = "cat /proc/$(pgrep -nxf 'sleep 360002')/cwd/data/born";
 
+impl Lab {
+    /// Gives the running Marathon of a single master another role, which that master takes only after its restart.
+    pub(crate) fn give_marathon_a_role(&mut self, role: &str) {
+        let options = self.inventory["vars"].get("marathon_options").and_then(toml::Value::as_table);
+        let mut options = options.cloned().unwrap_or_default();
+        options.insert("mesos_role".to_owned(), role.into());
+        self.set("vars", "marathon_options", options);
+        self.apply().exit(0).assert_check("marathon-framework", "master-1", &["restart mesos-master"]);
+        let failed = self.run("verify", &[]).exit(1);
+        assert!(failed.to_string().contains(&format!("mesos_role is `{role}`, and the elected")), "{failed}");
+        self.on("master-1", "systemctl restart mesos-master");
+        self.run("verify", &[]).exit(0);
+    }
+}
+
+fn store(instances: usize) -> Value {
+    let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": 10}});
+    json!({"id": "/store", "cmd": "[ -f data/born ] || date +%s.%N >data/born; exec sleep 360002", "user": "root", "cpus": 0.1,
+        "mem": 32, "instances": instances, "constraints": [["hostname", "UNIQUE"]], "container": {"type": "MESOS", "volumes": [volume]}})
+}
+
 /// The cluster has two agents without tasks, and is left so.
 pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
-    lab.set("vars", "marathon_options", toml::toml! { mesos_role = "db" });
-    lab.apply().exit(0);
-    let unique = json!([["hostname", "UNIQUE"]]);
-    let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": 10}});
-    lab.launch_file(&json!([
-        {"id": "/store", "cmd": "[ -f data/born ] || date +%s.%N >data/born; exec sleep 360002", "user": "root",
-            "cpus": 0.1, "mem": 32, "instances": 2, "constraints": unique, "container": {"type": "MESOS", "volumes": [volume]}},
-        {"id": "/plain", "cmd": "exec sleep 360003", "cpus": 0.1, "mem": 32, "instances": 2, "constraints": unique},
-    ]))
-    .exit(0);
+    let vars = lab.inventory["vars"].clone();
+    lab.give_marathon_a_role("db");
+    let plain = json!({"id": "/plain", "cmd": "exec sleep 360003", "cpus": 0.1, "mem": 32, "instances": 2,
+        "constraints": [["hostname", "UNIQUE"]]});
+    lab.launch_file(&json!([store(2), plain])).exit(0);
     let born = lab.on("agent-1", BORN);
 
     a_loss_needs_an_option_of_its_own(lab);
@@ -29,10 +46,14 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     assert_eq!(lab.on("agent-1", BORN), born, "it is back when the command ends");
     lab.await_tasks(4);
 
+    a_power_loss_keeps_the_agent_and_its_volume(lab, &born);
     a_lost_task_keeps_its_volume(lab, &born);
     lab.apps("remove", &["/store", "/plain", "--yes"]).exit(0);
     lab.await_tasks(0);
-    lab.unset("vars", "marathon_options");
+    match vars.get("marathon_options") {
+        Some(options) => lab.set("vars", "marathon_options", options.clone()),
+        None => lab.unset("vars", "marathon_options"),
+    }
     lab.apply().exit(0);
 }
 
@@ -52,19 +73,28 @@ fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
     lab.set_roles("agent-2", &["agent"]);
 }
 
+fn a_power_loss_keeps_the_agent_and_its_volume(lab: &Lab, born: &str) {
+    let id = || lab.on("agent-1", "readlink /var/lib/mesos/meta/slaves/latest");
+    let before = id();
+    lab.lose_power(Some("agent-1"));
+    Procedure::of("power-loss").finish(lab);
+    lab.await_tasks(4);
+    assert_eq!((id(), lab.on("agent-1", BORN)), (before, born.to_owned()));
+    let verified = lab.run("verify", &[]).exit(0);
+    assert!(!verified.to_string().contains("is failing"), "{verified}");
+}
+
 fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
-    // As in a crash, the agent does not see its tasks end.
-    lab.on("agent-1", "systemctl stop mesos-slave");
-    lab.on("agent-1", "systemd-run -q --on-active=1 --timer-property=AccuracySec=100ms systemctl reboot");
-    lab.disconnect("agent-1");
+    // The agent returns with a new id, as after the 75 s for which a master waits.
+    lab.on("agent-1", "systemctl stop mesos-slave && rm /var/lib/mesos/meta/slaves/latest");
+    lab.lose_power(Some("agent-1"));
     let lost = eventually("only the task with a volume to stay listed as lost", LIMIT * 2, || {
         let said = lab.on("master-1", &ask_marathon("/v2/tasks"));
-        let listed: serde_json::Value = serde_json::from_str(&said).unwrap();
+        let listed: Value = serde_json::from_str(&said).unwrap();
         let lost = listed["tasks"].as_array().unwrap().iter().filter(|task| task["state"] == "TASK_LOST");
         let lost: Vec<_> = lost.cloned().collect();
         so(lost.len() == 1 && lost[0]["appId"] == "/store", said).map(|()| lost[0].clone())
     });
-    lab.eventually_on("agent-1", "the end of its boot", "systemctl is-active mesos-slave");
     lab.await_tasks(4);
     assert_ne!(lab.on("agent-1", BORN), born, "Marathon replaces it");
 
@@ -76,8 +106,19 @@ fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
     let refused = lab.run("reboot", &["--dry-run", "--limit", "agent-2"]).exit(4);
     refused.assert_check("drain", "agent-2", &["was lost with its agent"]);
 
-    let ids = json!({"ids": [lost["id"]]});
-    let wipe = ask_marathon("/v2/tasks/delete?wipe=true");
-    lab.on("master-1", &format!("{wipe} -H 'Content-Type: application/json' -d '{ids}'"));
+    get_the_data_back(lab, lost["id"].as_str().unwrap(), &folder);
+    lab.await_tasks(4);
+    assert_eq!(lab.on("agent-1", BORN), born);
     lab.run("reboot", &["--dry-run", "--limit", "agent-2"]).exit(0);
+}
+
+fn get_the_data_back(lab: &Lab, task: &str, old: &str) {
+    let new = lab.on("agent-1", "readlink /proc/$(pgrep -nxf 'sleep 360002')/cwd/data");
+    let password = "$(cut -d : -f 2 /etc/calico-mesos-install/credentials/marathon)";
+    let steps = Procedure::of("a-lost-volume").with("TASK", task).with("OLD", old).with("NEW", &new);
+    let write = |instances| fs_err::write(lab.path("store.json"), store(instances).to_string()).unwrap();
+    write(0);
+    let steps = steps.with("PASSWORD", password).until(lab, "wipe=true");
+    write(2);
+    steps.finish(lab);
 }

@@ -11,8 +11,8 @@ pub(super) fn first_apply(lab: &mut Lab) {
     // Tasks ask Mesos-DNS, which is outside of the pool, and must ask no server outside of the lab.
     lab.set("vars", "ip_pool_nat_outgoing", true);
     lab.set("vars", "mesos_dns_external", false);
-    // Either agent can take all tasks, whatever machine the lab is on.
-    lab.set("vars", "mesos_agent_resources", toml::toml! { cpus = 8 mem = 8192 });
+    // Either agent can just take all tasks, whatever machine the lab is on.
+    lab.set("vars", "mesos_agent_resources", toml::toml! { cpus = 3 mem = 8192 });
     assert_eq!(lab.apply().exit(0).totals(), [3, 0, 0, 0, 0]);
 }
 

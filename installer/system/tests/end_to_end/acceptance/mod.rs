@@ -1,4 +1,4 @@
-//! The acceptance run: the cluster of `init`'s inventory meets ordinary events, with tasks in both containerizers.
+//! The acceptance run: the cluster of `init`'s inventory meets ordinary events, with the shop and samples on it.
 //!
 //! `scripts/test-real` runs it with the real programs, and shows the row that it prints for each step. Other tests share the steps
 //! that are visible to the crate, which need only the tasks of `launch_workload`.
@@ -10,6 +10,7 @@ pub(crate) mod failures;
 pub(crate) mod hosts;
 pub(crate) mod samples;
 mod secrets;
+mod shop;
 mod unified_image;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,7 +19,7 @@ use std::time::Instant;
 use crate::harness::Lab;
 use crate::steps::Step;
 
-/// Each step begins with the cluster that the one before has left.
+/// Each step begins with the cluster that the one before has left. The open shop must serve after each.
 const STEPS: &[Step] = &[
     ("first apply, 1 master and 2 agents", hosts::first_apply),
     ("second apply", hosts::second_apply),
@@ -26,11 +27,16 @@ const STEPS: &[Step] = &[
     ("definitions with Marathon's defaults", |lab| {
         crate::operations::definitions::what_marathon_has_a_default_for_is_accepted(lab)
     }),
+    (
+        "volumes: a reboot, a power loss, a lost one",
+        crate::volumes::data_outlasts_a_reboot_or_its_loss_is_named,
+    ),
     ("policy: the guide, and a rule removed by hand", |lab| crate::policy::guides::policy(lab)),
     ("policy: the stars", |lab| crate::policy::guides::stars(lab)),
     ("policy: import, rollback, removal", |lab| crate::policy::life::import_to_removal(lab)),
     ("policy: 20 random ones against Felix", |lab| crate::policy::random::felix_agrees(lab)),
     ("ten samples, both stars policies, marathon-lb", samples::launch),
+    ("the shop opens", shop::open),
     ("secrets in three runs, 1 master", secrets::replace_in_turn),
     ("reboot of the master", failures::reboot_master),
     ("reboot of an agent", failures::reboot_agent),
@@ -38,6 +44,7 @@ const STEPS: &[Step] = &[
     ("crash of Docker, and a leaked address", failures::crash_docker),
     ("all certificates, 1 master", certificates::replace_with_one_master),
     ("1 to 3 masters", hosts::add_masters),
+    ("power loss of all hosts", shop::lose_power),
     ("all secrets at once, and their rollback", secrets::replace_all_and_roll_back),
     ("all certificates, 3 masters", certificates::replace_with_three_masters),
     ("dead Felix", failures::stop_felix),
@@ -48,6 +55,7 @@ const STEPS: &[Step] = &[
     ("a new CA, in three runs", certificates::replace_ca),
     ("reboot of all hosts, in turn", crate::operations::reboots::an_application_answers_throughout),
     ("3 to 1 masters", hosts::remove_masters),
+    ("the shop closes", shop::close),
     ("removing an agent", hosts::remove_agent),
     ("restore on another master, and back", backup::restore_on_another_master),
     ("reset --purge-data", hosts::reset),
@@ -58,7 +66,13 @@ const STEPS: &[Step] = &[
 fn the_default_cluster_survives_ordinary_events() {
     let mut lab = Lab::with_defaults("acceptance", 3, 2);
     for (index, (name, step)) in STEPS.iter().enumerate() {
-        if !passes(name, || step(&mut lab)) {
+        let step_with_shop = || {
+            step(&mut lab);
+            if shop::is_open(&lab) {
+                shop::assert_serves(&lab);
+            }
+        };
+        if !passes(name, step_with_shop) {
             STEPS[index + 1..].iter().for_each(|(name, _)| row(name, "not run", 0));
             panic!("the step `{name}` has failed");
         }

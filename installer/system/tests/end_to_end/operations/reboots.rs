@@ -36,8 +36,8 @@ fn answers(agents: &[SocketAddr]) -> bool {
 pub(crate) fn an_application_answers_throughout(lab: &mut Lab) {
     let others = lab.tasks().len();
     lab.launch_file(&json!([
-        {"id": "/shop/web", "cmd": SERVER, "cpus": 0.1, "mem": 32, "instances": 2},
-        {"id": "/shop/db", "cmd": "sleep 86400", "cpus": 0.1, "mem": 32, "ipAddress": {"groups": ["db"]}},
+        {"id": "/rolling/web", "cmd": SERVER, "cpus": 0.1, "mem": 32, "instances": 2},
+        {"id": "/rolling/db", "cmd": "sleep 86400", "cpus": 0.1, "mem": 32, "ipAddress": {"groups": ["db"]}},
     ]))
     .exit(0);
     let agents = [104, 105].map(|place| format!("{}:7070", lab.address(place)).parse().unwrap());
@@ -61,7 +61,7 @@ pub(crate) fn an_application_answers_throughout(lab: &mut Lab) {
         assert_eq!(lab.on(host, "cat /root/patched"), before);
     }
     lab.await_tasks(others + 3);
-    lab.apps("remove", &["/shop/web", "/shop/db"]).exit(0);
+    lab.apps("remove", &["/rolling/web", "/rolling/db"]).exit(0);
     lab.await_tasks(others);
 }
 

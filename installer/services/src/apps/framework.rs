@@ -1,0 +1,35 @@
+//! Marathon's registration with the elected master.
+//!
+//! A master keeps the role and the user with which a framework first registered (`updateFrameworkInfo` in src/master/master.hpp of
+//! 0.28.2), and only its successor takes new ones. Until then no volume can be reserved, and tasks run as the former user.
+
+use config::resolve::Cluster;
+use facts::finding::{Finding, NamedCheck};
+use model::diagnostic::shortened;
+
+use super::view::Master;
+
+pub(super) const CHECK: NamedCheck =
+    NamedCheck { name: "marathon-framework", about: "the elected master has Marathon's role and user" };
+
+/// Compares the options that the inventory sets with what the master has; `None` if there is nothing to compare.
+pub(super) fn finding(cluster: &Cluster, master: &Master) -> Option<Finding> {
+    let vars = &cluster.with_role("marathon").next()?.vars;
+    let name = vars.get("marathon_framework_name")?.as_str()?;
+    let framework = master.frameworks.iter().find(|framework| framework.active && framework.name == name)?;
+    let options = vars.get("marathon_options")?;
+    let pairs = [("mesos_role", &framework.role), ("mesos_user", &framework.user)].into_iter();
+    let mut pairs = pairs.filter_map(|(option, has)| {
+        let wanted = options[option].as_str().filter(|wanted| !wanted.is_empty())?;
+        Some((option, has.as_deref()?, wanted))
+    });
+    let is_compared = pairs.clone().next().is_some();
+    let Some((option, has, wanted)) = pairs.find(|(_, has, wanted)| has != wanted) else {
+        return is_compared.then(|| Finding::proof(CHECK.name, None, true, "as in the inventory"));
+    };
+    let has = shortened(has.to_owned(), 100);
+    let seen = format!("Marathon's {option} is `{wanted}`, and the elected master still has `{has}`");
+    let remedy =
+        "After `apply`, run `systemctl restart mesos-master` on the elected master. Tasks keep running.";
+    Some(Finding::proof(CHECK.name, None, false, seen).with_remedy(remedy))
+}
