@@ -65,6 +65,16 @@ pub(crate) fn crash_docker(lab: &mut Lab) {
         });
     });
 
+    // Docker's start has cleaned up after the containers. Tasks that come after it may wait for the driver.
+    let start = format!(
+        "journalctl --after-cursor='{cursor}' -u docker -o cat | sed -n '1,/Loading containers: done/p'"
+    );
+    let start = lab.on(agent, &start);
+    assert!(start.contains("Removing stale sandbox"), "{start}");
+    let waits = start.lines().filter(|line| line.contains("plugin") && line.contains("retrying in"));
+    assert_eq!(waits.count(), 0, "it has waited for the driver: {start}");
+    lab.on(agent, "test ! -e /etc/docker/plugins");
+
     // What stays if etcd is down at that time. The address of the second endpoint is by now that of a running task.
     let (leaked, taken) = ("192.168.200.1", "192.168.255.254");
     let driver = |script: String| lab.on(agent, &format!("{DRIVER}\n{script}"));
