@@ -428,7 +428,7 @@ roles = ["agent"]
     assert!(content("etcd-2", "/etc/etcd/etcd.conf").contains("ETCD_INITIAL_CLUSTER_STATE=existing\n"));
     let etcd = host(&hosts, "etcd-2").units.iter().find(|unit| unit.name.as_str() == "etcd.service").unwrap();
     assert!(etcd.first_start.as_ref().unwrap().script.contains(
-        "begin etcd-1=http://10.0.0.11:2380,etcd-2=http://10.0.0.12:2380,etcd-3=http://10.0.0.13:2380 new || exit\n"
+        "INITIAL_CLUSTER='etcd-1=http://10.0.0.11:2380,etcd-2=http://10.0.0.12:2380,etcd-3=http://10.0.0.13:2380'\n"
     ));
     let relay = content("a-1", "/etc/systemd/system/etcd-relay.service");
     let members = [11, 12, 13].map(|host| relay.matches(&format!(" http://10.0.0.{host}:2379")).count());

@@ -266,6 +266,62 @@ fn the_first_start_of_etcd_deletes_only_a_truncated_database() {
     }
 }
 
+/// Runs the first start of a unit on the second master, which joins the first one.
+fn joins(place: &Place, role: &str, vars: &str) -> String {
+    let host = host("m2", vars, |cluster| {
+        let ensemble = cluster.ensembles.get_mut(role).unwrap();
+        ensemble.old = vec!["m1".parse().unwrap()];
+        ensemble.new = vec!["m2".parse().unwrap()];
+        ensemble.change = "with-m2".to_owned();
+    });
+    let unit = host.units.iter().find(|unit| unit.role.as_str() == role).unwrap();
+    for (name, script) in [("install", ""), ("sh", ""), ("runuser", "shift 3; exec \"$@\"")] {
+        place.program(name, script);
+    }
+    place.says(&unit.first_start.as_ref().unwrap().script.replace("/run/systemd", "/var/lib/systemd"))
+}
+
+#[test]
+fn a_former_server_of_zookeeper_sets_its_data_aside() {
+    let place = Place::new();
+    place.program("start", "");
+    place.make("zookeeper/version-2/snapshot");
+    place.make("log/version-2/log");
+    joins(&place, "zookeeper", "zookeeper_log_dir = \"/var/lib/log\"");
+    let backup = place.path("calico-mesos-install/backup/zookeeper-with-m2");
+    assert!(backup.join("data/version-2/snapshot").exists() && backup.join("log/version-2/log").exists());
+    assert!(place.path("log/initialize").exists(), "a single server needs the vote of the first new one");
+}
+
+#[test]
+fn a_member_of_etcd_sets_its_data_aside_only_if_it_was_removed() {
+    let etcdctl = r#"cd "${0%/*}"
+        case $* in
+        *' add m2 '*) echo 'b, unstarted, , http://10.0.0.2:2380, , true' >>members ;;
+        *' promote '*) echo "$*" >promoted ;;
+        *) cat members ;;
+        esac"#;
+    for own in ["", "b, started, m2, http://10.0.0.2:2380, http://10.0.0.2:2379, true\n"] {
+        let place = Place::new();
+        place.program("etcdctl", etcdctl);
+        place.program("start", r#"cat "${0%/*}"/../systemd/system/*/first-start"#);
+        let members = format!("a, started, m1, http://10.0.0.1:2380, http://10.0.0.1:2379, false\n{own}");
+        fs_err::write(place.path("bin/members"), members).unwrap();
+        place.make("etcd/default.etcd/member/snap");
+        place.make("log/wal/1.wal");
+        let said = joins(&place, "etcd", "etcd_wal_dir = \"/var/lib/log\"");
+        let was_removed = own.is_empty();
+        for saved in ["member/snap", "wal/1.wal"] {
+            let saved = place.path("calico-mesos-install/backup/etcd-with-m2").join(saved);
+            assert_eq!(saved.exists(), was_removed, "{said}");
+        }
+        let cluster = "ETCD_INITIAL_CLUSTER=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380\n";
+        assert_eq!(said.contains(cluster), was_removed, "{said}");
+        let promoted = fs_err::read_to_string(place.path("bin/promoted")).unwrap();
+        assert_eq!(promoted, "--endpoints=http://10.0.0.1:2379, --command-timeout=5s member promote b\n");
+    }
+}
+
 #[test]
 fn a_first_start_without_a_majority_is_not_over() {
     let place = Place::new();
@@ -515,6 +571,22 @@ fn docker_gets_one_network_and_mesos_a_version_that_it_can_parse() {
         ("exec n --net host --net=db", "<exec><n><--net><host><--net=db>"),
     ] {
         assert_eq!(called(words), format!("<-H><s>{passed}"));
+    }
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn mesos_is_told_the_process_of_an_executor_only() {
+    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../../templates/mesos-agent/hide-pid.py");
+    let container = |variable: &str, pid: u32| serde_json::json!([{"State": {"Pid": pid}, "Config": {"Env": [variable], "Labels": {"Pid": "é"}}}]);
+    let image = serde_json::json!([{"Config": {"Env": null}}]);
+    for (shown, told) in [
+        (container("A=MESOS_EXECUTOR_ID=1", 7), container("A=MESOS_EXECUTOR_ID=1", 0)),
+        (container("MESOS_EXECUTOR_ID=1", 7), container("MESOS_EXECUTOR_ID=1", 7)),
+        (image.clone(), image),
+    ] {
+        let said = Place::new().says(&format!("echo '{shown}' | python3 -I '{program}'"));
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&said).unwrap(), told);
     }
 }
 

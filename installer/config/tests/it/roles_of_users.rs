@@ -290,7 +290,8 @@ fn all_built_in_templates_are_used_and_all_are_right() {
     let data = Data::built_in();
     let roles = Catalogue::load(&data).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let templates = Templates::load(&data, &roles).unwrap_or_else(|mistakes| panic!("{mistakes}"));
-    let used: BTreeSet<String> = templates.names().map(|name| format!("templates/{name}")).collect();
+    let mut used: BTreeSet<String> = templates.names().map(|name| format!("templates/{name}")).collect();
+    assert!(used.remove("templates/lib/json.sh"), "a role installs this part of the library");
     // The library, and the templates of the sample applications and of `init`, belong to no role. They have other tests.
     let of_roles = data.below("templates").filter(|path| {
         !path.starts_with("templates/apps")

@@ -39,6 +39,7 @@ fn callers_without_credentials_are_refused() {
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.run("plan", &["--detailed-exitcode"]).exit(0).totals(), [0, 2, 0, 0, 0]);
 
+    znodes_are_handed_over(&lab);
     a_lost_file_is_not_made_anew(&mut lab);
     said += &every_secret_is_replaced(&lab);
     assert_eq!(lab.tasks(), tasks, "the tasks went on");
@@ -65,6 +66,12 @@ fn callers_without_credentials_are_refused() {
             lab.on(host, &script);
         }
     }
+}
+
+fn znodes_are_handed_over(lab: &Lab) {
+    let program = "/usr/local/libexec/calico-mesos-install/zookeeper-rights";
+    let tests = include_str!("zookeeper_rights.py");
+    lab.on("master-1", &format!("python3 - {program} {}:2181 <<'END'\n{tests}END", lab.address(101)));
 }
 
 fn a_lost_file_is_not_made_anew(lab: &mut Lab) {

@@ -10,6 +10,7 @@
 mod build;
 mod lab;
 mod quickstart;
+mod run_image;
 mod sources;
 mod transport;
 mod vagrant;

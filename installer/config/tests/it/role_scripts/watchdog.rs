@@ -20,3 +20,26 @@ fn a_busy_leader_is_not_taken_for_a_missing_one() {
         assert_eq!(Place::new().run(&script).0, is_missing, "{answer}");
     }
 }
+
+#[test]
+fn lost_tasks_are_dropped_unless_their_application_has_volumes() {
+    let text = |path: &str| Data::built_in().text(path).unwrap().text().to_owned();
+    let watchdog = text("templates/marathon-watchdog/watchdog");
+    let (functions, _) = watchdog.split_once("\nwhile ").unwrap();
+    let functions = functions.replace(r#". "${0%/*}/json.sh""#, &text("templates/lib/json.sh"));
+    let deleted = |tasks: &str| {
+        let answer = format!("HTTP/1.1 200 OK\r\nDate: now\r\n\r\n{tasks}");
+        let marathon = format!(r#"request() {{ [ $1 = GET ] && printf %s '{answer}' || echo "$3" >&2; }}"#);
+        Place::new().run(&format!("{functions}\n{marathon}\nkeeps_lost=3153600000000\ndrop_lost_tasks")).1
+    };
+    let tasks = r#"{"tasks": [
+        {"state": "TASK_LOST", "ports": [1], "id": "web.1", "ipAddresses": [{"ipAddress": "10.0.0.1"}]},
+        {"id": "web.2", "state": "TASK_RUNNING"},
+        {"id": "shop_db.3", "state": "TASK_LOST"},
+        {"id": "shop_db.4", "localVolumes": [{"containerPath": "data", "persistenceId": "shop_db#data#5"}]},
+        {"id": "db.6", "state": "TASK_LOST"}
+    ]}"#;
+    assert_eq!(deleted(tasks), r#"{"ids":["web.1","db.6"]}"#);
+    let before_the_volume = tasks.split_once("localVolumes").unwrap().0;
+    assert_eq!(deleted(before_the_volume), "Marathon: the answer is empty, cut off, or not JSON");
+}

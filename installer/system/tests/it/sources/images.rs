@@ -99,11 +99,10 @@ pub(crate) fn source(image: &str, path: Option<&str>) -> String {
 
 /// The text of /app/thing in an archive, as the script of hosts without Docker unpacks it.
 fn unpacked(place: &Place, archive: &str) -> String {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../templates/calico-node/run-image");
     // The image's command is no program, so the script ends by naming it.
-    let unpack = r#"sh "$1" "$2" root 2>&1 | grep -q 'chroot: .*/app/thing'
+    let unpack = r#"/usr/bin/python3 -I "$1" "$2" root 2>&1 | grep -q '/app/thing cannot be started'
         [ ! -e root/image/app/removed ]; cat root/image/app/thing"#;
-    place.sh(unpack, &[script, archive])
+    place.sh(unpack, &[crate::run_image::PROGRAM, archive])
 }
 
 #[test]
