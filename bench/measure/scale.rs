@@ -2,7 +2,7 @@
 //!
 //! `scale stages INVENTORY` prints the duration and the peak memory of each stage up to the checks, with hosts on which
 //! nothing is to do. `scale tasks INVENTORY` prints the same figures for judging 10,000 tasks
-//! from the answers of Marathon and the master.
+//! from the answers of Marathon, the master and etcd.
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -52,16 +52,33 @@ fn load(path: &Utf8Path) -> Result<(Cluster, Vec<DesiredHost>), Failure> {
     Ok((cluster, hosts))
 }
 
-/// The answers about 1,000 applications of ten tasks, with the fields of Marathon 1.1.5 and Mesos 0.28.2.
-fn answers_about_tasks() -> [Answer; 2] {
+/// The address of a task, by its number.
+fn address(task: usize) -> String {
+    format!("192.168.{}.{}", task / 256, task % 256)
+}
+
+/// The folder in etcd with the endpoint of a task, as calico-mesos 0.1.5 writes it.
+fn workload(host: &str, task: usize) -> String {
+    let folder = format!("/calico/v1/host/{host}/workload/mesos/6ee953ce-dbf7-489d-b1ca-{task:012}");
+    let endpoint = json!({"ipv6_gateway": null, "state": "active", "name": "cali4643339802d", "ipv4_gateway": "10.0.0.1", "ipv6_nets": [],
+        "profile_ids": ["default_agent-1", "ng_web"], "mac": "ce:39:7e:76:60:d6", "ipv4_nets": [format!("{}/32", address(task))]});
+    let within = |key: String, node| json!({"key": key, "dir": true, "nodes": [node], "modifiedIndex": task, "createdIndex": task});
+    let key = format!("{folder}/endpoint/{task:032}");
+    let node =
+        json!({"key": key, "value": endpoint.to_string(), "modifiedIndex": task, "createdIndex": task});
+    within(folder.clone(), within(format!("{folder}/endpoint"), node)).to_string()
+}
+
+/// The answers about 1,000 applications of ten tasks on a host, with the fields of Marathon 1.1.5 and Mesos 0.28.2.
+fn answers_about_tasks(host: &str) -> [Answer; 4] {
     let (time, agent) = ("2030-01-01T00:00:00.000Z", "9c1c7b5e-3f5a-4a4e-8d3b-0a1b2c3d4e5f-S1");
     let (mut apps, mut known) = (Vec::new(), Vec::new());
     for app in 0..1000 {
         let ids: Vec<String> =
             (0..10).map(|task| format!("app-{app}.c232ab0{task}-9414-11ec-b3c8-9f6bdeced846")).collect();
-        let listed = ids.iter().map(|id| {
-            json!({"id": id, "slaveId": agent, "host": "agent-1", "state": "TASK_RUNNING", "startedAt": time, "stagedAt": time,
-                "ports": [31000], "version": time, "ipAddresses": [{"ipAddress": "192.168.0.1", "protocol": "IPv4"}],
+        let listed = ids.iter().zip(app * 10..).map(|(id, task)| {
+            json!({"id": id, "slaveId": agent, "host": host, "state": "TASK_RUNNING", "startedAt": time, "stagedAt": time,
+                "ports": [31000], "version": time, "ipAddresses": [{"ipAddress": address(task), "protocol": "IPv4"}],
                 "appId": format!("/app-{app}"), "healthCheckResults": [{"alive": true, "firstSuccess": time, "taskId": id}]})
         });
         apps.push(
@@ -78,19 +95,26 @@ fn answers_about_tasks() -> [Answer; 2] {
         }));
     }
     let apps = format!(r#"{{"apps":[{}]}}"#, apps.join(","));
-    let state = format!(r#"{{"elected_time":1,"frameworks":[{{"tasks":[{}]}}]}}"#, known.join(","));
-    [apps, state].map(|body| Answer::Bytes(format!("HTTP/1.1 200 OK\r\n\r\n{body}").into_bytes()))
+    let agents = json!([{"hostname": host, "active": true}]);
+    let state =
+        format!(r#"{{"elected_time":1,"slaves":{agents},"frameworks":[{{"tasks":[{}]}}]}}"#, known.join(","));
+    drop(known);
+    let workloads = Vec::from_iter((0..10_000).map(|task| workload(host, task))).join(",");
+    let endpoints = format!(r#"{{"node":{{"nodes":[{workloads}]}}}}"#);
+    let http = |body: String| Answer::Bytes(format!("HTTP/1.1 200 OK\r\n\r\n{body}").into_bytes());
+    [http(apps), http(state), Answer::Bytes(b"2000000000".to_vec()), http(endpoints)]
 }
 
 fn tasks(inventory: &Utf8Path) -> Result<(), Failure> {
     let (cluster, hosts) = load(inventory)?;
     let (host, desired) = cluster.hosts.first().zip(hosts.first()).ok_or("the inventory has no master")?;
     let questions: Vec<Question> = health::questions(&cluster, host, desired);
-    let answers = questions.into_iter().zip(answers_about_tasks()).collect();
+    let answers = questions.into_iter().zip(answers_about_tasks(host.name.as_str())).collect();
     let asked = Asked { host, desired, packages: &Default::default(), answers };
     let begun = Instant::now();
     let findings = health::checks(&Proof { cluster: &cluster, hosts: vec![asked] });
-    if !findings.iter().any(|finding| finding.ok && finding.seen.contains("10000 running tasks")) {
+    let has_passed = |text: &str| findings.iter().any(|finding| finding.ok && finding.seen.contains(text));
+    if !has_passed("10000 running tasks") || !has_passed("10000 containers") {
         return Err(format!("the tasks were not judged: {findings:?}").into());
     }
     Ok(writeln!(std::io::stdout(), "tasks\t{:.3}\t{}", begun.elapsed().as_secs_f64(), peak()?)?)

@@ -21,6 +21,24 @@ copy_etcd_data() {
     as_user etcd cp "$3"/*.wal member/wal
 }
 
+# found_etcd_cluster URL: makes the copy in the current folder the data of a cluster of one. This also proves that etcd can open it.
+found_etcd_cluster() {
+    local options=(--force-new-cluster)
+    if [[ $1 == https:* ]]; then
+        options+=(--client-cert-auth --trusted-ca-file=/etc/etcd/tls/ca.pem --enable-grpc-gateway=false)
+        options+=(--cert-file=/etc/etcd/tls/cert.pem --key-file=/etc/etcd/tls/key.pem)
+    fi
+    with_private_etcd "$1" switch_etcd_rights_off "${options[@]}"
+}
+
+# Rights belong to the names of today's hosts, and would lock new ones out. A restore switches them on again, by `etcd-users`.
+switch_etcd_rights_off() {
+    local enabled
+    enabled=$(ask_etcd "$1/v2/auth/enable" | json_field /enabled) || return
+    [ "$enabled" = false ] || ask_etcd "$1/v2/auth/enable" -X DELETE || return
+    etcd_ctl "$1" auth disable
+}
+
 # with_private_etcd URL FUNCTION [OPTION…]: runs etcd on the data in the current folder, and calls the function with the URL.
 # Both have a network of their own, so they reach neither the running member nor its peers. `setpriv` with libcap-ng up to 0.7.10
 # looks itself up in /proc, which must therefore be that of the new processes.

@@ -1,19 +1,32 @@
 //! Plans a backup: which host saves the data of each role, and what the file will lack.
 
+pub mod copies;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use jiff::Timestamp;
 use model::diagnostic::{Spanned, commas, few};
 use model::{Digest, HostName};
 
+use self::copies::DataCopy;
 use crate::archive::{Manifest, Part, Writer};
 use crate::ensemble::Roster;
 use crate::plan::{self, Action, Payload, RoleData, SaveData, Step};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
-use config::roles::{BackupKind, Role, RoleBackup};
-use facts::Facts;
+use config::roles::{BackupKind, Role, RoleBackup, RoleCopies};
 use facts::finding::{Finding, Level};
+use facts::{Answer, Facts, Question, STATE_DIR};
+
+/// Where the data of a backup comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Source {
+    /// The running services.
+    Services,
+    /// The newest copies that changes of members have left before this time.
+    Copies(Timestamp),
+}
 
 /// A host of the run.
 #[derive(Debug)]
@@ -24,6 +37,8 @@ pub struct Candidate<'a> {
     pub desired: &'a DesiredHost,
     /// Its facts, or why there are none.
     pub facts: Result<&'a Facts, String>,
+    /// Its answers to [`copies::questions`], if the backup is made of copies.
+    pub answers: &'a [(Question, Answer)],
 }
 
 /// The plan of a backup.
@@ -38,7 +53,7 @@ pub struct BackupPlan {
 }
 
 /// Plans the backup that `writer` has begun.
-pub fn plan(cluster: &Cluster, hosts: &[Candidate<'_>], writer: &Writer) -> BackupPlan {
+pub fn plan(cluster: &Cluster, hosts: &[Candidate<'_>], source: Source, writer: &Writer) -> BackupPlan {
     let facts: BTreeMap<&HostName, &Facts> =
         hosts.iter().filter_map(|it| Some((&it.host.name, *it.facts.as_ref().ok()?))).collect();
     let manifest = Manifest {
@@ -50,30 +65,113 @@ pub fn plan(cluster: &Cluster, hosts: &[Candidate<'_>], writer: &Writer) -> Back
         fingerprints: fingerprints(cluster, facts.values().copied()),
         parts: Vec::new(),
         omitted: never_saved(cluster),
+        volumes: None,
     };
     let mut plan = BackupPlan { manifest, steps: Vec::new(), findings: Vec::new() };
-    for role in cluster.roles.iter() {
-        let Some(backup) = &role.backup else { continue };
-        for source in plan.sources(cluster, role, backup, hosts) {
-            plan.add(cluster, role, backup, source, writer);
-        }
-    }
-    if plan.steps.is_empty() && plan.findings.is_empty() {
-        plan.note(
-            None,
-            Level::Failed,
-            "no host of the run has a role with `[backup]`",
-            "There is nothing to save.",
-        );
-    }
-    // Only the operator knows which side of a split ensemble has the right data.
-    for conflict in Roster::all(cluster, &facts).iter().flat_map(Roster::conflicts) {
-        plan.note(Some(&conflict.host), Level::Failed, &conflict.seen, &conflict.remedy);
+    match source {
+        Source::Services => plan.of_services(cluster, hosts, &facts, writer),
+        Source::Copies(before) => plan.of_copies(cluster, hosts, before, writer),
     }
     plan
 }
 
 impl BackupPlan {
+    fn of_services(
+        &mut self,
+        cluster: &Cluster,
+        hosts: &[Candidate<'_>],
+        facts: &BTreeMap<&HostName, &Facts>,
+        writer: &Writer,
+    ) {
+        for role in cluster.roles.iter() {
+            let Some(backup) = &role.backup else { continue };
+            for source in self.sources(cluster, role, backup, hosts, true) {
+                self.add(cluster, role, source, None, writer);
+            }
+        }
+        if self.steps.is_empty() && self.findings.is_empty() {
+            let seen = "no host of the run has a role with `[backup]`";
+            self.note(None, Level::Failed, seen, "There is nothing to save.");
+        }
+        // Only the operator knows which side of a split ensemble has the right data.
+        for conflict in Roster::all(cluster, facts).iter().flat_map(Roster::conflicts) {
+            self.note(Some(&conflict.host), Level::Failed, &conflict.seen, &conflict.remedy);
+        }
+    }
+
+    /// Such a backup is for a cluster that has lost its data, so no service has to be healthy.
+    fn of_copies(&mut self, cluster: &Cluster, hosts: &[Candidate<'_>], before: Timestamp, writer: &Writer) {
+        let in_use = cluster.roles.iter().filter(|role| cluster.has(role.name.as_str()));
+        let saved: Vec<(&Role, &RoleBackup)> =
+            in_use.filter_map(|role| Some((role, role.backup.as_ref()?))).collect();
+        let mut copied = BTreeSet::new();
+        for (role, backup) in &saved {
+            let Some(declared) = &backup.copies else { continue };
+            let Some((source, copy)) = self.newest_copy(cluster, role, declared, hosts, before) else {
+                continue;
+            };
+            // A restore takes all that is newer than this time for unknown.
+            self.manifest.created = self.manifest.created.min(copy.made);
+            self.add(cluster, role, source, Some((declared, &copy)), writer);
+            copied.insert(&role.name);
+        }
+        if copied.is_empty() {
+            let seen = "no host of the run has a copy that can be used";
+            return self.note(
+                None,
+                Level::Failed,
+                seen,
+                "Only a change of members leaves copies, on the members.",
+            );
+        }
+        for (role, backup) in saved.iter().filter(|(role, _)| !copied.contains(&role.name)) {
+            // Its clients have the passwords of the copied data.
+            if backup.copies.is_none() && role.needs.iter().any(|need| copied.contains(&need.role.value)) {
+                for source in self.sources(cluster, role, backup, hosts, false) {
+                    self.add(cluster, role, source, None, writer);
+                }
+            } else {
+                let seen = format!("the data of {}, of which there is no copy that can be used", role.name);
+                let remedy = "A restore leaves that data as it is.";
+                self.note(None, Level::Warned, &format!("the backup lacks {seen}"), remedy);
+                self.manifest.omitted.push(seen);
+            }
+        }
+    }
+
+    /// The newest copy of a role's data that can be used, with its host. Notes what may hide a newer one.
+    fn newest_copy<'h, 'a>(
+        &mut self,
+        cluster: &Cluster,
+        role: &Role,
+        declared: &RoleCopies,
+        hosts: &'h [Candidate<'a>],
+        before: Timestamp,
+    ) -> Option<(&'h Candidate<'a>, DataCopy)> {
+        let mut found = Vec::new();
+        for candidate in hosts.iter().filter(|candidate| candidate.host.has(role.name.as_str())) {
+            match candidate.copies(cluster, declared) {
+                Ok(copies) => found.extend(copies.into_iter().map(|copy| (candidate, copy))),
+                Err(why) => {
+                    self.note(Some(&candidate.host.name), Level::Warned, &why, "It may have newer copies.")
+                }
+            }
+        }
+        found.retain(|(_, copy)| copy.made < before);
+        found.sort_by_key(|(_, copy)| copy.made);
+        while let Some((candidate, copy)) = found.pop() {
+            let Some(flaw) = &copy.flaw else { return Some((candidate, copy)) };
+            let seen = format!("the copy {} is not used: {flaw}", copy.name);
+            self.note(
+                Some(&candidate.host.name),
+                Level::Warned,
+                &seen,
+                "Take a file of `backup` if you have one.",
+            );
+        }
+        None
+    }
+
     /// The hosts that save the data of a role. Notes why others cannot.
     fn sources<'h, 'a>(
         &mut self,
@@ -81,6 +179,7 @@ impl BackupPlan {
         role: &Role,
         backup: &RoleBackup,
         hosts: &'h [Candidate<'a>],
+        needs_health: bool,
     ) -> Vec<&'h Candidate<'a>> {
         let (name, is_per_host) = (role.name.as_str(), backup.kind == BackupKind::PerHost);
         let asked = || hosts.iter().filter(|it| it.host.has(name));
@@ -99,7 +198,11 @@ impl BackupPlan {
 
         let (mut able, mut unable) = (Vec::new(), Vec::new());
         for candidate in asked().filter(|it| script(it.desired, backup.save.as_ref()).is_some()) {
-            match candidate.obstacle(cluster, role, is_per_host) {
+            let obstacle = match candidate.own_facts(cluster) {
+                Ok(facts) => candidate.sickness(facts, role, is_per_host).filter(|_| needs_health),
+                Err(why) => Some(why),
+            };
+            match obstacle {
                 None => able.push(candidate),
                 Some(why) => unable.push((&candidate.host.name, why)),
             }
@@ -129,15 +232,24 @@ impl BackupPlan {
         &mut self,
         cluster: &Cluster,
         role: &Role,
-        backup: &RoleBackup,
         source: &Candidate<'_>,
+        copy: Option<(&RoleCopies, &DataCopy)>,
         writer: &Writer,
     ) {
+        let Some(backup) = &role.backup else { return };
+        let text = |template: Option<&Spanned<String>>| script(source.desired, template).unwrap_or_default();
+        let (contains, save) = match copy {
+            None => (backup.contains.value.clone(), text(backup.save.as_ref()).to_owned()),
+            Some((declared, DataCopy { name, made, .. })) => (
+                format!("{} (the copy {name} of {made})", backup.contains.value),
+                format!("COPY={STATE_DIR}/backup/{name}\n{}", text(Some(&declared.convert))),
+            ),
+        };
         let members = cluster.ensemble(role.name.as_str()).into_iter().flat_map(|ensemble| &ensemble.members);
         self.manifest.parts.push(Part {
             role: role.name.clone(),
             host: source.host.name.clone(),
-            contains: backup.contains.value.clone(),
+            contains: contains.clone(),
             members: members
                 .filter_map(|it| Some(SocketAddr::new(it.address.parse().ok()?, it.port)))
                 .collect(),
@@ -145,10 +257,10 @@ impl BackupPlan {
         let save = SaveData {
             role: role.name.clone(),
             data: Payload::new(RoleData::new(cluster, source.host, role)),
-            script: Payload::new(script(source.desired, backup.save.as_ref()).unwrap_or_default()),
+            script: Payload::new(save.as_str()),
             sink: Payload::new(writer.sink().clone()),
         };
-        self.steps.push(Step::new(Action::SaveData(save), backup.contains.as_str()));
+        self.steps.push(Step::new(Action::SaveData(save), contains));
     }
 
     fn note(&mut self, host: Option<&HostName>, level: Level, seen: &str, remedy: &str) {
@@ -161,15 +273,24 @@ impl BackupPlan {
 }
 
 impl Candidate<'_> {
-    /// Why the host cannot save the data of a role. A replica counts only while it is healthy: otherwise it may be outdated.
-    fn obstacle(&self, cluster: &Cluster, role: &Role, is_per_host: bool) -> Option<String> {
-        let facts = match &self.facts {
-            Ok(facts) => *facts,
-            Err(why) => return Some(why.clone()),
-        };
-        if let Err(foreign) = plan::check_ownership(self.desired, facts, &cluster.name) {
-            return Some(foreign.to_string());
-        }
+    /// Its facts, or why the host cannot take part.
+    fn own_facts(&self, cluster: &Cluster) -> Result<&Facts, String> {
+        let facts = self.facts.clone()?;
+        plan::check_ownership(self.desired, facts, &cluster.name).map_err(|foreign| foreign.to_string())?;
+        Ok(facts)
+    }
+
+    /// Its copies of a role's data, or why they are unknown.
+    fn copies(&self, cluster: &Cluster, declared: &RoleCopies) -> Result<Vec<DataCopy>, String> {
+        self.own_facts(cluster)?;
+        let question = copies::question(self.desired, declared);
+        let answer = self.answers.iter().find(|(asked, _)| Some(asked) == question.as_ref());
+        let listed = copies::listed(answer.map_or(&Answer::Nothing, |(_, answer)| answer));
+        listed.map_err(|absence| format!("it does not list its copies: {absence}"))
+    }
+
+    /// Why the data of a role may be outdated on the host. A replica counts only while it is healthy.
+    fn sickness(&self, facts: &Facts, role: &Role, is_per_host: bool) -> Option<String> {
         if facts.is_restoring {
             return Some("a restore is unfinished: run it again".to_owned());
         }

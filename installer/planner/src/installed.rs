@@ -209,13 +209,13 @@ fn texts<'a>(
     files.chain(desired.blocks.keys().filter_map(|path| Some((path, &**facts.blocks.get(path)?))))
 }
 
-/// The roles of the host whose first host it was: it has applied their settings of the whole cluster, or the network policy.
+/// The roles of the host whose first host it was: it has applied their settings of the whole cluster.
 fn duties<'a>(cluster: &'a Cluster, host: &'a ClusterHost, receipt: &Receipt) -> Vec<&'a RoleName> {
     let has_applied = |role: &&Role| {
         let mut settings = role.units.iter().flat_map(|unit| &unit.settings);
         settings.any(|setting| {
             setting.scope == Scope::Cluster && receipt.settings.contains_key(&setting.name.value)
-        }) || !receipt.policy_groups.is_empty() && cluster.role_of_policy() == Some(&role.name)
+        })
     };
     cluster.roles_of(host).filter(has_applied).map(|role| &role.name).collect()
 }

@@ -70,7 +70,7 @@ pub struct MemoryHost {
     pub values: BTreeMap<FactName, String>,
     /// The facts whose scripts do not end in time.
     pub unanswered: BTreeSet<FactName>,
-    /// The answers of services to lines of text, besides health checks, and the output of scripts.
+    /// The answers of services to lines of text and to paths, besides health checks, and the output of scripts.
     pub lines: BTreeMap<String, String>,
     /// The receipt.
     pub receipt: Option<Receipt>,
@@ -287,7 +287,10 @@ impl MemoryHost {
                     self.profiles.read(send).map_or(Answer::Nothing, |text| Answer::Bytes(text.into_bytes()))
                 }
             },
-            Question::Http(_) | Question::Datagram { .. } => Answer::Nothing,
+            Question::Http(request) => self.lines.get(&request.path).map_or(Answer::Nothing, |body| {
+                Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{body}").into_bytes())
+            }),
+            Question::Datagram { .. } => Answer::Nothing,
         };
         questions.iter().map(answer).collect()
     }

@@ -6,11 +6,14 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::change::Change;
 use super::decide::{Cause, Decision, Ruling, Verdict};
+use super::desired::Applied;
 use super::group::{Group, Kind, Tag};
 use super::party::{Party, Site};
 use super::profile::{Direction, Policy};
 use super::rule::Rule;
+use super::stored::Stored;
 use model::HostName;
 use model::diagnostic::{Place, Spanned, commas};
 
@@ -27,8 +30,18 @@ pub struct Declared {
     pub kinds: BTreeSet<Kind>,
     /// The tags of the profiles that the inventory creates without a table.
     pub other_profiles: BTreeSet<Tag>,
-    /// The host that applies the policy for the whole cluster.
+    /// The host that applies the policy for the whole cluster. A run may choose another one.
     pub host: Option<HostName>,
+    /// The groups that other hosts have declared in earlier runs.
+    pub inherited: Applied,
+}
+
+impl Declared {
+    /// The declared groups that the cluster lacks, or has with other rules.
+    pub fn differing(&self, stored: &Stored) -> Vec<Group> {
+        let all = Change { written: self.policy.profiles.clone().into_iter().collect(), removed: Vec::new() };
+        all.without(stored).written.into_iter().map(|(group, _)| group).collect()
+    }
 }
 
 /// The rules of one direction of a group, as they are written.

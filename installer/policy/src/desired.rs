@@ -23,6 +23,8 @@ pub struct DesiredPolicy {
     pub has_networks: bool,
     /// The tags of the profiles that the inventory creates without a table.
     pub other_profiles: BTreeSet<Tag>,
+    /// The groups that other hosts have declared in earlier runs. What the host has noted itself takes precedence.
+    pub inherited: Applied,
     /// Whether it is the policy of an earlier run.
     pub is_rollback: bool,
     /// The program that reads and writes.
@@ -30,10 +32,16 @@ pub struct DesiredPolicy {
 }
 
 impl DesiredPolicy {
+    /// The same with the policy of an earlier run.
+    pub fn returning_to(&self, policy: Policy) -> Self {
+        Self { policy, is_rollback: true, ..self.clone() }
+    }
+
     /// The groups that earlier runs have declared, and this one does not.
-    fn dropped<'a>(&self, earlier: &'a Applied) -> impl Iterator<Item = (&'a Group, &'a Option<Profile>)> {
-        let manageable =
-            earlier.iter().filter(|(group, _)| self.has_networks || group.kind() == Kind::Netgroup);
+    fn dropped<'a>(&'a self, earlier: &'a Applied) -> impl Iterator<Item = (&'a Group, &'a Option<Profile>)> {
+        let inherited = self.inherited.iter().filter(|(group, _)| !earlier.contains_key(group));
+        let all = earlier.iter().chain(inherited);
+        let manageable = all.filter(|(group, _)| self.has_networks || group.kind() == Kind::Netgroup);
         manageable.filter(|(group, _)| !self.policy.profiles.contains_key(group))
     }
 
@@ -72,7 +80,7 @@ impl DesiredPolicy {
 
     /// What the receipt notes of this policy, given the one that is `stored` before the run.
     pub fn applied(&self, earlier: &Applied, stored: Option<&Stored>) -> Applied {
-        let found = |group: &Group| match earlier.get(group) {
+        let found = |group: &Group| match earlier.get(group).or(self.inherited.get(group)) {
             Some(found) => found.clone(),
             None => stored?.policy.profiles.get(group).cloned(),
         };

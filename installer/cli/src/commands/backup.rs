@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use bytesize::ByteSize;
 use camino::Utf8PathBuf;
+use jiff::Timestamp;
 
 use super::change::{Change, Terminal};
 use super::dash::{self, DASH};
@@ -15,6 +16,7 @@ use crate::line::Answer;
 use crate::report::{Changes, Paint as _, copy_to_output, eprintln, json_line, println};
 use deploy::run::Run;
 use planner::archive::{Archive, Writer};
+use planner::backup::Source;
 
 /// Arguments of `backup`.
 #[derive(Debug, clap::Args)]
@@ -24,6 +26,12 @@ pub struct Args {
     /// The file to write, or `-` for standard output. An existing file is replaced once the new one is complete.
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     out: Utf8PathBuf,
+    /// Save the newest copies that changes of members have left on the hosts, instead of the present data. No service has to run.
+    #[arg(long)]
+    from_copies: bool,
+    /// Take only copies that are older than this time, such as 2030-01-31T12:00:00Z.
+    #[arg(long, value_name = "TIME", requires = "from_copies")]
+    before: Option<Timestamp>,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
@@ -35,7 +43,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
     load::check_output(&args.hosts.inventory, "--out", Some(&*args.out).filter(|_| !is_streamed))?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
-    let now = jiff::Timestamp::now();
+    let now = Timestamp::now();
     let writer = if is_streamed { Writer::for_stream(now) } else { Writer::create(&args.out, now) }?;
     let reporter = prepared.reporter(common, "backup")?;
     let holder = lock_owner();
@@ -44,7 +52,11 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     prepared.require_certificates(&run)?;
     let how = Change::default();
     let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
-    let archive = run.back_up(writer, &operator)?;
+    let source = match args.from_copies {
+        true => Source::Copies(args.before.unwrap_or(Timestamp::MAX)),
+        false => Source::Services,
+    };
+    let archive = run.back_up(writer, source, &operator)?;
     let reports = run.reports();
     drop(run);
     reporter.flush();

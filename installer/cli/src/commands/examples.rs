@@ -63,6 +63,7 @@ pub(super) const BACKUP: &str = "\
 Examples:
   calico-mesos-install backup inventory.toml --out cluster.backup
   calico-mesos-install backup inventory.toml --out - | age -R keys > backup.age
+  calico-mesos-install backup inventory.toml --from-copies --out copies.backup
 
 No service is stopped. The command lists what the file contains, and what you
 must keep yourself.";

@@ -1,5 +1,6 @@
 //! The findings of `verify` for given answers of services.
 
+mod addresses;
 mod applications;
 mod ending;
 mod tasks;
@@ -314,6 +315,7 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
         "/v2/info",
         ":2181 srvr",
         ":2379/health",
+        ":2379/v2/keys/calico/v1/host?recursive=true&quorum=true",
         ":2379/v2/stats/self",
         ":5050/metrics/snapshot",
         ":5050/state",

@@ -10,10 +10,11 @@ use serde_json::Value as Json;
 use super::{Cluster, ClusterHost};
 use crate::inventory::{Inventory, PolicyTable, Selector, SelectorError};
 use crate::roles::RolePolicy;
+use model::HostName;
 use model::diagnostic::{self, Mistake, Mistakes, Place, Spanned, closest};
 use policy::{
-    Declared, DeclaredList, Direction, Group, Kind, MOST_GROUPS, MOST_RULES, NameError, Profile, Rule, Side,
-    Site, SiteHost, Tag, WrittenRule,
+    Applied, Declared, DeclaredList, Direction, Group, Kind, MOST_GROUPS, MOST_RULES, NameError, Profile,
+    Rule, Side, Site, SiteHost, Tag, WrittenRule,
 };
 
 /// The number of mistakes after which no similar name is looked for, which takes a comparison with every group.
@@ -55,7 +56,13 @@ pub(super) fn in_order(cluster: &Cluster) -> Declared {
 }
 
 impl Cluster {
-    /// The role whose first host applies the policy.
+    /// The cluster with another host that applies the policy, which takes over these groups.
+    pub fn with_policy_host(&self, host: HostName, inherited: Applied) -> Self {
+        let policy = Declared { host: Some(host), inherited, ..Declared::clone(&self.policy) };
+        Self { policy: policy.into(), ..self.clone() }
+    }
+
+    /// The role whose hosts can apply the policy.
     pub fn role_of_policy(&self) -> Option<&model::RoleName> {
         let role = self.roles.iter().find_map(|role| role.policy.as_ref())?;
         let plugins = [Kind::Network, Kind::Netgroup].map(|kind| role.plugin(kind).role.as_str());

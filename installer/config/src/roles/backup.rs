@@ -24,6 +24,19 @@ pub struct RoleBackup {
     pub save: Option<Spanned<String>>,
     /// The template of a script that finds this copy in its current folder and puts it in place, while the services are stopped.
     pub load: Option<Spanned<String>>,
+    /// The copies that its members make before a change of members, for `backup --from-copies`. The newest one of all hosts is taken.
+    pub copies: Option<RoleCopies>,
+}
+
+/// The copies of a role's data in `/var/lib/calico-mesos-install/backup/`.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RoleCopies {
+    /// The template of a script that prints a line for each copy: its time in seconds since 1970, the name of its folder, and the
+    /// reason if it must not be used.
+    pub list: Spanned<String>,
+    /// The template of a script that does what `save` does, with the copy in the folder `$COPY` and without the services.
+    pub convert: Spanned<String>,
 }
 
 /// The hosts on which the data of a role is saved and loaded.

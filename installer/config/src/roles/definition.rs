@@ -197,6 +197,8 @@ impl Definition {
     /// The templates of its scripts for `verify`, `backup` and `restore`.
     pub(crate) fn command_scripts(&self) -> impl Iterator<Item = &Spanned<String>> {
         let of_backup = self.backup.iter().flat_map(|backup| backup.save.iter().chain(&backup.load));
+        let copies = self.backup.iter().flat_map(|backup| &backup.copies);
+        let of_backup = of_backup.chain(copies.flat_map(|copies| [&copies.list, &copies.convert]));
         let of_restore = self.restore.reconcile.iter().map(|reconcile| &reconcile.script);
         self.verify.iter().filter_map(VerifyRule::script).chain(of_backup).chain(of_restore)
     }

@@ -27,7 +27,7 @@ mod variable;
 pub mod verify;
 
 pub use accepts::{Accepts, Form, SettingKind};
-pub use backup::{BackupKind, RoleBackup, RoleReconcile, RoleRestore};
+pub use backup::{BackupKind, RoleBackup, RoleCopies, RoleReconcile, RoleRestore};
 pub use catalogue::Catalogue;
 pub(crate) use catalogue::unknown_containerizer;
 pub use conflict::{Conflict, Setting};

@@ -7,8 +7,8 @@ use model::diagnostic::Spanned;
 use model::{ContainerizerName, RoleName, VarName};
 use policy::Kind;
 
-/// How `[netgroups]` and `[networks]` of the inventory are applied. One host of the role does it for the whole cluster: the first
-/// with the plugin for networks, or else the first with that for net-groups.
+/// How `[netgroups]` and `[networks]` of the inventory are applied. One host of the run does it for the whole cluster: one with the
+/// plugin for networks, or in a cluster without that plugin one with that for net-groups.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RolePolicy {

@@ -32,6 +32,7 @@ impl Mission for Converge<'_> {
         if problems.iter().any(|problem| problem.name == "membership") && run.await_members(self)? {
             problems = run.problems(&[])?;
         }
+        run.compare_policy(&mut problems)?;
         problems.extend(run.later_plans()?);
         Ok(problems)
     }

@@ -13,7 +13,7 @@ use planner::plan::{HostPlan, PlanError};
 use planner::restore::Restoration;
 use planner::rollout::{Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
-use services::apps::volumes::Threat;
+use services::apps::volumes::{Owners, Threat};
 
 use super::Converge;
 use crate::host::HostError;
@@ -91,6 +91,10 @@ impl Mission for Restore<'_> {
 
     fn threat(&self, _plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
         desired.unit_with_tasks().map(|_| Threat::Forgotten(self.restoration.created()))
+    }
+
+    fn given_up(&self) -> (Vec<&HostName>, Option<&Owners>) {
+        (self.powered_off.iter().collect(), self.restoration.volumes())
     }
 
     fn order(&self, hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {

@@ -2,7 +2,8 @@
 //!
 //! The records of a host affect that host only. What all hosts share is the choice of the latest run. For this choice
 //! a run counts only if more than one host has a record of it, or if this machine started it. The records of members of quorums
-//! also decide whether restarted units can be waited for until they have rejoined.
+//! also decide whether restarted units can be waited for until they have rejoined. The network policy is that of whichever agent
+//! applied it last.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -129,6 +130,12 @@ impl Rollback {
         // The scripts `rejoined` ask members on the inventory's ports, which must be known to be theirs.
         let states = histories.values().filter_map(|records| as_of(records, &run)?.state.as_ref().ok());
         let has_same_ports = states.filter_map(|state| state.has_same_ports).min() == Some(true);
+        let earlier = histories.values().flatten().filter(|record| record.run.order() <= run.order());
+        let policies =
+            earlier.filter_map(|record| Some((&record.run, record.state.as_ref().ok()?.policy.as_ref()?)));
+        // Other agents note an inventory without groups, even if the run was a rollback to some.
+        let policy =
+            policies.max_by_key(|(run, policy)| (run.order(), !policy.is_empty())).map(|(_, policy)| policy);
         let (mut targets, mut origins, mut absent) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (host, records) in histories {
             match as_of(records, &run) {
@@ -138,6 +145,10 @@ impl Rollback {
                         if !has_same_ports {
                             state.desired.units.iter_mut().for_each(|unit| unit.rejoined = None);
                         }
+                        // A policy that no record has stays as it is.
+                        let known = state.desired.policy.take().zip(policy);
+                        state.desired.policy =
+                            known.map(|(now, then)| Arc::new(now.returning_to(then.clone())));
                         target(state, &local)
                     });
                     targets.insert(host.clone(), target);

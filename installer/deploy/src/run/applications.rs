@@ -12,7 +12,7 @@ use model::diagnostic::{few, write_duration};
 use planner::plan::Action;
 use services::apps::health;
 use services::apps::view::View;
-use services::apps::volumes::{self, Threat};
+use services::apps::volumes::{self, Owners, Threat};
 use services::components::{OnHost, Procedure, Stop};
 
 /// The pause between two looks at the applications.
@@ -48,6 +48,14 @@ impl Run<'_> {
         Ok(findings)
     }
 
+    /// The applications that have volumes on each agent; `None` if the cluster can have none, or Marathon does not answer.
+    pub(super) fn owners_of_volumes(&mut self) -> Result<Option<Owners>, RunError> {
+        if volumes::role(self.options.cluster).is_none() {
+            return Ok(None);
+        }
+        Ok(self.view()?.as_ref().map(View::owners))
+    }
+
     /// Names the applications whose volumes the plans would lose.
     pub(super) fn threatened_volumes(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
         if volumes::role(self.options.cluster).is_none() {
@@ -59,7 +67,18 @@ impl Run<'_> {
             let answers = host.answers_to(&Threat::questions(host.desired()));
             threat.finding(host.name(), &answers, is_accepted)
         })?;
-        Ok(findings.into_iter().flatten().collect())
+        let mut findings: Vec<Finding> = findings.into_iter().flatten().collect();
+        let cluster = self.options.cluster;
+        let (mut absent, saved) = mission.given_up();
+        absent.retain(|name| self.hosts.iter().all(|host| host.name() != *name));
+        if !absent.is_empty() {
+            let present = self.owners_of_volumes()?;
+            let hosts = absent.into_iter().filter_map(|name| cluster.host(name.as_str()));
+            findings.extend(
+                hosts.filter_map(|host| volumes::of_absent(host, [saved, present.as_ref()], is_accepted)),
+            );
+        }
+        Ok(findings)
     }
 
     /// The reasons for which drains would be refused. Without a view nothing is known: the run may first repair the services.

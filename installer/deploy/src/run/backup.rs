@@ -1,5 +1,7 @@
 //! The phases of a backup. It leaves neither a receipt nor a record, since it changes nothing.
 
+use std::time::Duration;
+
 use model::diagnostic::with_causes;
 
 use super::host_run::{outcome_of, with_help};
@@ -7,7 +9,7 @@ use super::{HostRun, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use crate::execute::execute_step;
 use planner::archive::{Archive, Manifest, Writer};
-use planner::backup::{self, BackupPlan, Candidate};
+use planner::backup::{self, BackupPlan, Candidate, Source, copies};
 use planner::plan::{HostPlan, Step};
 
 impl Run<'_> {
@@ -20,15 +22,21 @@ impl Run<'_> {
     pub fn back_up(
         &mut self,
         mut writer: Writer,
+        source: Source,
         operator: &impl Operator,
     ) -> Result<Option<Archive>, RunError> {
         if self.options.cancel.is_cancelled() {
             return Ok(None);
         }
         self.refuse_any_locked()?;
+        let volumes = match source {
+            Source::Services => self.owners_of_volumes()?,
+            Source::Copies(_) => self.ask_all(Duration::ZERO, copies::questions).map(|()| None)?,
+        };
         let candidates: Vec<Candidate<'_>> = self.hosts.iter().map(candidate).collect();
         let BackupPlan { manifest, steps, findings } =
-            backup::plan(self.options.cluster, &candidates, &writer);
+            backup::plan(self.options.cluster, &candidates, source, &writer);
+        let manifest = Manifest { volumes, ..manifest };
         self.all_or_nothing(findings, operator)?;
         self.assign(&manifest, &steps);
         self.announce();
@@ -74,5 +82,6 @@ impl Run<'_> {
 fn candidate<'h>(host: &'h HostRun<'_>) -> Candidate<'h> {
     let facts =
         host.connection.as_ref().map(|connected| &connected.facts).map_err(|error| with_causes(error));
-    Candidate { host: host.resolved, desired: host.desired(), facts }
+    let answers = host.answers.as_deref().unwrap_or_default();
+    Candidate { host: host.resolved, desired: host.desired(), facts, answers }
 }

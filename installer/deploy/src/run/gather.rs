@@ -174,8 +174,12 @@ impl Run<'_> {
             Some((host.name().clone(), host.resolved.former_roles(cluster, host.facts()?.receipt.as_ref()?)?))
         };
         let former_roles: FormerRoles = self.hosts.iter().filter_map(former).collect();
-        let is_rendered = round.ensembles == self.round.ensembles && former_roles == self.former_roles;
+        let policy_host = self.choose_policy_host();
+        let is_rendered = round.ensembles == self.round.ensembles
+            && former_roles == self.former_roles
+            && policy_host == self.policy_host;
         (self.round, self.former_roles) = (round, former_roles);
+        self.policy_host = policy_host;
         !is_rendered
     }
 
@@ -184,6 +188,9 @@ impl Run<'_> {
         let with_former =
             (!self.former_roles.is_empty()).then(|| cluster.with_former_roles(self.former_roles.clone()));
         let cluster = with_former.as_ref().unwrap_or(cluster);
+        let with_policy =
+            self.policy_host.clone().map(|host| cluster.with_policy_host(host.name, host.inherited));
+        let cluster = with_policy.as_ref().unwrap_or(cluster);
         let rendered = (self.options.render)(cluster, &self.round.ensembles).map_err(RunError::Render)?;
         let rendered: BTreeMap<&HostName, &Arc<DesiredHost>> =
             rendered.iter().map(|desired| (&desired.host, desired)).collect();
@@ -191,7 +198,10 @@ impl Run<'_> {
         let asked = self.on_all(|host| {
             let Some(desired) = rendered.get(host.name()) else { return };
             let before = std::mem::replace(&mut host.inventory, Arc::clone(desired));
-            if host.connection.is_ok() && FactsQuery::about(&before) != FactsQuery::about(desired) {
+            let asks_policy = desired.policy.is_some() && desired.policy != before.policy;
+            if host.connection.is_ok()
+                && (asks_policy || FactsQuery::about(&before) != FactsQuery::about(desired))
+            {
                 host.connected(|connected| connected.gather(FactsQuery::about, desired, &events));
             }
         });

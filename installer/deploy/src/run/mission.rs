@@ -13,7 +13,7 @@ use model::HostName;
 use planner::plan::{self, HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
-use services::apps::volumes::Threat;
+use services::apps::volumes::{Owners, Threat};
 
 /// The desired state of one host.
 #[derive(Debug, Clone)]
@@ -126,6 +126,11 @@ pub trait Mission: Sync {
     /// What the plan of a host does to the persistent volumes on it, unless that is what the operator has asked for.
     fn threat(&self, plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
         plan::threat(plan, desired).filter(|_| !self.ends_tasks())
+    }
+
+    /// The hosts whose tasks are given up unless they take part, and what the mission knows of the volumes on agents.
+    fn given_up(&self) -> (Vec<&HostName>, Option<&Owners>) {
+        (Vec::new(), None)
     }
 
     /// Whether packages that are already in a host's upload folder may be missing on this machine.

@@ -12,6 +12,7 @@ mod host_run;
 mod later;
 mod mission;
 mod order;
+mod policy;
 mod unknown;
 mod verify;
 mod whole;
@@ -76,6 +77,8 @@ pub struct Run<'a> {
     round: Round,
     /// The former roles that they are rendered with.
     former_roles: FormerRoles,
+    /// The host that they are rendered to apply the network policy, if it is not the cluster's own choice.
+    policy_host: Option<policy::PolicyHost>,
     /// The number of rounds that may follow.
     rounds_left: usize,
     verified: VerifiedPackages,
@@ -96,6 +99,7 @@ impl<'a> Run<'a> {
             installed: None,
             round,
             former_roles: FormerRoles::new(),
+            policy_host: None,
             rounds_left: 0,
             verified,
         };

@@ -29,6 +29,9 @@ const RECOVERY: Duration = Duration::from_secs(40);
 /// The pause between two rounds of questions.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// Selects the questions for a host.
+type Questions = fn(&Cluster, &ClusterHost, &DesiredHost) -> Vec<Question>;
+
 /// The wait for a healthy unit that takes at most `limit`. Nothing is repaired meanwhile, so it ends if the service keeps crashing.
 fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     let brief = ManagedUnit { patience: unit.patience.min(limit), gives_up_on_crashes: true, ..unit.clone() };
@@ -214,16 +217,11 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Asks all hosts their `questions` concurrently, after a `pause` on each, and judges the answers. A host that cannot be asked is
+    /// Asks all hosts their `questions` concurrently, after a `pause` on each, and keeps the answers. A host that cannot be asked is
     /// excluded.
-    pub(super) fn ask_services<T>(
-        &mut self,
-        pause: Duration,
-        questions: fn(&Cluster, &ClusterHost, &DesiredHost) -> Vec<Question>,
-        judge: fn(&Proof<'_>) -> T,
-    ) -> Result<T, RunError> {
+    pub(super) fn ask_all(&mut self, pause: Duration, questions: Questions) -> Result<(), RunError> {
         let cluster = self.options.cluster;
-        self.on_all(|host| {
+        let asked = self.on_all(|host| {
             host.questions = questions(cluster, host.resolved, host.desired());
             if host.questions.is_empty() && pause.is_zero() {
                 return;
@@ -231,7 +229,19 @@ impl Run<'_> {
             if let Err(error) = host.ask(pause) {
                 host.connection = Err(error);
             }
-        })?;
+        });
+        asked.map(drop)
+    }
+
+    /// The same, and judges the answers.
+    pub(super) fn ask_services<T>(
+        &mut self,
+        pause: Duration,
+        questions: Questions,
+        judge: fn(&Proof<'_>) -> T,
+    ) -> Result<T, RunError> {
+        let cluster = self.options.cluster;
+        self.ask_all(pause, questions)?;
         let asked = self.hosts.iter_mut().filter_map(|host| {
             let answers = host.answers.take().unwrap_or_default();
             let packages = &host.facts()?.packages;

@@ -19,6 +19,7 @@ mod mirrors;
 mod order;
 mod packages;
 mod policy;
+mod policy_host;
 mod reboot;
 mod records;
 mod restore;

@@ -29,6 +29,7 @@ fn declaring(policy: &Policy) -> Vec<DesiredHost> {
         site: Site { pool: "192.168.0.0/16".parse().unwrap(), ..Site::default() },
         has_networks: true,
         other_profiles: BTreeSet::new(),
+        inherited: BTreeMap::new(),
         is_rollback: false,
         program: program(),
     }));

@@ -1,5 +1,8 @@
 //! Backups and restores on hosts in memory, with the built-in roles.
 
+mod copies;
+mod volumes;
+
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
@@ -46,13 +49,19 @@ struct Site {
 
 impl Site {
     fn new() -> Self {
-        let (mut bench, desired) = Bench::installed(INVENTORY);
+        Self::of(INVENTORY, |_| {})
+    }
+
+    /// `prepare` changes the hosts before the backup.
+    fn of(inventory: &str, prepare: impl FnOnce(&Bench)) -> Self {
+        let (mut bench, desired) = Bench::installed(inventory);
         bench.forks = 1;
         // The other checks need the answers of real services.
         let names = checks::all(&bench.cluster.roles).into_iter().map(|check| &*check.name.leak());
         bench.skip = names.filter(|name| !["unfinished-restore", "left-members"].contains(name)).collect();
         assert!(bench.run(&desired, |_| APPLY).unwrap().all_well());
         write_data(&bench, "saved");
+        prepare(&bench);
         let archive = bench.back_up(&desired);
         write_data(&bench, "newer");
         bench.forget_what_was_done();

@@ -3,7 +3,7 @@
 //! Each run that changes a host stores a record there: contents, names and digests, but no scripts. A record is
 //! untrusted input. Every field is validated, and the record must belong to the host that returned it. Scripts,
 //! order and time limits come from the inventory and the roles, packages from the repository. A forged record
-//! therefore harms its own host only.
+//! therefore harms its own host only, and the network policy if that host can write it anyway.
 
 mod error;
 mod migrate;
@@ -16,6 +16,7 @@ use model::{RunName, UnitName};
 use config::desired::{DesiredHost, ManagedUnit};
 use config::receipt::{Origin, Receipt};
 use config::resolve::Cluster;
+use policy::Policy;
 use repository::{BuiltPackage, PackageSet};
 
 pub use error::RecordError;
@@ -58,6 +59,8 @@ pub struct EarlierState {
     pub packages: Vec<BuiltPackage>,
     /// Whether its members of quorums that have a script `rejoined` had the inventory's ports; `None` if it has no such member.
     pub has_same_ports: Option<bool>,
+    /// The network policy of the cluster; `None` if another host applied it.
+    pub policy: Option<Policy>,
 }
 
 impl StoredRecord {

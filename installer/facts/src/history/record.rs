@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -20,7 +19,7 @@ use model::{
     AccountName, Digest, Format, HostName, HostPath, Nevra, PackageName, RoleName, SettingName, UnitName,
     UrlPath,
 };
-use policy::{DesiredPolicy, Policy};
+use policy::Policy;
 use repository::{BuiltPackage, PackageSet};
 
 /// The format of records; `migrate` has the earlier ones.
@@ -321,17 +320,15 @@ impl Record {
             optional: false,
         };
         let ours = self.packages.iter().map(|built| package(&built.nevra.name, false));
-        // If another host applied the policy at that time, it is unknown here and stays as it is.
-        let policy = inventory.policy.as_deref().zip(self.policy);
-        let policy =
-            policy.map(|(now, policy)| Arc::new(DesiredPolicy { policy, is_rollback: true, ..now.clone() }));
+        // Only a host that can write the policy may say what it was.
+        let host = cluster.host(inventory.host.as_str()).zip(cluster.role_of_policy());
+        let policy = self.policy.filter(|_| host.is_some_and(|(host, role)| host.has(role.as_str())));
         let desired = DesiredHost {
             packages: ours.chain(self.provided.iter().map(|name| package(name, true))).collect(),
             files,
             blocks: self.blocks,
             system: self.system,
             units: units?,
-            policy,
             // Mirrors have the packages of the inventory, not those of earlier runs.
             mirrors: None,
             mirrored: BTreeSet::new(),
@@ -353,6 +350,7 @@ impl Record {
             desired,
             packages: self.packages.into_iter().map(built).collect(),
             has_same_ports,
+            policy,
         })
     }
 }

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use model::{Digest, Format, HostName, RoleName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use services::apps::volumes::Owners;
 
 /// The name of the manifest in the file.
 pub(super) const MANIFEST: &str = "backup.json";
@@ -21,7 +22,7 @@ pub struct Manifest {
     pub format: u32,
     /// The version of the tool that wrote it.
     pub version: String,
-    /// The time at which it was begun.
+    /// The time at which it was begun; for one made of copies, the time of the oldest.
     #[schemars(with = "String")]
     pub created: Timestamp,
     /// The cluster's name.
@@ -34,6 +35,9 @@ pub struct Manifest {
     pub parts: Vec<Part>,
     /// What it does not contain, in words.
     pub omitted: Vec<String>,
+    /// The applications that had persistent volumes on each agent; missing if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volumes: Option<Owners>,
 }
 
 impl Manifest {

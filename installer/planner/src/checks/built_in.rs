@@ -341,11 +341,11 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "policy-host",
-        about: "the host that applies the network policy takes part in the run",
-        looks_at: "the inventory, `--limit`, and the hosts that answer",
+        about: "an agent of the run can apply the network policy; without one, the run is refused if rules are known to differ",
+        looks_at: "`--limit`, the hosts that answer, and the stored network policy",
         why: "changed rules would not be in force",
-        remedy: "run again with that host, or take it out of the inventory",
-        level: Level::Warned,
+        remedy: "run again with an agent",
+        level: Level::Failed,
         judge: Judge::Facts(policy::host),
     },
     BuiltIn {

@@ -3,7 +3,8 @@
 use super::{Input, Problem};
 use crate::plan::Action;
 use facts::finding::Level;
-use model::HostName;
+use model::diagnostic::few;
+use policy::Group;
 
 pub(super) fn policy(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
@@ -21,21 +22,32 @@ pub(super) fn policy(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// A declared policy whose host takes no part in the run. No other host knows which groups earlier runs have declared.
+/// A declared policy that no host of the run applies, and groups whose removal only an absent host would know of.
 pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
     let declared = &input.cluster.policy;
-    let absent =
-        declared.host.iter().filter(|host| !declared.policy.is_empty() && input.subject(host).is_none());
-    let problem = |host: &HostName| Problem {
-        host: Some(host.clone()),
-        level: Level::Warned,
-        seen:
-            "the network policy is neither compared nor applied, since this host does that and takes no part"
-                .to_owned(),
-        remedy: format!(
-            "If rules have changed, run again with {host}. If it is gone for good, take it out of the inventory, and the next agent \
-             takes over."
-        ),
+    let Some(first) = declared.host.as_ref().filter(|host| input.subject(host).is_none()) else {
+        return Vec::new();
     };
-    absent.map(problem).collect()
+    let (seen, remedy) = match input.hosts.iter().find(|subject| subject.desired.policy.is_some()) {
+        None if declared.policy.is_empty() => return Vec::new(),
+        None => (
+            "the network policy is neither compared nor applied, since no agent that can do so takes part"
+                .to_owned(),
+            format!("If rules have changed, run again with an agent such as {first}."),
+        ),
+        Some(subject) => {
+            let stored = subject.facts.stored_policy().into_iter().flat_map(|it| it.policy.profiles.keys());
+            let noted = subject.facts.earlier_groups();
+            let is_undeclared = |group: &&Group| !declared.policy.profiles.contains_key(group);
+            let groups = few(stored.filter(is_undeclared).filter(|group| !noted.contains_key(group)));
+            if groups.is_empty() {
+                return Vec::new();
+            }
+            (
+                format!("it takes no part, and only it may know whether these had a table: {groups}"),
+                format!("They stay as they are. If you have deleted such a table, run again with {first}."),
+            )
+        }
+    };
+    vec![Problem { host: Some(first.clone()), level: Level::Warned, seen, remedy }]
 }

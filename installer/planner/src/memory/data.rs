@@ -15,6 +15,8 @@ use super::MemoryError;
 pub struct MemoryData {
     /// What the services use.
     pub in_use: BTreeMap<RoleName, String>,
+    /// The copies that changes of members have left, by the names of their folders.
+    pub copies: BTreeMap<String, String>,
     /// What restores have set aside, by folder and role.
     pub aside: BTreeMap<(String, RoleName), String>,
     /// The unpacked parts of a backup that are not loaded yet.
@@ -24,9 +26,11 @@ pub struct MemoryData {
 }
 
 impl MemoryData {
-    /// The data of a role as a part of a backup.
-    pub(crate) fn pack(&self, role: &RoleName) -> io::Result<Vec<u8>> {
-        let text = self.in_use.get(role).map_or("", String::as_str);
+    /// The data of a role as a part of a backup: the copy that the script is given, or else the data in use.
+    pub(crate) fn pack(&self, role: &RoleName, script: &str) -> io::Result<Vec<u8>> {
+        let folder = script.lines().next().and_then(|line| line.strip_prefix("COPY=")?.rsplit('/').next());
+        let text = folder.map_or(self.in_use.get(role), |folder| self.copies.get(folder));
+        let text = text.map_or("", String::as_str);
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
         header.set_mode(0o600);

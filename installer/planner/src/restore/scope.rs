@@ -7,6 +7,7 @@ use model::{Digest, HostName, RoleName};
 use crate::archive::{Archive, Manifest, Part, Section};
 use config::resolve::{Cluster, ClusterHost, Ensembles};
 use config::roles::{BackupKind, Role};
+use services::apps::volumes::Owners;
 
 /// A part of the backup with its content.
 pub(super) type Stored<'a> = (&'a Part, &'a (Section, Digest));
@@ -32,6 +33,11 @@ impl<'a> Restoration<'a> {
     /// The time at which the backup was begun.
     pub fn created(&self) -> jiff::Timestamp {
         self.manifest.created
+    }
+
+    /// The applications that had volumes on each agent at that time, if the backup says so.
+    pub fn volumes(&self) -> Option<&'a Owners> {
+        self.manifest.volumes.as_ref()
     }
 
     /// The restore of `archive` by the run with the name `run`.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::view::{App, Failure, Master, Task, View, task_names};
-use super::{framework, places, volumes};
+use super::{addresses, framework, places, store, volumes};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;
@@ -26,6 +26,10 @@ pub const CHECKS: &[NamedCheck] = &[
     framework::CHECK,
     NamedCheck { name: TASKS, about: "the elected master knows every task that Marathon lists as running" },
     NamedCheck { name: CONTAINERS, about: "no container runs a task that Marathon has given up" },
+    NamedCheck {
+        name: addresses::HELD,
+        about: "Calico routes the address of each running task, and no address is held twice",
+    },
     NamedCheck { name: APPLICATIONS, about: "no application crashes, is unhealthy or is stuck; a warning" },
     NamedCheck { name: VOLUMES, about: "no task has lost its persistent volume; a warning" },
 ];
@@ -138,6 +142,7 @@ fn is_active(master: &Master, host: &str) -> bool {
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let mut questions = View::questions(host, desired);
     questions.extend(containers_question(host, desired));
+    questions.extend(store::endpoints_question(cluster, host, desired));
     if cluster.has("marathon") { questions } else { Vec::new() }
 }
 
@@ -149,7 +154,7 @@ fn containers_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Ques
 
 /// The time for which a failed check may still pass after a change; `None` if it is none of these, or waiting does not help.
 pub fn settles_within(finding: &Finding) -> Option<Duration> {
-    [TASKS, CONTAINERS].contains(&finding.name.as_str()).then_some(SETTLES)
+    [TASKS, CONTAINERS, addresses::HELD].contains(&finding.name.as_str()).then_some(SETTLES)
 }
 
 /// Judges the answers. There is nothing to say without applications or without Marathon, whose own checks fail then.
@@ -161,6 +166,7 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
         findings.extend(tasks_known(proof, &view, master));
         let live: BTreeSet<&str> = view.apps.iter().flat_map(App::live_tasks).map(|task| &*task.id).collect();
         findings.extend(proof.hosts.iter().filter_map(|asked| containers_known(asked, master, &live)));
+        findings.extend(addresses::held(proof, &view, master));
     }
     findings.extend(applications(&view));
     findings.extend(view.apps.iter().flat_map(|app| lost_volumes(proof.cluster, app)).take(MOST_WARNINGS));
@@ -272,7 +278,7 @@ mod tests {
         let state = json!({"elected_time": 1, "frameworks": [{"tasks": [{"id": "web.a"}]}],
             "slaves": [{"hostname": "a", "active": true, "resources": {"cpus": 2, "mem": 64}}]});
         let master = Master::elected([&http(&state)]).ok();
-        let view = View { apps: Vec::new(), master, now: "2030-01-01T12:00:00Z".parse().ok() };
+        let view = View { master, now: "2030-01-01T12:00:00Z".parse().ok(), ..View::default() };
         let (condition, cause) = view.condition(&typed(app));
         format!("{condition}: {}", cause.unwrap_or_default())
     }

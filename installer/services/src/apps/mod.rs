@@ -4,6 +4,7 @@
 //! them, [`api`] defines requests and responses. Sources: Marathon's REST API and AppDefinition schema of versions
 //! 1.1 to 1.5, and the networking documentation of the same versions.
 
+mod addresses;
 mod advice;
 pub mod api;
 mod catalogue;
@@ -15,6 +16,7 @@ pub mod health;
 pub(crate) mod places;
 mod probe;
 mod samples;
+pub mod store;
 pub mod tasks;
 mod update;
 mod version;

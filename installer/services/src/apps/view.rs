@@ -1,9 +1,10 @@
-//! The view of applications: what Marathon wants, and what the elected master knows to run.
+//! The view of applications: what Marathon wants, what the elected master knows to run, and the addresses that Calico routes.
 //!
 //! It takes one request to each of them, whatever the number of tasks. Only the fields that the tool judges are kept. Sources:
 //! `Formats.scala` of Marathon 1.1.5, and src/master/http.cpp of Mesos 0.28.2.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -11,6 +12,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
+use super::store::{self, Endpoint};
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::ClusterHost;
 use facts::proof::{Asked, Proof};
@@ -35,6 +37,8 @@ pub struct View {
     pub master: Option<Master>,
     /// The time on Marathon's host.
     pub now: Option<Timestamp>,
+    /// Calico's endpoints on all hosts; `None` unless etcd was asked for them and has answered.
+    pub(crate) endpoints: Option<Vec<Endpoint>>,
 }
 
 impl View {
@@ -54,7 +58,8 @@ impl View {
             let question = state_question(asked.host, asked.desired)?;
             Some(asked.answer(&question))
         });
-        Some(Self { apps, master: Master::elected(states).ok(), now: clock(marathon) })
+        let master = Master::elected(states).ok();
+        Some(Self { apps, master, now: clock(marathon), endpoints: store::endpoints(proof) })
     }
 
     /// Whether Marathon lists a task as running.
@@ -207,8 +212,8 @@ pub(crate) struct Task {
     pub(crate) slave_id: Option<String>,
     /// Marathon before 1.1 names none.
     pub(crate) state: Option<String>,
-    staged_at: Option<IgnoredAny>,
-    started_at: Option<IgnoredAny>,
+    staged_at: Option<String>,
+    started_at: Option<String>,
     pub(crate) ip_addresses: Option<Vec<Address>>,
     health_check_results: Vec<Option<Health>>,
     pub(crate) local_volumes: Vec<Volume>,
@@ -236,6 +241,16 @@ pub(crate) struct Volume {
 impl Task {
     pub(crate) fn is_running(&self) -> bool {
         self.state.as_ref().map_or(self.started_at.is_some(), |state| state == "TASK_RUNNING")
+    }
+
+    /// The time since which it runs or is being started.
+    pub(crate) fn began(&self) -> Option<&str> {
+        self.started_at.as_deref().or(self.staged_at.as_deref())
+    }
+
+    /// The addresses that it is listed with, each once.
+    pub(crate) fn addresses(&self) -> BTreeSet<Ipv4Addr> {
+        self.ip_addresses.iter().flatten().filter_map(|listed| listed.ip_address.parse().ok()).collect()
     }
 
     /// Whether it has gone with its agent.

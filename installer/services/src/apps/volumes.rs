@@ -4,12 +4,12 @@
 //! for, and only if it has seen that task end. A task that is lost with its agent is replaced by one with an empty volume
 //! (`LaunchedOnReservation` in Task.scala), and a volume whose task Marathon does not know is destroyed (OfferMatcherReconciler.scala).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::view::{Volume, app_of, task_names};
+use super::view::{View, Volume, app_of, task_names};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level};
@@ -25,6 +25,12 @@ pub const FOLDER_SETTING: &str = "/etc/mesos-slave/work_dir";
 
 const LIST: &str = include_str!("volumes.sh");
 
+/// Prints the time at which the agent got its id.
+const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
+
+/// The applications that have volumes on each agent.
+pub type Owners = BTreeMap<String, BTreeSet<String>>;
+
 /// What a run does to the volumes of an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Threat {
@@ -32,7 +38,8 @@ pub enum Threat {
     Undrained,
     /// It leaves for good, or begins in another folder.
     Left,
-    /// Marathon forgets the tasks that it has made since this time.
+    /// Marathon forgets the tasks that it has made since this time, and that others have ended. The master says so only of the tasks
+    /// of an agent that still has its id (`_reconcileTasks` in master.cpp of 0.28.2); any other is lost.
     Forgotten(Timestamp),
 }
 
@@ -46,6 +53,46 @@ pub fn role(cluster: &Cluster) -> Option<&str> {
     })
 }
 
+impl View {
+    /// The applications that have volumes on each agent.
+    pub fn owners(&self) -> Owners {
+        let mut owners = Owners::new();
+        for app in &self.apps {
+            for task in app.tasks.iter().filter(|task| !task.local_volumes.is_empty()) {
+                owners.entry(task.host.clone()).or_default().insert(app.id.clone());
+            }
+        }
+        owners
+    }
+}
+
+/// Names the applications that lose volumes because a restore goes on without an agent. `known` is what the backup and the running
+/// Marathon say of volumes, where they do.
+pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: bool) -> Option<Finding> {
+    let apps = known.into_iter().flatten().filter_map(|owners| owners.get(host.name.as_str())).flatten();
+    let apps: BTreeSet<&String> = apps.collect();
+    let whose = match (known.contains(&None), apps.is_empty()) {
+        (false, true) => return None,
+        (false, false) => commas(apps),
+        (true, false) => format!("{}, and of any other application with a volume there,", commas(apps)),
+        (true, true) => "any application with a volume there".to_owned(),
+    };
+    let seen = format!(
+        "it is powered off, so the tasks of {} would start again on empty volumes",
+        shortened(whose, 2000)
+    );
+    let remedy = "Switch it on. Otherwise only volumes that are older than the backup stay on its disk.";
+    host.has("mesos-agent").then(|| loss(&host.name, seen, remedy, is_accepted))
+}
+
+fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Finding {
+    match is_accepted {
+        true => Finding::new(CHECK, Some(host), Level::Warned, seen),
+        false => Finding::new(CHECK, Some(host), Level::Failed, seen)
+            .with_remedy(format!("{remedy} `--abandon-volumes` accepts the loss.")),
+    }
+}
+
 /// The folder of a volume on its agent.
 pub(super) fn folder(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
     let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);
@@ -54,20 +101,22 @@ pub(super) fn folder(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Vo
 }
 
 impl Threat {
-    /// The questions for an agent: its volumes and its tasks. It answers them even while the masters are gone.
+    /// The questions for an agent: its volumes, its tasks and the age of its id. It answers them even while the masters are gone.
     pub fn questions(desired: &DesiredHost) -> Vec<Question> {
         let tasks = desired.facts.iter().filter(|fact| fact.name.as_str() == "mesos_agent_tasks");
         let scripts = [LIST.to_owned()].into_iter().chain(tasks.map(|fact| fact.script.to_string()));
-        scripts.map(Question::Script).collect()
+        scripts.chain([ID_SINCE.to_owned()]).map(Question::Script).collect()
     }
 
     /// Names the applications that would lose volumes on a host, given its answers. `is_accepted`: the operator has agreed to that.
     pub fn finding(self, host: &HostName, answers: &[Answer], is_accepted: bool) -> Option<Finding> {
         let volumes = answers.first().and_then(Answer::text);
         let tasks = answers.get(1).and_then(task_names);
+        let id_since = answers.get(2).and_then(|answer| answer.text()?.trim().parse().ok());
+        let id_since = id_since.and_then(|seconds| Timestamp::from_second(seconds).ok());
         let whose = match &volumes {
-            Some(volumes) => commas(self.victims(volumes, tasks.as_ref())),
-            None => "any application, since the host does not say which it has,".to_owned(),
+            Some(volumes) => commas(self.victims(volumes, tasks.as_ref(), id_since)),
+            None => "any application (the host does not say which it has)".to_owned(),
         };
         if whose.is_empty() {
             return None;
@@ -84,20 +133,21 @@ impl Threat {
             ),
             Self::Forgotten(time) => (
                 format!(
-                    "the backup of {time:.0} does not know the newer volumes of {whose}, so Marathon would destroy them"
+                    "the backup of {time:.0} is older than the volumes or the last stop of {whose}, so Marathon would give their data up"
                 ),
                 "Save their data first.",
             ),
         };
-        Some(match is_accepted {
-            true => Finding::new(CHECK, Some(host), Level::Warned, seen),
-            false => Finding::new(CHECK, Some(host), Level::Failed, seen)
-                .with_remedy(format!("{remedy} `--abandon-volumes` accepts the loss.")),
-        })
+        Some(loss(host, seen, remedy, is_accepted))
     }
 
     /// The applications of the volumes in a list that are hit. `tasks` are those of the agent, if it has told them.
-    fn victims(self, volumes: &str, tasks: Option<&BTreeSet<String>>) -> BTreeSet<String> {
+    fn victims(
+        self,
+        volumes: &str,
+        tasks: Option<&BTreeSet<String>>,
+        id_since: Option<Timestamp>,
+    ) -> BTreeSet<String> {
         let running: Option<BTreeSet<String>> =
             tasks.map(|ids| ids.iter().filter_map(|id| app_of(id)).collect());
         let victim = |id: &str| {
@@ -105,7 +155,11 @@ impl Threat {
             let is_hit = match self {
                 Self::Undrained => running.as_ref().is_none_or(|running| running.contains(&app)),
                 Self::Left => true,
-                Self::Forgotten(time) => created(id).is_none_or(|created| created >= time),
+                Self::Forgotten(time) => {
+                    let has_ended = running.as_ref().is_none_or(|running| !running.contains(&app));
+                    let is_lost = has_ended && id_since.is_some_and(|since| since > time);
+                    is_lost || created(id).is_none_or(|created| created >= time)
+                }
             };
             is_hit.then_some(app)
         };
@@ -146,6 +200,17 @@ mod tests {
         assert!(seen(backup("2022-02-22T19:22:21Z")).contains(" of /queue, /shop/db, so"));
         assert_eq!(finding(backup("2024-01-01T00:00:00Z"), VOLUMES, false), None);
         assert_eq!(finding(Threat::Left, "0", false), None);
+    }
+
+    #[test]
+    fn a_restore_loses_a_task_that_has_ended_on_an_agent_with_a_newer_id() {
+        let seen = |id_since: &str| {
+            let answers = [VOLUMES, "1 shop_db.1", id_since].map(|text| Answer::Bytes(text.into()));
+            let backup = Threat::Forgotten(Timestamp::from_second(1_800_000_000).unwrap());
+            backup.finding(&"agent-1".parse().unwrap(), &answers, false).map(|finding| finding.seen)
+        };
+        assert_eq!(seen("1799999999\n"), None);
+        assert!(seen("1800000001\n").unwrap().contains(" of /queue, so"));
     }
 
     #[test]

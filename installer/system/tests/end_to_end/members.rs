@@ -125,6 +125,22 @@ fn members_come_and_go_and_all_data_stays() {
     lab.on("master-2", &format!("ls {backup}/registry-with-master-1-with-master-3/replicated_log"));
     a_member_moves_with_its_data(&mut lab);
     lab.await_tasks(2);
+    the_copies_of_the_last_change_are_restored(&lab);
+}
+
+fn the_copies_of_the_last_change_are_restored(lab: &Lab) {
+    lab.write_data("newer");
+    for master in &MASTERS[..3] {
+        lab.on(master, "systemctl stop marathon mesos-master etcd zookeeper");
+    }
+    let file = lab.path("copies.backup");
+    let saved = lab.run("backup", &["--from-copies", "--out", file.as_str()]).exit(0);
+    let saved = serde_json::Value::from(saved.events).to_string();
+    assert!(saved.contains("etcd-moving-master-3") && saved.contains("zookeeper-moving-master-3"), "{saved}");
+    lab.run("restore", &[file.as_str(), "--yes"]).exit(0);
+    lab.assert_data(&["before", "with-three", "with-five", "alone"], &MASTERS[..3]);
+    lab.on("master-1", &format!("{HERE}; ! v2 get /newer && ! python3 -c '{ZNODES}' $a:2181 read /newer"));
+    assert_eq!(lab.on("master-1", &format!("{HERE}; v2 get /count")), "5");
 }
 
 /// Opens the copy in a network of its own.

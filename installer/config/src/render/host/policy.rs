@@ -17,6 +17,7 @@ impl<'a> Work<'_, 'a> {
             site: declared.site.clone(),
             has_networks: declared.kinds.contains(&Kind::Network),
             other_profiles: declared.other_profiles.clone(),
+            inherited: declared.inherited.clone(),
             is_rollback: false,
             program: Program(self.text(role, &how.program)?.shared()),
         })

@@ -25,7 +25,8 @@ impl Bench {
         let known: Mutex<BTreeMap<String, Vec<Arc<DesiredHost>>>> = Mutex::default();
         bench.render = Box::new(move |cluster, round| {
             let render = || render_round(cluster, round, &templates).unwrap().into_iter().map(lean).collect();
-            Ok(known.lock().unwrap().entry(format!("{round:?}")).or_insert_with(render).clone())
+            let key = format!("{round:?} {:?} {:?}", cluster.policy.host, cluster.policy.inherited);
+            Ok(known.lock().unwrap().entry(key).or_insert_with(render).clone())
         });
         let desired = (bench.render)(&bench.cluster, &bench.cluster.ensembles).unwrap();
         for host in &desired {

@@ -23,6 +23,7 @@ use deploy::run::{Operator, Render, Run, RunError, RunOptions, Stopped};
 use facts::finding::Finding;
 use model::{Digest, HostPath, UnitName};
 use planner::archive::{Archive, Writer};
+use planner::backup::Source;
 use planner::plan::HostPlan;
 use repository::Repository;
 
@@ -54,7 +55,8 @@ roles = [\"zookeeper\"]
 pub(crate) struct Bench {
     pub(crate) cluster: Cluster,
     pub(crate) hosts: MemoryHosts,
-    runs: AtomicUsize,
+    /// The number of runs so far, which names the next.
+    pub(crate) runs: AtomicUsize,
     /// Renders the hosts with other members. By default they stay as the test has made them.
     render: Box<Render>,
     /// The number of hosts that are worked on at once. With one, each run takes its steps in the same order.
@@ -232,14 +234,18 @@ impl Bench {
 
     /// Saves the data of the hosts. The file is deleted, and stays open.
     pub(crate) fn back_up(&self, desired: &[DesiredHost]) -> Archive {
+        self.back_up_from(desired, Source::Services).unwrap()
+    }
+
+    pub(crate) fn back_up_from(&self, desired: &[DesiredHost], source: Source) -> Result<Archive, RunError> {
         let folder = tempfile::tempdir().unwrap();
         let file = Utf8PathBuf::from_path_buf(folder.path().join("backup")).unwrap();
-        let writer = Writer::create(&file, jiff::Timestamp::UNIX_EPOCH).unwrap();
+        let writer = Writer::create(&file, jiff::Timestamp::from_second(3600).unwrap()).unwrap();
         let cancel = Cancel::default();
         let options = self.options(&self.hosts, "backup", &cancel, Events::channel().0);
         let desired: Vec<Arc<DesiredHost>> = desired.iter().cloned().map(Arc::new).collect();
         let mut run = Run::gather(options, &desired).unwrap();
-        run.back_up(writer, &Agreeing { interrupts: None }).unwrap().unwrap()
+        run.back_up(writer, source, &Agreeing { interrupts: None }).map(Option::unwrap)
     }
 
     /// The drift of each host, as `status` shows it.

@@ -1,9 +1,9 @@
-//! Runs without the host that applies the network policy.
+//! Runs without an agent that can apply the network policy.
 
 use super::{Bench, INVENTORY};
 
 #[test]
-fn a_run_without_that_host_says_that_the_policy_is_not_applied() {
+fn a_run_without_one_says_that_the_policy_is_not_applied() {
     let findings = |policy: &str, left_out: &str| {
         let mut bench = Bench::with(&format!("{INVENTORY}{policy}"));
         bench.desired.retain(|desired| desired.host.as_str() != left_out);

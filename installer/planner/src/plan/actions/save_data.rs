@@ -65,6 +65,6 @@ impl ActionKind for SaveData {
 
     #[cfg(feature = "test-support")]
     fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(self.sink.get()?.append(&host.data.pack(&self.role)?)?)
+        Ok(self.sink.get()?.append(&host.data.pack(&self.role, self.script.get()?)?)?)
     }
 }

@@ -52,7 +52,7 @@ impl Access {
     pub(super) fn view(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
         let master = Master::elected(&on.ask(&self.masters, Duration::ZERO)?)
             .map_err(|why| because(why, "Look at the masters with `status`, and run again."))?;
-        Ok(View { apps: self.apps(on, Duration::ZERO)?, master: Some(master), now: None })
+        Ok(View { apps: self.apps(on, Duration::ZERO)?, master: Some(master), ..View::default() })
     }
 
     /// The applications, after a pause; none in a cluster without Marathon.

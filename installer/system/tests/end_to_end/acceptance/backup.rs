@@ -84,7 +84,7 @@ fn plan_without_an_agent_that_is_off(lab: &mut Lab, file: &str) {
     hosts.push(toml::toml! { name = "off" address = address roles = ["agent"] }.into());
     lab.set_hosts(hosts);
     lab.run("restore", &[file, "--dry-run"]).exit(4).assert_check("restore", "off", &["--powered-off off"]);
-    lab.run("restore", &[file, "--dry-run", "--powered-off", "off"]).exit(0);
+    lab.run("restore", &[file, "--dry-run", "--powered-off", "off", "--abandon-volumes"]).exit(0);
     lab.remove_hosts(&["off"]);
 }
 

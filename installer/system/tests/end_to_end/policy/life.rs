@@ -31,6 +31,15 @@ fn apply(lab: &Lab, tables: &toml::Table) {
     assert_eq!(lab.apply().exit(0).started(), ["agent-1 set-policy"], "nothing restarts");
 }
 
+/// The inventory has the cluster's rules at first.
+fn a_run_without_agents_is_refused_if_rules_differ(lab: &Lab) {
+    lab.run("plan", &["--limit", "master-1"]).exit(0);
+    declare(lab, FIRST);
+    let refused = lab.run("plan", &["--limit", "master-1"]).exit(4).to_string();
+    assert!(refused.contains("network shop"), "{refused}");
+    lab.run("plan", &["--limit", "agent-2", "--detailed-exitcode"]).exit(3);
+}
+
 pub(crate) fn import_to_removal(lab: &Lab) {
     by_hand(lab, MADE_BY_HAND);
     let [first, second] = [FIRST, SECOND].map(|tables| tables.parse().unwrap());
@@ -50,6 +59,7 @@ pub(crate) fn import_to_removal(lab: &Lab) {
         );
         declare(lab, &found.to_string());
         lab.run("plan", &["--detailed-exitcode"]).exit(0);
+        a_run_without_agents_is_refused_if_rules_differ(lab);
 
         apply(lab, &first);
         lab.run("rollback", &["--yes"]).exit(0);

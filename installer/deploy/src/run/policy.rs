@@ -1,0 +1,72 @@
+//! The network policy belongs to the whole cluster, so a run chooses the agent that applies it among those that have answered.
+
+use std::time::Duration;
+
+use super::{HostRun, Run, RunError};
+use config::receipt::Receipt;
+use facts::finding::{Finding, Level};
+use model::HostName;
+use model::diagnostic::few;
+use policy::Applied;
+use services::apps::store;
+
+/// The check that warns of a run without such an agent.
+const CHECK: &str = "policy-host";
+
+/// The agent that applies the policy in a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct PolicyHost {
+    pub(super) name: HostName,
+    /// The groups that the other agents have declared. It takes them over.
+    pub(super) inherited: Applied,
+}
+
+impl Run<'_> {
+    /// The first agent that has applied a policy before, or else the first; `None` if the cluster needs no other than its own.
+    pub(super) fn choose_policy_host(&self) -> Option<PolicyHost> {
+        let cluster = self.options.cluster;
+        let role = cluster.role_of_policy()?;
+        let able =
+            self.hosts.iter().filter(|host| host.resolved.has(role.as_str()) && host.facts().is_some());
+        let declared = |host: &HostRun<'_>| {
+            let Receipt { cluster: name, policy_groups, .. } = host.facts()?.receipt.as_ref()?;
+            let counts = *name == cluster.name && !policy_groups.is_empty();
+            counts.then(|| (host.name().clone(), policy_groups.clone()))
+        };
+        let mut earlier = able.clone().filter_map(declared);
+        let name = match earlier.next() {
+            Some((name, _)) => name,
+            None if cluster.policy.policy.is_empty() => return None,
+            None => able.map(HostRun::name).next()?.clone(),
+        };
+        let inherited: Applied = earlier.flat_map(|(_, groups)| groups).collect();
+        let is_as_rendered = cluster.policy.host.as_ref() == Some(&name) && inherited.is_empty();
+        (!is_as_rendered).then_some(PolicyHost { name, inherited })
+    }
+
+    /// Settles the warning of a run that `--limit` leaves without such an agent, if its hosts can tell the stored policy: the run is
+    /// refused if that differs. An agent that does not answer fails the run by itself, and must not hold up the other hosts.
+    pub(crate) fn compare_policy(&mut self, problems: &mut Vec<Finding>) -> Result<(), RunError> {
+        let cluster = self.options.cluster;
+        let is_able =
+            |host: &HostRun<'_>| cluster.role_of_policy().is_some_and(|it| host.resolved.has(it.as_str()));
+        if problems.iter().all(|problem| problem.name != CHECK) || self.hosts.iter().any(is_able) {
+            return Ok(());
+        }
+        let Some(stored) = self.ask_services(Duration::ZERO, store::policy_questions, store::policy)? else {
+            return Ok(());
+        };
+        problems.retain(|problem| problem.name != CHECK);
+        let groups = few(cluster.policy.differing(&stored));
+        if !groups.is_empty() {
+            let seen =
+                format!("the cluster has other rules for {groups}, and no agent of the run can apply them");
+            let example = few(&cluster.policy.host);
+            let remedy = format!(
+                "Add an agent such as {example} to `--limit`, or leave the rules for later with `--skip-check {CHECK}`."
+            );
+            problems.push(Finding::new(CHECK, None, Level::Failed, seen).with_remedy(remedy));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,72 @@
+//! The copies of their data that members make on their own disks before a change of members.
+
+use jiff::Timestamp;
+
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use config::roles::RoleCopies;
+use facts::{Answer, Question};
+use model::diagnostic::shortened;
+
+/// The most copies of a role that are read from a host's list.
+const MOST: usize = 1000;
+
+/// A copy on a host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct DataCopy {
+    /// The time at which it was made.
+    pub(super) made: Timestamp,
+    /// The name of its folder among the host's backups.
+    pub(super) name: String,
+    /// Why it must not be used.
+    pub(super) flaw: Option<String>,
+}
+
+/// The questions for the copies on a host.
+pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
+    let declared = cluster.roles_of(host).filter_map(|role| role.backup.as_ref()?.copies.as_ref());
+    declared.filter_map(|copies| question(desired, copies)).collect()
+}
+
+pub(super) fn question(desired: &DesiredHost, copies: &RoleCopies) -> Option<Question> {
+    desired.scripts.get(&copies.list.value).map(|script| Question::Script(script.to_string()))
+}
+
+/// The copies in a host's answer, which has a line `SECONDS NAME [FLAW]` for each.
+///
+/// # Errors
+/// The host has not listed them.
+pub(super) fn listed(answer: &Answer) -> Result<Vec<DataCopy>, String> {
+    if matches!(answer, Answer::Failed { .. }) {
+        return Err(answer.absence_of_script());
+    }
+    Ok(answer.text().unwrap_or_default().lines().take(MOST).filter_map(parse).collect())
+}
+
+fn parse(line: &str) -> Option<DataCopy> {
+    let mut words = line.trim().splitn(3, ' ');
+    let made = Timestamp::from_second(words.next()?.parse().ok()?).ok()?;
+    let name = words.next().filter(|name| is_folder(name))?.to_owned();
+    let flaw = words.next().map(|flaw| shortened(flaw.to_owned(), 200));
+    Some(DataCopy { made, name, flaw })
+}
+
+/// Whether a name can stand in a path and in a script as it is.
+fn is_folder(name: &str) -> bool {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
+    (1..=255).contains(&name.len()) && !name.starts_with('.') && name.chars().all(is_plain)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_plain_names_are_taken_from_a_host() {
+        let answer =
+            Answer::Bytes(b"60 store-with-b \n60 ../etc\n60 a;b\nsoon store\n61 old it is wrong".to_vec());
+        let copies = listed(&answer).unwrap();
+        let found = Vec::from_iter(copies.iter().map(|copy| (&*copy.name, copy.flaw.as_deref())));
+        assert_eq!(found, [("store-with-b", None), ("old", Some("it is wrong"))]);
+    }
+}

@@ -1,0 +1,124 @@
+//! What Calico and Docker keep in etcd, read a whole folder at a time. Sources: `pycalico/datastore.py` of libcalico, and
+//! `MarshalJSON` in network.go of libnetwork.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use ipnet::Ipv4Net;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use config::desired::{DesiredHost, HealthCheck, Probe};
+use config::resolve::{Cluster, ClusterHost};
+use facts::Question;
+use facts::proof::{Asked, Proof};
+use policy::Stored;
+
+const HOSTS: &str = "/calico/v1/host";
+const PROFILES: &str = "/calico/v1/policy/profile";
+const DOCKER: &str = "/docker/network/v1.0/network";
+
+/// An address that Calico routes to a container.
+#[derive(Debug, Clone)]
+pub(crate) struct Endpoint {
+    pub(crate) address: Ipv4Addr,
+    /// The name of the container's host.
+    pub(crate) host: String,
+}
+
+/// The question for the endpoints of all hosts.
+pub(super) fn endpoints_question(
+    cluster: &Cluster,
+    host: &ClusterHost,
+    desired: &DesiredHost,
+) -> Option<Question> {
+    question(cluster, host, desired, HOSTS)
+}
+
+/// The endpoints of all hosts; `None` if no host has told them.
+pub(super) fn endpoints(proof: &Proof<'_>) -> Option<Vec<Endpoint>> {
+    #[derive(Deserialize)]
+    struct Networks {
+        ipv4_nets: Vec<String>,
+    }
+    let mut endpoints = Vec::new();
+    for (key, value) in values(proof, HOSTS)? {
+        let parts: Vec<&str> = key.split('/').collect();
+        let [host, "workload", _, _, "endpoint", _] = parts[..] else { continue };
+        let networks = facts::json_as::<Networks>(&value).into_iter().flat_map(|it| it.ipv4_nets);
+        let addresses = networks.filter_map(|network| network.parse::<Ipv4Net>().ok());
+        endpoints
+            .extend(addresses.map(|network| Endpoint { address: network.addr(), host: host.to_owned() }));
+    }
+    Some(endpoints)
+}
+
+/// The questions for the network policy. They need no agent.
+pub fn policy_questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
+    [PROFILES, DOCKER].into_iter().filter_map(|folder| question(cluster, host, desired, folder)).collect()
+}
+
+/// The network policy; `None` if no host has told it, or if Calico has stored none yet.
+pub fn policy(proof: &Proof<'_>) -> Option<Stored> {
+    let mut profiles = json!({});
+    for (key, value) in values(proof, PROFILES)? {
+        if let Some((name, part @ ("rules" | "tags"))) = key.split_once('/') {
+            profiles[name][part] = value.into();
+        }
+    }
+    let network = |(_, value): (String, String)| {
+        let network: Value = facts::json(&value).filter(|network| network["networkType"] == "calico")?;
+        Some((network["id"].as_str()?.to_owned(), network["name"].as_str()?.to_owned()))
+    };
+    let networks: BTreeMap<String, String> =
+        values(proof, DOCKER).into_iter().flatten().filter_map(network).collect();
+    Stored::parse(
+        &json!({"policy": {"profiles": profiles, "networks": networks, "unusable": {}}}).to_string(),
+    )
+    .ok()
+}
+
+/// The question for all keys below a folder. Each member gets it; for an external etcd, the relay of the first node does.
+fn question(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost, folder: &str) -> Option<Question> {
+    let is_first_node =
+        || cluster.with_role("calico-node").next().is_some_and(|first| first.name == host.name);
+    let (address, port) = if host.has("etcd") {
+        (host.interface(), host.port("etcd_client_port")?)
+    } else if cluster.ensemble("etcd")?.external && is_first_node() {
+        (Ipv4Addr::LOCALHOST.into(), host.port("etcd_relay_port")?)
+    } else {
+        return None;
+    };
+    // A member that is cut off from the others must not answer with what it had.
+    let path = format!("/v2/keys{folder}?recursive=true&quorum=true");
+    let probe = Probe::Http { path, contains: None };
+    Some(Question::of_health(&desired.secured(HealthCheck { address, port, probe })))
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Node {
+    key: String,
+    value: Option<String>,
+    nodes: Vec<Node>,
+}
+
+/// The values below a folder by their paths in it, from the first host that has answered.
+fn values(proof: &Proof<'_>, folder: &str) -> Option<Vec<(String, String)>> {
+    #[derive(Deserialize)]
+    struct Tree {
+        node: Node,
+    }
+    let tree = |asked: &Asked<'_>| {
+        let answer = asked.answer(&question(proof.cluster, asked.host, asked.desired, folder)?);
+        facts::json_as::<Tree>(&answer.body().ok()?)
+    };
+    let mut open = vec![proof.hosts.iter().find_map(tree)?.node];
+    let mut values = Vec::new();
+    while let Some(Node { key, value, nodes }) = open.pop() {
+        let path = key.strip_prefix(folder).map(|path| path.trim_start_matches('/').to_owned());
+        values.extend(path.zip(value));
+        open.extend(nodes);
+    }
+    Some(values)
+}
