@@ -7,26 +7,24 @@
 //! whose constraints change. From Mesos 1.9 on, the master's call `DRAIN_AGENT` has the same effect.
 
 mod access;
+mod dispensable;
 mod resident;
-mod room;
 mod serving;
 #[cfg(test)]
 mod tests;
-mod vacate;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use transport::Command;
 
 use self::access::Access;
-pub use self::room::Drains;
-use self::room::Moving;
 use super::{Component, OnHost, Procedure, ServiceOnHost, Stop};
 use crate::apps::places;
 use crate::apps::view::{Agent, App, Resources, Task, View, task_names};
+use config::desired::Text;
 use facts::Question;
 use model::diagnostic::{beginning, commas, few, write_duration};
 use model::{HostName, UnitName};
@@ -62,12 +60,13 @@ impl Component for MesosAgent {
     }
 
     fn vacate(&self, on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
-        Some(Arc::new(vacate::Vacate {
-            agent: Move::new(on, Vec::new(), true)?,
-            rejoined: on.unit.rejoined.clone(),
-        }))
+        Some(Arc::new(Move { reboots: true, ..Move::new(on, Vec::new(), true)? }))
     }
 }
+
+/// The drains of a run take turns: two agents could count on the same room, or each on the other's task of an application.
+#[derive(Debug, Default)]
+pub struct Drains(Mutex<()>);
 
 /// Moves the tasks of one agent.
 struct Move {
@@ -80,6 +79,10 @@ struct Move {
     tasks: String,
     /// Whether the agent comes back with its volumes.
     returns: bool,
+    /// Whether its host is about to reboot. The agent then leaves even without tasks, and those that cannot move wait for it.
+    reboots: bool,
+    /// The script that prints why the agent is not registered.
+    rejoined: Option<Text>,
     within: Duration,
     access: Access,
 }
@@ -88,8 +91,8 @@ struct Move {
 #[derive(Default)]
 struct Load {
     tasks: BTreeSet<String>,
-    /// What those use that go to other agents.
-    used: Resources,
+    /// Whether the master counts the agent as active. One that it has lost serves nobody.
+    is_active: bool,
     /// Their applications. Tasks of other frameworks have none: their frameworks decide what becomes of them.
     apps: Vec<App>,
     /// Those of them whose tasks cannot all run on other agents, each with the reason.
@@ -100,40 +103,18 @@ struct Load {
 
 impl Procedure for Move {
     fn run(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
-        let drains = on.drains();
-        let mut turn = None;
-        // Masters and Marathon may have restarted in the same run, and need a moment.
-        let mut patience = SETTLES.min(self.within);
-        let mut begun = on.elapsed();
-        loop {
-            let before = drains.moving().clone();
-            if !before.is_empty() {
-                // Each of them ends within limits of its own.
-                patience = on.elapsed() + SETTLES.min(self.within);
-            }
-            match self.survey(on, &before).and_then(Load::movable) {
-                Ok(load) if load.tasks.is_empty() => return Ok(()),
-                Ok(load) if !load.resident.is_empty() && turn.is_none() => {
-                    turn = Some(drains.turn());
-                    begun = on.elapsed();
-                    patience = begun + SETTLES.min(self.within);
-                    continue;
-                }
-                Ok(load) if !resident::awaited(&load).is_empty() => {
-                    self.await_serving(on, &resident::awaited(&load), begun)?;
-                }
-                // Two agents must not count on the same room.
-                Ok(load) if drains.moving().begin_unless_changed(&before, &self.host, load.used) => {
-                    return self.leave(on, &load);
-                }
-                Ok(_) => continue,
-                Err(Stop::Because(why)) if on.elapsed() < patience => {
-                    on.waits("a place for its tasks", why.lines().next().unwrap_or_default());
-                }
-                Err(stop) => return Err(stop),
-            }
-            pause(on)?;
+        if !self.reboots && self.ended_tasks(on).is_ok_and(|tasks| tasks.is_empty()) {
+            return Ok(());
         }
+        let drains = on.drains();
+        let _turn = drains.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut load = self.make_dispensable(on)?;
+        if load.tasks.is_empty() && !self.reboots {
+            return Ok(());
+        }
+        // These come back with the agent.
+        load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
+        self.leave(on, &load)
     }
 
     fn look(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
@@ -142,19 +123,13 @@ impl Procedure for Move {
 
     fn foresee(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop> {
         let Ok(tasks) = self.ended_tasks(on) else { return Ok(Vec::new()) };
-        Ok(self.load(tasks, view, &Moving::default())?.movable()?.resident_tasks())
+        let load = self.load(tasks, view)?;
+        self.keeps_serving(&load, true)?;
+        Ok(load.resident_tasks())
     }
 }
 
 impl Load {
-    /// Refuses a load with tasks that can neither move nor wait for their volumes.
-    fn movable(self) -> Result<Self, Stop> {
-        match self.pinned.first() {
-            Some((_, why)) => Err(because(&beginning(why), REMEDY)),
-            None => Ok(self),
-        }
-    }
-
     fn resident_tasks(&self) -> Vec<String> {
         let tasks = self.resident.iter().flat_map(App::live_tasks);
         tasks.filter(|task| self.tasks.contains(&task.id)).map(|task| task.id.clone()).collect()
@@ -173,18 +148,20 @@ impl Move {
             lists,
             tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
             returns,
+            reboots: false,
+            rejoined: unit.rejoined.clone(),
             within: cluster.rollout.drain_within.into(),
             access: Access::new(cluster, health),
         })
     }
 
     /// What has to be moved. No task is ended before it is known that others can take over.
-    fn survey(&self, on: &mut dyn OnHost, moving: &Moving) -> Result<Load, Stop> {
+    fn survey(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let tasks = self.ended_tasks(on)?;
         if tasks.is_empty() {
             return Ok(Load::default());
         }
-        self.load(tasks, &self.access.view(on)?, moving)
+        self.load(tasks, &self.access.view(on)?)
     }
 
     /// All tasks of the agent, unless the restart ends none.
@@ -202,7 +179,7 @@ impl Move {
     }
 
     /// Sorts the tasks by what becomes of them, and checks that the other agents have as many free resources as they use here.
-    fn load(&self, tasks: BTreeSet<String>, view: &View, moving: &Moving) -> Result<Load, Stop> {
+    fn load(&self, tasks: BTreeSet<String>, view: &View) -> Result<Load, Stop> {
         if tasks.is_empty() {
             return Ok(Load::default());
         }
@@ -213,7 +190,7 @@ impl Move {
         resident.iter().try_for_each(resident::can_return)?;
         let pinned =
             apps.iter().filter_map(|app| Some((app.id.clone(), places::obstacle(app, is_here, agents)?)));
-        let pinned = pinned.collect();
+        let pinned: Vec<_> = pinned.collect();
 
         // A master that has lost the agent, for example at its old address, does not say what it uses.
         let (own, others): (Vec<&Agent>, Vec<&Agent>) = agents.iter().partition(|agent| self.is(agent));
@@ -226,9 +203,12 @@ impl Move {
             }
         }
         if staying < tasks.len() {
-            moving.has_room(used, &others).map_err(|why| because(&why, REMEDY))?;
+            has_room(used, &others).map_err(|why| because(&why, REMEDY))?;
         }
-        Ok(Load { tasks, used, apps, pinned, resident })
+        if let Some((_, why)) = pinned.first().filter(|_| !self.reboots) {
+            return Err(because(&beginning(why), REMEDY));
+        }
+        Ok(Load { tasks, is_active: own.iter().any(|agent| agent.active), apps, pinned, resident })
     }
 
     /// Whether it is this agent, whose name or address the run may be about to change.
@@ -246,18 +226,17 @@ impl Move {
         Ok(())
     }
 
-    /// Has the agent end its tasks, and waits until they run elsewhere. Their room must be reserved in [`Drains::moving`].
+    /// Has the agent end its tasks, and waits until they run elsewhere.
     fn leave(&self, on: &mut dyn OnHost, load: &Load) -> Result<(), Stop> {
         let until = on.elapsed() + self.within;
         let seconds = self.within.as_secs().to_string();
-        // Others may wait for the room that this agent has.
+        // Others wait for their turn.
         let limit = self.within + SETTLES;
         let leave = Command::script(LEAVE, [self.unit.as_str(), &seconds]).limit(limit);
         let left = resident::suspend(&self.access, on, load, until)
             .and_then(|()| on.run("have the agent end its tasks and leave the cluster", leave));
         let resumed = self.access.scale_back(on, &load.resident);
         let moved = resumed.and(left).and_then(|()| self.wait(on, load, until));
-        on.drains().moving().end(&self.host);
         if moved.is_err() {
             // The tasks can then run here again. The first error is the one to report.
             let _ = self.start(on);
@@ -301,6 +280,19 @@ impl Move {
             }
             on.waits("its tasks to run on other agents", &lacking);
         }
+    }
+}
+
+/// Checks that `others` have as many free resources as are `used`.
+fn has_room(used: Resources, others: &[&Agent]) -> Result<(), String> {
+    let mut active = others.iter().filter(|agent| agent.active).peekable();
+    if active.peek().is_none() {
+        return Err("it is the only active agent, so its tasks could not run elsewhere".to_owned());
+    }
+    let free = active.fold(Resources::default(), |sum, agent| sum.plus(1.0, agent.free()));
+    match free.holds(used) {
+        true => Ok(()),
+        false => Err(format!("its tasks use {used}, and the other agents have only {free} free")),
     }
 }
 

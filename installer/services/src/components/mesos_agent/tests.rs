@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-use super::vacate::Vacate;
 use super::*;
 use crate::apps::view::tests::{http, typed};
 use facts::{Answer, HttpRequest};
@@ -118,6 +117,8 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         lists: vec![ended.to_owned()],
         tasks: tasks.to_owned(),
         returns: true,
+        reboots: false,
+        rejoined: None,
         within: Duration::from_secs(60),
         access: Access { masters, marathons },
     }
@@ -137,10 +138,10 @@ fn drain(cluster: &mut Cluster) -> String {
     }
 }
 
-/// An application with both tasks on the agent, of which so many run elsewhere afterwards.
+/// An application with one task on another agent and two on this one, of which so many run elsewhere afterwards.
 fn moving(room: usize) -> [Value; 2] {
-    let after = [task("web.3", "b"), task("web.4", "b")];
-    [app(2, &[task("web.1", "a"), task("web.2", "a")]), app(2, &after[..room])]
+    let after = [task("web.0", "b"), task("web.3", "b"), task("web.4", "b")];
+    [app(3, &[task("web.0", "b"), task("web.1", "a"), task("web.2", "a")]), app(3, &after[..=room])]
 }
 
 #[test]
@@ -160,6 +161,7 @@ fn an_agent_leaves_if_others_can_take_its_tasks() {
 fn no_task_is_ended_that_has_no_place_elsewhere() {
     let refusal = |agents: &[Value], constraints: Value| {
         let mut cluster = Cluster::new(agents, &moving(2));
+        cluster.app[0] = app(2, &[task("web.1", "a"), task("web.2", "a")]);
         cluster.app[0]["constraints"] = constraints;
         let why = drain(&mut cluster);
         assert!(cluster.done.is_empty(), "{why}");
@@ -179,7 +181,7 @@ fn no_task_is_ended_that_has_no_place_elsewhere() {
 fn an_agent_takes_the_tasks_back_that_do_not_come_elsewhere() {
     let mut cluster = Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], &moving(1));
     cluster.app[1]["constraints"] = json!([["@zone", "IS", "x"]]);
-    let lacking = "/web (1 of 2, perhaps because of @zone IS x)";
+    let lacking = "/web (2 of 3, perhaps because of @zone IS x)";
     assert!(
         drain(&mut cluster)
             .starts_with(&format!("after 1m other agents do not run all of its tasks: {lacking}"))
@@ -189,21 +191,17 @@ fn an_agent_takes_the_tasks_back_that_do_not_come_elsewhere() {
 }
 
 #[test]
-fn agents_that_leave_together_do_not_count_on_the_same_room() {
-    let others: [Agent; 2] = [agent("b", 1.0), agent("c", 4.0)].map(typed);
-    let fits =
-        |moving: &Moving, cpus| moving.has_room(Resources { cpus, mem: 0.0 }, &others.each_ref()).is_ok();
-    let (mut moving, first) = (Moving::default(), "b".parse().unwrap());
-    assert!(fits(&moving, 11.0));
-    let before = moving.clone();
-    moving.begin(&first, Resources { cpus: 1.0, mem: 0.0 });
-    assert!(
-        fits(&moving, 3.0) && !fits(&moving, 3.5),
-        "neither what is free there counts, nor what its task will use"
-    );
-    assert!(!moving.begin_unless_changed(&before, &"a".parse().unwrap(), Resources::default()));
-    moving.end(&first);
-    assert!(fits(&moving, 11.0));
+fn half_of_an_application_moves_ahead_if_it_has_no_task_elsewhere() {
+    let [first, second, third, fourth] = [("1", "a"), ("2", "a"), ("3", "b"), ("4", "b")]
+        .map(|(number, host)| task(&format!("web.{number}"), host));
+    let (halved, spread) = (app(1, std::slice::from_ref(&first)), app(2, &[first.clone(), third.clone()]));
+    let stages =
+        [app(2, &[first, second]), halved.clone(), halved, spread.clone(), spread, app(2, &[third, fourth])];
+    let mut cluster = Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], &stages);
+    assert_eq!(drain(&mut cluster), "");
+    let [down, up] = [r#"force=false {"instances":1}"#, r#"force=true {"instances":2}"#]
+        .map(|call| format!("/v2/apps/web?{call}"));
+    assert_eq!(cluster.done, [&down, "stop the agent", &up, STARTS, LEAVES]);
 }
 
 fn with_volume(id: &str, host: &str, state: &str) -> Value {
@@ -267,12 +265,12 @@ fn a_replica_ends_only_when_the_last_one_is_back() {
 
 #[test]
 fn an_interrupted_split_gives_the_instances_back_and_starts_the_agent() {
-    let vacate = Vacate { agent: procedure("0", "0"), rejoined: None };
+    let drain = procedure("0", "0");
     let tasks = ["web.1", "web.2", "web.3"];
     let gathered = app(3, &tasks.map(|id| task(id, "a")));
     let done = |requests_left| {
         let mut cluster = Cluster { requests_left, ..Cluster::new(&[], &[app(2, &[])]) };
-        let split = vacate.split(&mut cluster, &tasks.map(str::to_owned).into(), &[&typed(gathered.clone())]);
+        let split = drain.split(&mut cluster, &tasks.map(str::to_owned).into(), &[&typed(gathered.clone())]);
         assert_eq!(split, Err(Stop::Host));
         cluster.done
     };

@@ -1,6 +1,6 @@
-//! Empties an agent before its reboot, while every application of several instances keeps a serving task.
+//! Prepares a drain, so that every application of several instances keeps a serving task.
 //!
-//! An agent that leaves ends all its tasks at once, and the reboots before its own may have gathered all tasks of an application on it.
+//! An agent that leaves ends all its tasks at once, and the drains before its own may have gathered all tasks of an application on it.
 //! Half of those move ahead: the application is scaled down, and up again while the agent is stopped. The master offers nothing of a
 //! disconnected agent, whose tasks run on (`Master::exited` of 0.28.2), so Marathon has to launch them elsewhere.
 
@@ -9,62 +9,26 @@ use std::time::Duration;
 
 use transport::Command;
 
-use super::room::Moving;
 use super::serving::{Need, Spread};
 use super::{Load, Move, PAUSE, SETTLES, because, pause, resident};
 use crate::apps::api::Call;
-use crate::apps::view::{App, View};
-use crate::components::{OnHost, Procedure, Stop};
-use config::desired::Text;
+use crate::apps::view::App;
+use crate::components::{OnHost, Stop};
 use facts::{Answer, Question};
 use model::diagnostic::{beginning, few};
 
 /// The longest stop of the agent. After 75 s, the master would give up its tasks.
 const STOPPED: Duration = Duration::from_secs(30);
 
-const REMEDY: &str =
-    "Look at the application with `apps list` and run again, or accept its interruption with `--no-drain`.";
-
-/// Empties one agent.
-pub(super) struct Vacate {
-    pub(super) agent: Move,
-    /// The script that prints why the agent is not registered.
-    pub(super) rejoined: Option<Text>,
-}
-
-impl Procedure for Vacate {
-    fn run(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
-        let drains = on.drains();
-        // Agents are emptied one at a time, and only their reboots overlap.
-        let _turn = drains.turn();
-        let mut load = self.make_dispensable(on)?;
-        // These come back with the agent.
-        load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
-        drains.moving().begin(&self.agent.host, load.used);
-        self.agent.leave(on, &load)
-    }
-
-    fn look(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
-        self.agent.look(on)
-    }
-
-    fn foresee(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop> {
-        let Ok(tasks) = self.agent.ended_tasks(on) else { return Ok(Vec::new()) };
-        let load = self.agent.load(tasks, view, &Moving::default())?;
-        load.keeps_serving(true)?;
-        Ok(load.resident_tasks())
-    }
-}
-
-impl Vacate {
+impl Move {
     /// Returns once no application depends on the agent.
-    fn make_dispensable(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
+    pub(super) fn make_dispensable(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let begun = on.elapsed();
         let mut split_before = BTreeSet::new();
         loop {
             let load = self.survey_patiently(on)?;
-            let is_early = on.elapsed() < begun + SETTLES.min(self.agent.within);
-            load.keeps_serving(is_early)?;
+            let is_early = on.elapsed() < begun + SETTLES.min(self.within);
+            self.keeps_serving(&load, is_early)?;
             let gathered = load.needing(Need::Split, is_early);
             let mut awaited = resident::awaited(&load);
             awaited.extend(load.needing(Need::Time, is_early).into_iter().map(|app| app.id.as_str()));
@@ -74,11 +38,11 @@ impl Vacate {
             if let Some(app) = gathered.iter().find(|app| !split_before.insert(app.id.clone())) {
                 return Err(because(
                     &format!("Marathon keeps all tasks of {} on this agent", app.id),
-                    REMEDY,
+                    &self.remedy(),
                 ));
             }
             match gathered.is_empty() {
-                true => self.agent.await_serving(on, &awaited, begun)?,
+                true => self.await_serving(on, &awaited, begun)?,
                 false => self.split(on, &load.tasks, &gathered)?,
             }
             pause(on)?;
@@ -87,9 +51,9 @@ impl Vacate {
 
     /// Masters and Marathon may be in an election, and need a moment.
     fn survey_patiently(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
-        let until = on.elapsed() + SETTLES.min(self.agent.within);
+        let until = on.elapsed() + SETTLES.min(self.within);
         loop {
-            match self.agent.survey(on, &Moving::default()) {
+            match self.survey(on) {
                 Err(Stop::Because(why)) if on.elapsed() < until => {
                     on.waits("a place for its tasks", why.lines().next().unwrap_or_default());
                 }
@@ -108,13 +72,13 @@ impl Vacate {
         apps: &[&App],
     ) -> Result<(), Stop> {
         let stopped = self.halve(on, tasks, apps).and_then(|()| {
-            on.run("stop the agent", Command::new("systemctl").args(["stop", "--", self.agent.unit.as_str()]))
+            on.run("stop the agent", Command::new("systemctl").args(["stop", "--", self.unit.as_str()]))
         });
-        let restored = self.agent.access.scale_back(on, apps.iter().copied());
+        let restored = self.access.scale_back(on, apps.iter().copied());
         let placed = restored
             .and(stopped)
             .and_then(|()| self.watch(on, tasks, apps, STOPPED, |now| now.elsewhere + now.starting > 0));
-        placed.and(self.agent.start(on))?;
+        placed.and(self.start(on))?;
         self.await_registered(on)
     }
 
@@ -122,12 +86,12 @@ impl Vacate {
     fn halve(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &[&App]) -> Result<(), Stop> {
         for app in apps {
             let call = Call::scale(&app.id, Spread::of(app, tasks).here.div_ceil(2), false);
-            if !self.agent.access.change(on, &call)? {
+            if !self.access.change(on, &call)? {
                 let why = format!(
                     "{} has all its tasks on this agent, and could not be scaled to move some",
                     app.id
                 );
-                return Err(because(&why, REMEDY));
+                return Err(because(&why, &self.remedy()));
             }
         }
         self.watch(on, tasks, apps, SETTLES, |now| !now.is_deploying && now.here <= now.instances)
@@ -145,7 +109,7 @@ impl Vacate {
         let until = on.elapsed() + limit;
         let ids: BTreeSet<&String> = apps.iter().map(|app| &app.id).collect();
         while on.elapsed() < until {
-            let now = self.agent.access.apps(on, PAUSE)?;
+            let now = self.access.apps(on, PAUSE)?;
             if now.iter().filter(|app| ids.contains(&app.id)).all(|app| is_ready(Spread::of(app, tasks))) {
                 break;
             }
@@ -168,23 +132,30 @@ impl Vacate {
         }
         Ok(())
     }
-}
 
-impl Load {
     /// Refuses to end the last task of an application that cannot run elsewhere.
-    fn keeps_serving(&self, is_early: bool) -> Result<(), Stop> {
-        match self.needing(Need::Place, is_early).into_iter().find_map(|app| self.obstacle(app)) {
-            Some(why) => Err(because(&beginning(why), REMEDY)),
+    pub(super) fn keeps_serving(&self, load: &Load, is_early: bool) -> Result<(), Stop> {
+        match load.needing(Need::Place, is_early).into_iter().find_map(|app| load.obstacle(app)) {
+            Some(why) => Err(because(&beginning(why), &self.remedy())),
             None => Ok(()),
         }
     }
 
+    fn remedy(&self) -> String {
+        let option = if self.reboots { "--no-drain" } else { "[rollout] drain = \"never\"" };
+        format!(
+            "Look at the application with `apps list` and run again, or accept its interruption with `{option}`."
+        )
+    }
+}
+
+impl Load {
     fn obstacle(&self, app: &App) -> Option<&String> {
         self.pinned.iter().find(|(id, _)| *id == app.id).map(|(_, why)| why)
     }
 
     fn needing(&self, need: Need, is_early: bool) -> Vec<&App> {
         let of = |app: &App| Spread::of(app, &self.tasks).need(self.obstacle(app).is_some(), is_early);
-        self.apps.iter().filter(|app| of(app) == need).collect()
+        self.apps.iter().filter(|app| of(app) == need && (self.is_active || need == Need::Place)).collect()
     }
 }
