@@ -94,17 +94,14 @@ pub fn show_paragraphs<'a>(
 
 /// A table of the runs that hosts can return to, oldest first.
 pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
-    let mut table = table(["run", "hosts", "packages unlike now"]);
-    let present: Vec<&String> = runs.iter().filter(|run| run.current).flat_map(|run| &run.packages).collect();
+    let mut table = table(["run", "hosts", "packages"]);
     for run in runs {
         let name = match run {
             EarlierRun { name, current: true, .. } => format!("{name} (now)"),
             EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
-        let others = commas(run.packages.iter().filter(|package| !present.contains(package)));
-        let others = if others.is_empty() { "-".to_owned() } else { others };
-        table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), others]);
+        table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), commas(&run.packages)]);
     }
     let closed = |run: &EarlierRun| {
         Some(format!("no way back to {}: {}\n", run.name, run.error.as_ref()?.lines().next()?))
@@ -123,7 +120,7 @@ pub struct HostStatus {
 
 /// A table of hosts with their services.
 pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_of: AddressOf<'_>) -> String {
-    let mut table = table(["host", "service", "version", "state", "health", "drift of host"]);
+    let mut table = table(["host", "service", "version", "state", "health", "drift"]);
     let rows = hosts.iter().map(|(host, status)| (host.as_str(), status, rows_of_services(status).concat()));
     for (names, status) in rows_of(rows, hosts.len(), address_of) {
         for row in rows_of_services(status) {
