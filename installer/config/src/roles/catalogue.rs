@@ -10,7 +10,7 @@ use super::{
 };
 use data::Data;
 use data::release::{Packages, Releases};
-use model::diagnostic::{Mistake, Mistakes, Place, Spanned, list, suggestion};
+use model::diagnostic::{Mistake, Mistakes, Place, Source, Spanned, list, suggestion};
 use model::{ContainerizerName, RoleName, VarName};
 
 /// All roles by name.
@@ -29,17 +29,22 @@ impl Catalogue {
     pub fn load(data: &Data) -> Result<Self, Mistakes> {
         let mut roles = BTreeMap::new();
         let mut mistakes = Mistakes::new();
+        let built_in = Data::built_in();
         for path in data.below("roles").filter(|path| path.extension() == Some("toml")) {
             let Ok(source) = data.text(path) else {
-                let source = model::diagnostic::Source::new(path.as_str(), "");
+                let source = Source::new(path.as_str(), "");
                 mistakes
                     .push(Mistake::new(&source.place(0..0), "this is not a text").help("save it as UTF-8"));
                 continue;
             };
             match path.file_stem().unwrap_or_default().parse::<RoleName>() {
                 Ok(name) => {
-                    let (role, found) = Role::read(name.clone(), &source);
+                    let (mut role, found) = Role::read(name.clone(), &source);
                     mistakes.extend(found);
+                    let original = built_in.text(path).ok().filter(|it| it.text() != source.text());
+                    if let (Some(copy), Some(original)) = (&mut role, original) {
+                        copy.complete_from(&original);
+                    }
                     roles.extend(role.map(|role| (name, role)));
                 }
                 Err(error) => mistakes.push(
@@ -362,4 +367,27 @@ impl Catalogue {
 pub(crate) fn unknown_containerizer(name: &Spanned<ContainerizerName>, roles: &Catalogue) -> Mistake {
     let known = roles.containerizers().map(|known| known.name.as_str());
     Mistake::unknown(&name.place, "containerizer", name.as_str(), known)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_older_copy_of_a_role_gets_the_files_that_templates_call() {
+        let count = |data: &Data| {
+            let roles = Catalogue::load(data).unwrap();
+            let files = roles.get("calico-mesos").unwrap().files.iter();
+            files.filter(|file| file.template.as_str() == "calico-mesos/isolator.py").count()
+        };
+        let (mut data, path) = (Data::built_in(), "roles/calico-mesos.toml");
+        let text = data.text(path).unwrap().text().to_owned();
+        data.insert(path, format!("{text}\n# Edited.\n"));
+        assert_eq!(count(&data), 1, "one that has the file does not get it twice");
+
+        let older: Vec<&str> = text.split("\n\n").filter(|table| !table.contains("isolator.py")).collect();
+        assert!(older.len() < text.split("\n\n").count());
+        data.insert(path, older.join("\n\n"));
+        assert_eq!(count(&data), 1);
+    }
 }

@@ -49,6 +49,9 @@ pub struct RoleFile {
     /// Whether it is for another program than the role's units, so that a change restarts none of them. Its path must be fixed.
     #[serde(default)]
     pub restarts_nothing: bool,
+    /// In a built-in role: whether built-in templates call the file. A copy of the role that is older than the file then gets it too.
+    #[serde(default)]
+    pub in_copies: bool,
     /// A regular expression for text that a later version of the template has added, and that running units can do without. If the
     /// file on the host differs only by having or lacking these parts, no unit restarts for it.
     pub added_without_restart: Option<Pattern>,

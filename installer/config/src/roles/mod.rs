@@ -134,6 +134,17 @@ impl Role {
         (role, document.into_mistakes())
     }
 
+    /// Gives the copy of a built-in role the files that the built-in templates cannot do without.
+    fn complete_from(&mut self, original: &Source) {
+        let (original, _) = Self::read(self.name.clone(), original);
+        for file in original.into_iter().flat_map(|role| role.definition.files).filter(|file| file.in_copies)
+        {
+            if self.files.iter().all(|own| own.path.fixed() != file.path.fixed()) {
+                self.definition.files.push(file);
+            }
+        }
+    }
+
     /// Whether it has entries for some releases only.
     fn depends_on_release(&self) -> bool {
         self.includes.iter().any(|include| include.when.is_some())
