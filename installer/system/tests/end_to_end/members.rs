@@ -130,8 +130,9 @@ fn members_come_and_go_and_all_data_stays() {
 
 fn the_copies_of_the_last_change_are_restored(lab: &Lab) {
     lab.write_data("newer");
-    for master in &MASTERS[..3] {
-        lab.on(master, "systemctl stop marathon mesos-master etcd zookeeper");
+    // No ensemble has a quorum.
+    for master in &MASTERS[..2] {
+        lab.on(master, "systemctl stop mesos-master etcd zookeeper");
     }
     let file = lab.path("copies.backup");
     let saved = lab.run("backup", &["--from-copies", "--out", file.as_str()]).exit(0);

@@ -2,7 +2,7 @@
 
 use planner::memory::MemoryHost;
 
-use crate::simulator::models::{Data, Ensemble, Model, Place, Process, file, majority};
+use crate::simulator::models::{Data, Ensemble, Model, Place, Process, file, input, majority};
 
 pub(crate) struct Etcd;
 
@@ -56,12 +56,12 @@ impl Model for Etcd {
         host: &MemoryHost,
         first: Option<&str>,
     ) -> Result<(), String> {
-        match first.map(|script| script.lines().find(|line| line.ends_with(" new || exit"))) {
-            Some(Some(initial)) => {
-                all.voters = named(initial).collect();
+        match first {
+            Some(script) if input(script, "FOUNDS") == "true" => {
+                all.voters = named(input(script, "INITIAL_CLUSTER")).collect();
                 all.servers[at].data = Data::Blank;
             }
-            Some(None) => join(all, at)?,
+            Some(_) => join(all, at)?,
             // A restarted member campaigns after two missed heartbeats (`adjustTicks`), and its higher term deposes the leader.
             None if !file(host, "/etc/etcd/etcd.conf").contains("\nETCD_PRE_VOTE=true") => {
                 all.servers.iter_mut().for_each(|server| server.leader = None);

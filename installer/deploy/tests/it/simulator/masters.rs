@@ -2,7 +2,7 @@
 
 use planner::memory::MemoryHost;
 
-use crate::simulator::models::{Data, Ensemble, Model, Place, Process, file};
+use crate::simulator::models::{Data, Ensemble, Model, Place, Process, file, input};
 
 pub(crate) struct Masters;
 
@@ -26,7 +26,7 @@ impl Model for Masters {
         first: Option<&str>,
     ) -> Result<(), String> {
         // Only a new member sets its log aside without asking the records.
-        if first.is_some_and(|script| script.contains("replicated_log ]; then")) {
+        if first.is_some_and(|script| input(script, "JOINS") == "true" && input(script, "QUORUM") != "1") {
             all.servers[at].data = Data::Empty;
         }
         let quorum = file(host, QUORUM).trim().parse().map_err(|_| "it has no quorum")?;

@@ -99,6 +99,13 @@ pub(crate) fn file<'h>(host: &'h MemoryHost, path: &str) -> &'h str {
     host.files.iter().find(|(known, _)| known.as_str() == path).map_or("", |(_, file)| &file.content)
 }
 
+/// The value of an input of a rendered plain script.
+pub(crate) fn input<'s>(script: &'s str, name: &str) -> &'s str {
+    let value =
+        script.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix("='")?.strip_suffix('\''));
+    value.unwrap_or_else(|| panic!("the script has no input {name}"))
+}
+
 impl Ensemble {
     pub(crate) fn running(&self) -> impl Iterator<Item = (Place, &Process)> {
         self.servers.iter().enumerate().filter_map(|(at, server)| Some((at, server.process.as_ref()?)))

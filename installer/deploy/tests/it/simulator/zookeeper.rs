@@ -2,7 +2,7 @@
 
 use planner::memory::MemoryHost;
 
-use crate::simulator::models::{Data, Ensemble, HOSTS, Model, Place, Process, file, majority};
+use crate::simulator::models::{Data, Ensemble, HOSTS, Model, Place, Process, file, input, majority};
 
 pub(crate) struct ZooKeeper;
 
@@ -79,12 +79,16 @@ impl Model for ZooKeeper {
         first: Option<&str>,
     ) -> Result<(), String> {
         if let Some(script) = first {
-            let finds_others = script.contains("*'Mode: '*) vote=no") && all.serves();
+            let votes = match input(script, "OLD_MEMBERS") {
+                "0" => input(script, "OTHERS").is_empty() || !all.serves(),
+                "1" => input(script, "JOINS_FIRST") == "true",
+                _ => false,
+            };
             let data = &mut all.servers[at].data;
-            if script.contains("mv ./version-2") || *data == Data::Blank {
+            if input(script, "JOINS") == "true" || *data == Data::Blank {
                 *data = Data::Empty;
             }
-            if script.contains("vote=yes") && !finds_others {
+            if votes {
                 *data = Data::Blank.max(*data);
             }
         }

@@ -237,7 +237,7 @@ fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
     assert_eq!(drain(&mut deaf), "the tasks of /web that have volumes do not end");
     assert_eq!(deaf.done, [DOWN, UP, STARTS]);
 
-    let mut interrupted = Cluster { requests_left: 4, ..Cluster::new(&[], &resident()) };
+    let mut interrupted = Cluster { requests_left: 3, ..Cluster::new(&[], &resident()) };
     assert_eq!(drain(&mut interrupted), "interrupted");
     assert_eq!(interrupted.done, [DOWN, UP, STARTS]);
 }

@@ -241,7 +241,7 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
         &["leaked-addresses", "still reserved"],
     );
     let plan = Value::from(lab.run("plan", &[]).exit(0).events).to_string();
-    assert!(plan.contains(&format!("it is `{leaked}`")), "{plan}");
+    assert!(plan.contains(&format!("it is `{leaked}, still reserved")), "{plan}");
 
     assert_eq!(lab.apply().exit(0).totals(), [1, 2, 0, 0, 0]);
     for key in ["ipam/v2/handle/ended", "v1/host/agent-1/workload/mesos/ended/endpoint"] {

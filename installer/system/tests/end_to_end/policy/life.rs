@@ -34,7 +34,7 @@ fn apply(lab: &Lab, tables: &toml::Table) {
 /// The inventory has the cluster's rules at first.
 fn a_run_without_agents_is_refused_if_rules_differ(lab: &Lab) {
     lab.run("plan", &["--limit", "master-1"]).exit(0);
-    declare(lab, FIRST);
+    declare(lab, &FIRST.parse::<toml::Table>().unwrap().to_string());
     let refused = lab.run("plan", &["--limit", "master-1"]).exit(4).to_string();
     assert!(refused.contains("network shop"), "{refused}");
     lab.run("plan", &["--limit", "agent-2", "--detailed-exitcode"]).exit(3);
