@@ -1,5 +1,8 @@
 """Health checks of the protocol COMMAND, which the executor of a task runs in the task's network."""
 
+# Debian 11 has Python 3.9, which cannot evaluate `|` between types.
+from __future__ import annotations
+
 import subprocess
 import time
 from collections.abc import Callable
