@@ -60,12 +60,14 @@ fn a_plan_that_cannot_be_completed_is_the_last_of_its_run() {
 
 #[test]
 fn a_service_that_comes_back_by_itself_is_waited_for() {
-    let (bench, packages) = Bench::settled();
-    bench.hosts.host("a").shaken.insert(unit(2), "activating".to_owned());
-    let done = bench.apply(&three(&[(1, 7)]), &packages);
-    assert_eq!(done.of("a").outcome, Outcome::Changed, "{done:?}");
-    let last = bench.hosts.host("a").done.last().cloned();
-    assert_eq!(last.as_deref(), Some("wait for net-modules.service to be healthy"));
+    for state in ["deactivating", "activating"] {
+        let (bench, packages) = Bench::settled();
+        bench.hosts.host("a").shaken.insert(unit(2), state.to_owned());
+        let done = bench.apply(&three(&[(1, 7)]), &packages);
+        assert_eq!(done.of("a").outcome, Outcome::Changed, "{done:?}");
+        let last = bench.hosts.host("a").done.last().cloned();
+        assert_eq!(last.as_deref(), Some("wait for net-modules.service to be healthy"));
+    }
 }
 
 #[test]

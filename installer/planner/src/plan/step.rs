@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
-use facts::Facts;
+use facts::{Facts, UnitFacts};
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -66,11 +66,11 @@ impl HostPlan {
     }
 
     /// The waits with their reasons, if all other steps may be due to an election: during one, settings are not read in full, and a new
-    /// member that runs cannot show that it has joined.
+    /// member that runs cannot show that it has joined. A unit that is still stopping may be in the middle of a restart.
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
             Action::Set(_) | Action::SetPolicy(_) => false,
-            Action::Start(start) => !facts.is_running(&start.unit),
+            Action::Start(start) => !facts.units.get(&start.unit).is_some_and(UnitFacts::is_up),
             _ => true,
         };
         let waits = self.steps.iter().filter(is_certain).map(|step| match &step.action {
