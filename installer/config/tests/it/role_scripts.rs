@@ -8,6 +8,7 @@ mod distributions;
 mod firewalld;
 mod forwarding;
 mod journal;
+mod keep_id;
 mod locale;
 mod marathon;
 mod programs;
