@@ -124,7 +124,7 @@ impl Threat {
         let whose = shortened(whose, 2000);
         let (seen, remedy) = match self {
             Self::Undrained => (
-                format!("without a drain, the tasks of {whose} would start again on empty volumes"),
+                format!("without a drain, the tasks of {whose} may start again on empty volumes"),
                 "Let the agent be drained, or scale these applications to 0 until it is back.",
             ),
             Self::Left => (
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn each_threat_names_the_applications_that_it_hits() {
         let seen = |threat| finding(threat, VOLUMES, false).unwrap().seen;
-        assert!(seen(Threat::Undrained).contains(" of /shop/db would"), "the other has no task");
+        assert!(seen(Threat::Undrained).contains(" of /shop/db may"), "the other has no task");
         assert!(seen(Threat::Left).contains(" of /queue, /shop/db would"));
         let backup = |time: &str| Threat::Forgotten(time.parse().unwrap());
         assert!(seen(backup("2022-02-22T19:22:23Z")).contains(" of /queue, so"));
