@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;
-use facts::proof::{Asked, Proof};
+use facts::proof::Proof;
 use policy::Stored;
 
 const HOSTS: &str = "/calico/v1/host";
@@ -37,12 +37,21 @@ pub(super) fn endpoints_question(
 
 /// The endpoints of all hosts; `None` if no host has told them.
 pub(super) fn endpoints(proof: &Proof<'_>) -> Option<Vec<Endpoint>> {
+    values(proof, HOSTS).map(endpoints_among)
+}
+
+/// The endpoints in etcd's answer about a folder of hosts; none if it has no such folder.
+pub(super) fn endpoints_in(answer: &str) -> Vec<Endpoint> {
+    values_in(answer, HOSTS).map(endpoints_among).unwrap_or_default()
+}
+
+fn endpoints_among(values: Vec<(String, String)>) -> Vec<Endpoint> {
     #[derive(Deserialize)]
     struct Networks {
         ipv4_nets: Vec<String>,
     }
     let mut endpoints = Vec::new();
-    for (key, value) in values(proof, HOSTS)? {
+    for (key, value) in values {
         let parts: Vec<&str> = key.split('/').collect();
         let [host, "workload", _, _, "endpoint", _] = parts[..] else { continue };
         let networks = facts::json_as::<Networks>(&value).into_iter().flat_map(|it| it.ipv4_nets);
@@ -50,7 +59,7 @@ pub(super) fn endpoints(proof: &Proof<'_>) -> Option<Vec<Endpoint>> {
         endpoints
             .extend(addresses.map(|network| Endpoint { address: network.addr(), host: host.to_owned() }));
     }
-    Some(endpoints)
+    endpoints
 }
 
 /// The questions for the network policy. They need no agent.
@@ -105,15 +114,18 @@ struct Node {
 
 /// The values below a folder by their paths in it, from the first host that has answered.
 fn values(proof: &Proof<'_>, folder: &str) -> Option<Vec<(String, String)>> {
+    proof.hosts.iter().find_map(|asked| {
+        let answer = asked.answer(&question(proof.cluster, asked.host, asked.desired, folder)?);
+        values_in(&answer.body().ok()?, folder)
+    })
+}
+
+fn values_in(answer: &str, folder: &str) -> Option<Vec<(String, String)>> {
     #[derive(Deserialize)]
     struct Tree {
         node: Node,
     }
-    let tree = |asked: &Asked<'_>| {
-        let answer = asked.answer(&question(proof.cluster, asked.host, asked.desired, folder)?);
-        facts::json_as::<Tree>(&answer.body().ok()?)
-    };
-    let mut open = vec![proof.hosts.iter().find_map(tree)?.node];
+    let mut open = vec![facts::json_as::<Tree>(answer)?.node];
     let mut values = Vec::new();
     while let Some(Node { key, value, nodes }) = open.pop() {
         let path = key.strip_prefix(folder).map(|path| path.trim_start_matches('/').to_owned());

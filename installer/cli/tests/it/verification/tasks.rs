@@ -54,6 +54,8 @@ struct Fake {
     knows: bool,
     /// Whether Marathon does not remove anything.
     sticky: bool,
+    /// The number of answers in which Calico still knows a removed task.
+    lingers: usize,
     /// The number of requests before the operator presses Ctrl-C.
     patience: usize,
     requests: Vec<String>,
@@ -90,6 +92,7 @@ impl Fake {
             configured: "",
             knows: true,
             sticky: false,
+            lingers: 0,
             patience: usize::MAX,
             requests: Vec::new(),
             commands: Vec::new(),
@@ -198,6 +201,15 @@ impl Access for Fake {
             Question::Script(script) if script.ends_with("echo completed") => {
                 self.commands.push(format!("{host}: {}", script.lines().last().unwrap()));
                 Answer::Bytes(b"completed\n".to_vec())
+            }
+            Question::Script(script) if script.ends_with("endpoints") && self.lingers > 0 => {
+                self.lingers -= 1;
+                let networks = (0..8).map(|last| format!("192.168.0.{last}/32"));
+                let value = json!({"ipv4_nets": networks.collect::<Vec<_>>()}).to_string();
+                let key = format!("/calico/v1/host/{host}/workload/mesos/c/endpoint/e");
+                Answer::Bytes(
+                    json!({"node": {"nodes": [{"key": key, "value": value}]}}).to_string().into_bytes(),
+                )
             }
             Question::Script(_) => Answer::Bytes(b"9.9.9.9\n".to_vec()),
             Question::Resolve(name) => {
@@ -495,6 +507,15 @@ fn a_cluster_with_only_docker_is_tested_in_networks_that_are_removed_again() {
         at("a2", "remove_image") < at("a1", "remove_network verify-red"),
         "a network with containers cannot be removed"
     );
+}
+
+#[test]
+fn the_release_of_addresses_is_awaited_for_a_while() {
+    for (lingers, left) in [(4, 0), (100, 88)] {
+        let mut fake = Fake { lingers, ..Fake::new() };
+        assert_eq!(broken(&run(&setup(&cluster(2, "mesos")), &mut fake)), [""; 0]);
+        assert_eq!(fake.lingers, left);
+    }
 }
 
 fn policy_findings(tables: &str, mut fake: Fake) -> (Vec<Finding>, Fake) {

@@ -33,11 +33,5 @@ calico_key() {
 # remove_netgroup NAME: calico-mesos creates its profile, and never removes one.
 remove_netgroup() { calico_key "policy/profile/ng_$1" -X DELETE >/dev/null; }
 
-# await_release ADDRESS...: Marathon forgets a task before Calico does, and until then its group counts as used. The end of the
-# wait is no failure, since another task may have the address by now.
-await_release() {
-    local end=$((SECONDS + 10))
-    while [ $SECONDS -lt $end ] && calico_key "host/$HOSTNAME/workload" | grep -qF -f <(printf '"%s/32\n' "$@"); do
-        sleep 0.5
-    done
-}
+# endpoints: prints the containers of this host that Calico knows.
+endpoints() { calico_key "host/$HOSTNAME/workload"; }

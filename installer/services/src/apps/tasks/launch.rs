@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::super::api::{AppState, Call, Info};
+use super::super::store;
 use super::super::version::is_from;
 use super::task::{IMAGE, Task};
 use super::{Access, GROUP, Running, Setup};
@@ -128,12 +129,9 @@ impl Probes {
         let mut work = Vec::new();
         for (agent, tasks) in self.by_agent() {
             let addresses = tasks.iter().filter_map(|task| running.get(task.name.as_str())?.as_ref().ok());
-            let addresses: Vec<String> = addresses.map(Ipv4Addr::to_string).collect();
+            await_release(access, agent, &addresses.copied().collect());
             let image = tasks.iter().find_map(|task| task.network()).map(|_| format!("remove_image {IMAGE}"));
-            work.push((
-                agent,
-                [format!("await_release {}", addresses.join(" "))].into_iter().chain(image).collect(),
-            ));
+            work.push((agent, Vec::from_iter(image)));
         }
         for group in &self.temporary {
             let agent = self
@@ -156,6 +154,19 @@ impl Probes {
             Ok(())
         } else {
             Err(format!("{}\nThe next such test removes what is left.", failures.join("\n")))
+        }
+    }
+}
+
+/// Marathon forgets a task before Calico does, and until then its group counts as used. The end of the wait is no failure, since
+/// another task may have the address by now.
+fn await_release(access: &mut dyn Access, agent: &HostName, addresses: &BTreeSet<Ipv4Addr>) {
+    let question = [Question::Script(format!("{FUNCTIONS}\nendpoints"))];
+    for pause in [Duration::ZERO].into_iter().chain([PAUSE; CLEANUPS]) {
+        let answer = access.ask(agent, &question, pause).pop().and_then(|answer| answer.text());
+        let known = store::endpoints_in(&answer.unwrap_or_default());
+        if known.iter().all(|endpoint| !addresses.contains(&endpoint.address)) {
+            return;
         }
     }
 }
