@@ -247,7 +247,7 @@ fn applications(view: &View) -> Vec<Finding> {
 }
 
 fn lost_volumes(cluster: &Cluster, app: &App) -> Vec<Finding> {
-    let lost = app.tasks.iter().filter(|task| task.is_lost() && !task.local_volumes.is_empty());
+    let lost = app.tasks.iter().filter(|task| task.has_lost_volumes());
     let finding = |task: &Task| {
         let host = cluster.host(&task.host);
         let folders = task.local_volumes.iter().map(|volume| volumes::folder(cluster, host, volume));

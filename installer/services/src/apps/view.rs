@@ -258,6 +258,10 @@ impl Task {
         matches!(self.state.as_deref(), Some("TASK_LOST" | "TASK_UNREACHABLE"))
     }
 
+    pub(crate) fn has_lost_volumes(&self) -> bool {
+        self.is_lost() && !self.local_volumes.is_empty()
+    }
+
     /// Whether it has ended, and only holds its volumes. Marathon calls that staging.
     pub(crate) fn is_suspended(&self) -> bool {
         !self.local_volumes.is_empty() && self.staged_at.is_none()

@@ -7,9 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::view::{View, Volume, app_of, task_names};
+use super::view::{App, View, Volume, app_of, task_names};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level};
@@ -91,6 +92,18 @@ fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Findi
         false => Finding::new(CHECK, Some(host), Level::Failed, seen)
             .with_remedy(format!("{remedy} `--abandon-volumes` accepts the loss.")),
     }
+}
+
+/// Why Marathon's application can be neither changed nor removed: a deployment would wait for ever for the end of a lost task
+/// (`StoppingBehavior` of Marathon 1.1.5). Only those with volumes stay listed.
+pub fn blocks_deployment(app: &Value) -> Option<String> {
+    let app = App::deserialize(app).ok()?;
+    let task = app.tasks.iter().find(|task| task.has_lost_volumes())?;
+    Some(format!(
+        "Marathon ends no deployment of it while it lists the lost task {}\n\
+         get its data back, or wipe it: docs/emergencies.md#a-lost-volume",
+        task.id
+    ))
 }
 
 /// The folder of a volume on its agent.

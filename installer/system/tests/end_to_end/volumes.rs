@@ -61,10 +61,10 @@ fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
     let undrained = ["--limit", "agent-1", "--no-drain"];
     for consent in ["--dry-run", "--yes"] {
         let refused = lab.run("reboot", &[&undrained[..], &[consent]].concat()).exit(4);
-        refused.assert_check("volumes", "agent-1", &["of /store would", "--abandon-volumes"]);
+        refused.assert_check("volumes", "agent-1", &["of /store may", "--abandon-volumes"]);
     }
     let warned = lab.run("reboot", &[&undrained[..], &["--dry-run", "--abandon-volumes"]].concat()).exit(0);
-    warned.assert_check("volumes", "agent-1", &["of /store would"]);
+    warned.assert_check("volumes", "agent-1", &["of /store may"]);
 
     lab.set_roles("agent-2", &[]);
     let refused = lab.run("plan", &[]).exit(4);
@@ -118,7 +118,17 @@ fn get_the_data_back(lab: &Lab, task: &str, old: &str) {
     let steps = Procedure::of("a-lost-volume").with("TASK", task).with("OLD", old).with("NEW", &new);
     let write = |instances| fs_err::write(lab.path("store.json"), store(instances).to_string()).unwrap();
     write(0);
-    let steps = steps.with("PASSWORD", password).until(lab, "wipe=true");
+    let file = lab.path("store.json");
+    let file = file.as_str();
+    for refused in [
+        lab.apps("launch", &["--file", file, "--dry-run"]),
+        lab.apps("launch", &["--file", file]),
+        lab.apps("remove", &["/store"]),
+    ] {
+        let refused = refused.exit(1);
+        assert!(refused.to_string().contains(&format!("while it lists the lost task {task}")), "{refused}");
+    }
+    let steps = steps.with("PASSWORD", password).until(lab, "cp -a");
     write(2);
     steps.finish(lab);
 }

@@ -10,6 +10,7 @@ use crate::report::eprintln;
 use deploy::host::{Cancel, Reminder};
 use model::diagnostic::with_causes;
 use services::apps::api::{AppState, Call};
+use services::apps::volumes::blocks_deployment;
 use services::apps::{AppDefinition, Dependencies, Update};
 
 /// The pause on the host between two rounds of requests.
@@ -17,6 +18,10 @@ const PAUSE: Duration = Duration::from_secs(2);
 
 /// The time for which the same tasks must run before their app counts as running. Many that crash do so within seconds.
 const STEADY: Duration = Duration::from_secs(5);
+
+/// The time for which an app may be locked without a deployment. Marathon does that while it counts or kills the app's tasks, and for
+/// ten seconds after a lost one is wiped (`KillTasks` in MarathonSchedulerActor.scala of 1.1.5).
+const LOCK: Duration = Duration::from_secs(25);
 
 /// For each app whose tasks all run: their ids, and the time at which these were first seen.
 type Sightings = BTreeMap<String, (Vec<String>, Instant)>;
@@ -87,8 +92,8 @@ impl Deployment<'_> {
             return Some(Outcome::failed(app.id(), "interrupted before it was launched".to_owned()));
         }
         Some(match self.send(marathon, app) {
-            Ok(false) => Outcome::failed(app.id(), "its group has changed meanwhile\nrun again".to_owned()),
-            Ok(true) => {
+            Ok(Some(obstacle)) => Outcome::failed(app.id(), obstacle),
+            Ok(None) => {
                 let text = format!("Marathon on {} has accepted it", marathon.name());
                 Outcome { word: AppOutcome::Accepted, id: app.id(), state: None, text, ok: true }
             }
@@ -100,12 +105,23 @@ impl Deployment<'_> {
         })
     }
 
-    /// Creates an app, or makes it equal to its definition. Returns whether a request was sent.
-    fn send(&self, marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Result<bool, MarathonError> {
-        let call = match marathon.app(&app.id())? {
+    /// Creates an app, or makes it equal to its definition. Returns the reason if no request was sent.
+    fn send(
+        &self,
+        marathon: &mut Marathon<'_, '_>,
+        app: &AppDefinition,
+    ) -> Result<Option<String>, MarathonError> {
+        let current = marathon.app(&app.id())?;
+        let is_deploying = current.as_ref().and_then(AppState::read).is_some_and(|state| state.deploying);
+        let call = match current {
             None => Some(Call::put(&app.id(), app.json(), self.force)),
             Some(current) => {
                 let update = Update { wanted: app, current: &current };
+                if let Some(obstacle) =
+                    blocks_deployment(&current).filter(|_| !update.difference().is_empty())
+                {
+                    return Ok(Some(obstacle));
+                }
                 match update.alone(self.force) {
                     None => update
                         .in_group(&marathon.call(&Call::group(&app.group()), Duration::ZERO)?, self.force),
@@ -113,7 +129,17 @@ impl Deployment<'_> {
                 }
             }
         };
-        Ok(call.map(|call| marathon.call(&call, Duration::ZERO)).transpose()?.is_some())
+        let Some(call) = call else {
+            return Ok(Some("its group has changed meanwhile\nrun again".to_owned()));
+        };
+        let (begun, mut pause) = (Instant::now(), Duration::ZERO);
+        loop {
+            match marathon.call(&call, std::mem::replace(&mut pause, PAUSE)) {
+                Err(MarathonError::Api(error))
+                    if error.is_locked() && !is_deploying && begun.elapsed() < LOCK => {}
+                answer => return answer.map(|_| None),
+            }
+        }
     }
 
     /// Asks for the tasks of an accepted app. It stays accepted while there is time left to wait for them.

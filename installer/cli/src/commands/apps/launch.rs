@@ -20,6 +20,7 @@ use deploy::run::Run;
 use model::Version;
 use model::diagnostic::{Mistakes, Source, with_causes};
 use services::apps::api::Call;
+use services::apps::volumes::blocks_deployment;
 use services::apps::{AppDefinition, Catalogue, Definitions, Update, warnings};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
@@ -161,6 +162,9 @@ fn read(file: &Utf8Path, definitions: &mut Definitions) -> Result<(), Failure> {
 }
 
 fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str) -> Outcome {
+    if let Some(obstacle) = marathon.app(id).ok().flatten().as_ref().and_then(blocks_deployment) {
+        return Outcome::failed(id.to_owned(), obstacle);
+    }
     match marathon.call(&Call::remove(id), Duration::ZERO) {
         Ok(_) => {
             let text = format!("Marathon on {} is stopping its tasks", marathon.name());
@@ -181,7 +185,10 @@ fn difference(marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Outcome {
         Ok(None) => (AppOutcome::Differs, "it would be created".to_owned()),
         Ok(Some(current)) => match (Update { wanted: app, current: &current }).difference().join("\n") {
             lines if lines.is_empty() => (AppOutcome::Unchanged, "it equals its definition".to_owned()),
-            lines => (AppOutcome::Differs, format!("it would be changed\n{lines}")),
+            lines => match blocks_deployment(&current) {
+                Some(obstacle) => return Outcome::failed(app.id(), obstacle),
+                None => (AppOutcome::Differs, format!("it would be changed\n{lines}")),
+            },
         },
     };
     Outcome { word, id: app.id(), state: None, text, ok: true }
