@@ -148,6 +148,9 @@ def give_up_lost_volumes(shop: Shop, said: str) -> bool:
 def take(events: Events, event: Event, seed: int) -> str:
     """Takes an event and makes the checks. Returns what has happened."""
     shop = events.shop
+    # All hosts share this machine's processors, and a restarted agent ends the tasks that do not answer it within two seconds.
+    for agent in shop.hosts("agent"):
+        shop.on(agent, "echo 8192 >/sys/fs/cgroup/cpu/cpu.shares")
     customer = Customer(shop)
     try:
         notes = [event(events)]

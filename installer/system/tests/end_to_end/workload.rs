@@ -23,8 +23,10 @@ tar -cf ../root.tar . && cd .. && rm -r root"#;
 const IMPORT: &str = r#"docker import -c 'CMD ["/bin/httpd", "-f", "-h", "/www"]' root.tar busybox &&
 docker tag busybox nginx && docker tag busybox calico/star:v0.5.0"#;
 
-/// Prints the ids of the tasks that have a process on the host.
-const TASK_IDS: &str = "grep -hsaz ^MESOS_TASK_ID= /proc/[0-9]*/environ | tr '\\0' '\\n' | cut -d = -f 2";
+/// Prints the ids of the tasks that have a process on the host. Mesos' health checker does not count: it outlives a Docker container
+/// that ends by itself, until its grace period is over.
+const TASK_IDS: &str = r"grep -Lsx mesos-health-ch /proc/[0-9]*/comm | sed 's/comm$/environ/' |
+xargs grep -hsaz ^MESOS_TASK_ID= | tr '\0' '\n' | cut -d = -f 2";
 
 impl Lab {
     /// The hosts that have the role `agent` now.

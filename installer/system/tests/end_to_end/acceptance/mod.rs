@@ -67,6 +67,7 @@ fn the_default_cluster_survives_ordinary_events() {
     let mut lab = Lab::with_defaults("acceptance", 3, 2);
     for (index, (name, step)) in STEPS.iter().enumerate() {
         let step_with_shop = || {
+            favour_agents(&lab);
             step(&mut lab);
             if shop::is_open(&lab) {
                 shop::assert_serves(&lab);
@@ -84,6 +85,13 @@ fn the_default_cluster_survives_ordinary_events() {
 fn the_mesos_containerizer_runs_a_docker_image() {
     let step = unified_image::a_task_runs_from_an_image_and_obeys_its_net_group;
     assert!(passes("fresh hosts: a Docker image without Docker", step));
+}
+
+/// All hosts share this machine's processors, and a restarted agent ends the tasks that do not answer it within two seconds.
+fn favour_agents(lab: &Lab) {
+    for agent in lab.agents() {
+        lab.on(agent, "echo 8192 >/sys/fs/cgroup/cpu/cpu.shares");
+    }
 }
 
 /// Takes a step, and prints its row.
