@@ -85,7 +85,7 @@ def profiled(figures: dict[str, Any]) -> str:
 
 def offline(figures):
     others = " ".join(f"The stage `{what}` takes {figures['runs'][what]['seconds']:.1f} s and {targets.megabytes(figures['runs'][what]):.0f} MB."
-                      for what in ("facts", "checks", "tasks") if what in figures["runs"])
+                      for what in ("facts", "checks") if what in figures["runs"])
     return (f"### {figures['hosts']:,} hosts, offline\n\nTime and peak memory of `validate`, then of the stages of one process that writes no "
             f"files and makes up the facts. {others}\n")
 

@@ -48,6 +48,8 @@ def offline(figures):
     for what in ("validate", "render", "plan"):
         yield Target(f"{what}, {figures['hosts']:,} hosts", "s", 2, figures["runs"][what]["seconds"])
         yield Target(f"{what}, {figures['hosts']:,} hosts", "MB", 500, megabytes(figures["runs"][what]))
+    yield Target("judging 10,000 tasks", "s", 1, figures["runs"]["tasks"]["seconds"])
+    yield Target("judging 10,000 tasks", "MB", 100, megabytes(figures["runs"]["tasks"]))
 
 
 def limits(figures):
