@@ -102,7 +102,7 @@ pub fn blocks_deployment(app: &Value) -> Option<String> {
     Some(format!(
         "Marathon ends no deployment of it while it lists the lost task {}\n\
          get its data back, or wipe it: docs/emergencies.md#a-lost-volume",
-        task.id
+        shortened(task.id.clone(), 300)
     ))
 }
 

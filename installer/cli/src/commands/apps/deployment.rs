@@ -133,10 +133,10 @@ impl Deployment<'_> {
             return Ok(Some("its group has changed meanwhile\nrun again".to_owned()));
         };
         let (begun, mut pause) = (Instant::now(), Duration::ZERO);
+        let may_wait = || !is_deploying && begun.elapsed() < LOCK && !self.cancel.is_cancelled();
         loop {
-            match marathon.call(&call, std::mem::replace(&mut pause, PAUSE)) {
-                Err(MarathonError::Api(error))
-                    if error.is_locked() && !is_deploying && begun.elapsed() < LOCK => {}
+            match marathon.call(&call, pause) {
+                Err(MarathonError::Api(error)) if error.is_locked() && may_wait() => pause = PAUSE,
                 answer => return answer.map(|_| None),
             }
         }
