@@ -15,7 +15,10 @@ pub(crate) const PRELUDE: &str = r#"
 set -e
 export $(grep ^ETCD_ /etc/sysconfig/calico)
 etcd() { curl -sS "http://$ETCD_AUTHORITY/v2/keys/$1?recursive=true"; }
-container() { docker run -d --name "$1" --net "$2" -v /usr:/usr:ro tiny python3 -m http.server 8000 >/dev/null; }
+# Docker's client can log "context canceled" although the container has started, so only a failure shows its output.
+container() {
+    said=$(docker run -d --name "$1" --net "$2" -v /usr:/usr:ro tiny python3 -m http.server 8000 2>&1) || { echo "$said" >&2; false; }
+}
 plugin() { printf '{"command":"%s","args":%s}' "$1" "$2" | "${3:-/calico/calico_mesos}"; }
 field() { python3 -c "import json,sys; print(json.load(sys.stdin)$1)"; }
 # A task: a process with a network of its own, which the plugin connects. $1: its name, $2: its groups in JSON
