@@ -440,8 +440,9 @@ fn marathon_lb_must_have_the_applications_of_its_groups() {
         world.says("m1", apps, http(&json!({"apps": of_marathon})));
         world.says("lb", config, of_balancer);
         let check = world.checks().into_iter().find(|check| check.name == "marathon-lb-apps").unwrap();
+        let waits = !settling(&world.cluster, std::slice::from_ref(&check)).is_empty();
         assert_eq!(check.host.unwrap().as_str(), "lb");
-        (check.level, check.seen)
+        (check.level, check.seen, waits)
     };
     let config = |body: &str| self::text(&format!("HTTP/1.0 200 OK\r\n\r\n{body}"));
     let web = json!({"id": "/shop/web", "labels": {"HAPROXY_GROUP": "external"}, "ports": [20005],
@@ -457,10 +458,12 @@ fn marathon_lb_must_have_the_applications_of_its_groups() {
     ];
     let all = |first: &[&Value]| Value::from_iter(first.iter().copied().cloned().chain(others.clone()));
     let both = "frontend x\nbackend shop_web_20005\n  server a\n\nbackend own_20123\n";
-    let (level, seen) = judged(all(&[&web, &own]), config(both));
+    let (level, seen, _) = judged(all(&[&web, &own]), config(both));
     assert_eq!((level, seen.as_str()), (Level::Passed, "HAProxy has a backend for each of 2 applications"));
-    let (level, seen) = judged(all(&[&web, &own]), config("backend shop_web_v2_20005\nbackend own_20123\n"));
-    assert_eq!((level, seen.as_str()), (Level::Failed, "HAProxy has no backend for /shop/web"));
+    let (level, seen, waits) =
+        judged(all(&[&web, &own]), config("backend shop_web_v2_20005\nbackend own_20123\n"));
+    assert_eq!((level, seen.as_str(), waits), (Level::Failed, "HAProxy has no backend for /shop/web", true));
     assert_eq!(judged(all(&[]), config("")).0, Level::Skipped);
-    assert_eq!(judged(all(&[&web]), Answer::Nothing).0, Level::Failed);
+    let (level, _, waits) = judged(all(&[&web]), Answer::Nothing);
+    assert_eq!((level, waits), (Level::Failed, false));
 }

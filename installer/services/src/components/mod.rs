@@ -40,6 +40,11 @@ pub trait Component: Sync {
         Vec::new()
     }
 
+    /// The time limit after a change within which a failed check of its own may pass again; `None` if waiting does not help.
+    fn settles_within(&self, _finding: &Finding) -> Option<Duration> {
+        None
+    }
+
     /// Moves the tasks of its service to other hosts. `lists` are scripts that list tasks, in the form of
     /// [`Tasks::listed_by`](config::desired::Tasks::listed_by): if all lists are empty, no task has to be moved. If the service
     /// `returns` with its volumes, the tasks that have one wait for it.

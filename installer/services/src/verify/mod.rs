@@ -62,7 +62,9 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
 /// The failed checks that may pass later without intervention, each with its time limit after a change.
 pub fn settling<'f>(cluster: &Cluster, findings: &'f [Finding]) -> Vec<(&'f Finding, Duration)> {
     let of_finding = |finding: &'f Finding| {
-        let within = rules::settles_within(cluster, finding).or_else(|| health::settles_within(finding))?;
+        let within = rules::settles_within(cluster, finding)
+            .or_else(|| health::settles_within(finding))
+            .or_else(|| components::of(cluster).find_map(|component| component.settles_within(finding)))?;
         Some((finding, within))
     };
     findings.iter().filter(|finding| !finding.ok).filter_map(of_finding).collect()
