@@ -175,7 +175,7 @@ def take(events: Events, event: Event, seed: int) -> str:
         raise Violation(f"the shop is whole, and `verify` ends with {status}: {failures(said)}")
     shop.await_whole(60, "`verify` has passed")
     if give_up_lost_volumes(shop, said):
-        notes.append("a lost volume is named")
+        notes.append("a lost or spare volume is named")
     shop.check_unique()
     shop.check_orders(f"order-{seed}")
     return "; ".join(filter(None, notes))

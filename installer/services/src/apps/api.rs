@@ -1,6 +1,7 @@
 //! Marathon's REST API: requests, and the interpretation of responses.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
@@ -9,6 +10,10 @@ use super::version;
 use super::view::{self, App};
 use facts::http_answer;
 use model::Version;
+
+/// The time for which an app may be locked without a deployment. Marathon does that while it counts or kills the app's tasks, and for
+/// ten seconds after a lost one is wiped (`KillTasks` in MarathonSchedulerActor.scala of 1.1.5).
+pub const LOCK: Duration = Duration::from_secs(25);
 
 /// A request to Marathon, independent of the instance.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -31,7 +31,7 @@ pub const CHECKS: &[NamedCheck] = &[
         about: "Calico routes the address of each running task, and no address is held twice",
     },
     NamedCheck { name: APPLICATIONS, about: "no application crashes, is unhealthy or is stuck; a warning" },
-    NamedCheck { name: VOLUMES, about: "no task has lost its persistent volume; a warning" },
+    NamedCheck { name: VOLUMES, about: "no persistent volume is lost or spare; a warning" },
 ];
 
 /// The time within which agents register with a new master, and Marathon hears of their tasks.
@@ -169,7 +169,7 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
         findings.extend(addresses::held(proof, &view, master));
     }
     findings.extend(applications(&view));
-    findings.extend(view.apps.iter().flat_map(|app| lost_volumes(proof.cluster, app)).take(MOST_WARNINGS));
+    findings.extend(view.apps.iter().flat_map(|app| unused_volumes(proof.cluster, app)).take(MOST_WARNINGS));
     findings
 }
 
@@ -246,21 +246,24 @@ fn applications(view: &View) -> Vec<Finding> {
     seen.into_iter().map(|seen| Finding::new(APPLICATIONS, None, Level::Warned, seen)).collect()
 }
 
-fn lost_volumes(cluster: &Cluster, app: &App) -> Vec<Finding> {
-    let lost = app.tasks.iter().filter(|task| task.has_lost_volumes());
-    let finding = |task: &Task| {
+/// The volumes of lost tasks, and the spare ones of an application that runs.
+fn unused_volumes(cluster: &Cluster, app: &App) -> Vec<Finding> {
+    let warning = |task: &Task, state: String, remedy: &str| {
         let host = cluster.host(&task.host);
         let folders = task.local_volumes.iter().map(|volume| volumes::folder(cluster, host, volume));
-        let seen = format!(
-            "the task {} was lost with its agent, and {} goes on without its data in {}",
-            task.id,
-            app.id,
-            few(folders)
-        );
-        Finding::new(VOLUMES, host.map(|host| &host.name), Level::Warned, seen)
-            .with_remedy("Get the data back: docs/emergencies.md#a-lost-volume")
+        let seen = format!("the task {} {state} {}", task.id, few(folders));
+        Finding::new(VOLUMES, host.map(|host| &host.name), Level::Warned, seen).with_remedy(remedy)
     };
-    lost.map(finding).collect()
+    let lost = app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| {
+        let state = format!("was lost with its agent, and {} goes on without its data in", app.id);
+        warning(task, state, "Get the data back: docs/emergencies.md#a-lost-volume")
+    });
+    let runs = app.live_tasks().next().is_some();
+    let spare = app.spares().filter(|_| runs).map(|task| {
+        let state = format!("does not run, and a restarted task of {} could get its spare volume", app.id);
+        warning(task, state, "Save its data and wipe it: docs/maintenance.md#persistent-volumes")
+    });
+    lost.chain(spare).collect()
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 use super::AppDefinition;
 use super::api::Call;
 use super::file::{STATUS, put_below};
+use super::volumes::{blocks_deployment, blocks_restart};
 use model::diagnostic::shortened;
 
 /// The keys that a request for one application cannot take away.
@@ -119,6 +120,15 @@ impl Update<'_> {
         Some(Call::put_group(&self.wanted.group(), &apps, force))
     }
 
+    /// Why the change would never end, or would take a volume from its task.
+    pub fn obstacle(&self) -> Option<String> {
+        let difference = self.difference();
+        let restarts = difference.iter().any(|line| !line.starts_with("~ instances:"));
+        let of_restart =
+            || blocks_restart(self.current, self.whole().get("instances")?.as_u64()?).filter(|_| restarts);
+        blocks_deployment(self.current).filter(|_| !difference.is_empty()).or_else(of_restart)
+    }
+
     /// What changes, a line for each key. Values in `env` are not shown, since they may be secrets.
     pub fn difference(&self) -> Vec<String> {
         let mut lines = Vec::new();
@@ -201,6 +211,22 @@ mod tests {
         let mut files = super::super::Definitions::default();
         files.add(current()).unwrap();
         assert_eq!(Update { wanted: &files.apps[0], current: &current() }.difference(), Vec::<String>::new());
+    }
+
+    #[test]
+    fn no_task_is_restarted_beside_a_spare_volume() {
+        let runs = json!({"id": "db.1", "state": "TASK_RUNNING", "stagedAt": "2030-01-01T00:00:00.000Z", "localVolumes": [{}]});
+        let spare = json!({"id": "db.2", "state": "TASK_STAGING", "localVolumes": [{}]});
+        let obstacle = |tasks: &[&Value], cmd: &str, instances: u64| {
+            let current = json!({"id": "/db", "cmd": "old", "instances": 1, "tasks": tasks});
+            let file = json!({"id": "/db", "cmd": cmd, "instances": instances});
+            Update { wanted: &file.try_into().unwrap(), current: &current }.obstacle()
+        };
+        assert!(obstacle(&[&runs, &spare], "new", 1).unwrap().contains("spare volume of the task db.2 "));
+        assert_eq!(obstacle(&[&runs], "new", 1), None);
+        assert_eq!(obstacle(&[&runs, &spare], "old", 1), None, "nothing restarts");
+        assert_eq!(obstacle(&[&runs, &spare], "new", 2), None, "each volume gets a task");
+        assert_eq!(obstacle(&[&runs, &spare], "new", 0), None, "no task starts");
     }
 
     #[test]

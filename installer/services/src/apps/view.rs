@@ -184,6 +184,12 @@ impl App {
         self.tasks.iter().any(|task| !task.local_volumes.is_empty())
     }
 
+    /// The tasks that only hold a volume, and that no instance waits for. Fewer instances leave such tasks, and Marathon 1.1.5 can
+    /// reserve twice for one instance. The next task that starts gets whichever volume is offered first (PersistentVolumeMatcher.scala).
+    pub(crate) fn spares(&self) -> impl Iterator<Item = &Task> {
+        self.tasks.iter().filter(|task| task.is_suspended() && !self.is_deploying()).skip(self.missing())
+    }
+
     pub(crate) fn has_fixed_port(&self) -> bool {
         let containers = std::iter::successors(self.container.as_ref(), |outer| outer.docker.as_deref());
         let mut mapped = containers.flat_map(|container| container.port_mappings.iter().flatten());

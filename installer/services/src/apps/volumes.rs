@@ -106,6 +106,19 @@ pub fn blocks_deployment(app: &Value) -> Option<String> {
     ))
 }
 
+/// Why the tasks of Marathon's application cannot be restarted as `instances` new ones: one would start on a spare volume.
+pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<String> {
+    let app = App::deserialize(app).ok()?;
+    let leaves_a_volume =
+        instances > 0 && usize::try_from(instances).is_ok_and(|count| count < app.tasks.len());
+    let spare = app.spares().next().filter(|_| leaves_a_volume && app.live_tasks().next().is_some())?;
+    Some(format!(
+        "a restarted task would get the spare volume of the task {} in place of its own\n\
+         save that task's data and wipe it: docs/maintenance.md#persistent-volumes",
+        shortened(spare.id.clone(), 300)
+    ))
+}
+
 /// The folder of a volume on its agent.
 pub(super) fn folder(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
     let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);

@@ -48,6 +48,7 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
 
     a_power_loss_keeps_the_agent_and_its_volume(lab, &born);
     a_lost_task_keeps_its_volume(lab, &born);
+    no_task_gets_a_spare_volume(lab, &born);
     lab.apps("remove", &["/store", "/plain", "--yes"]).exit(0);
     lab.await_tasks(0);
     match vars.get("marathon_options") {
@@ -131,4 +132,18 @@ fn get_the_data_back(lab: &Lab, task: &str, old: &str) {
     let steps = steps.with("PASSWORD", password).until(lab, "cp -a");
     write(2);
     steps.finish(lab);
+}
+
+fn no_task_gets_a_spare_volume(lab: &Lab, born: &str) {
+    lab.launch_file(&store(1)).exit(0);
+    let tasks = lab.tasks();
+    let warned = lab.run("status", &[]).exit(0);
+    assert!(warned.to_string().contains("a restarted task of /store could get its spare volume"), "{warned}");
+    let mut edited = store(1);
+    edited["env"] = json!({"EDITION": "2"});
+    let refused = lab.launch_file(&edited).exit(1);
+    assert!(refused.to_string().contains("would get the spare volume"), "{refused}");
+    assert_eq!(lab.tasks(), tasks);
+    lab.launch_file(&store(2)).exit(0);
+    assert_eq!(lab.on("agent-1", BORN), born);
 }

@@ -9,8 +9,7 @@ use crate::line::AppOutcome;
 use crate::report::eprintln;
 use deploy::host::{Cancel, Reminder};
 use model::diagnostic::with_causes;
-use services::apps::api::{AppState, Call};
-use services::apps::volumes::blocks_deployment;
+use services::apps::api::{AppState, Call, LOCK};
 use services::apps::{AppDefinition, Dependencies, Update};
 
 /// The pause on the host between two rounds of requests.
@@ -18,10 +17,6 @@ const PAUSE: Duration = Duration::from_secs(2);
 
 /// The time for which the same tasks must run before their app counts as running. Many that crash do so within seconds.
 const STEADY: Duration = Duration::from_secs(5);
-
-/// The time for which an app may be locked without a deployment. Marathon does that while it counts or kills the app's tasks, and for
-/// ten seconds after a lost one is wiped (`KillTasks` in MarathonSchedulerActor.scala of 1.1.5).
-const LOCK: Duration = Duration::from_secs(25);
 
 /// For each app whose tasks all run: their ids, and the time at which these were first seen.
 type Sightings = BTreeMap<String, (Vec<String>, Instant)>;
@@ -117,9 +112,7 @@ impl Deployment<'_> {
             None => Some(Call::put(&app.id(), app.json(), self.force)),
             Some(current) => {
                 let update = Update { wanted: app, current: &current };
-                if let Some(obstacle) =
-                    blocks_deployment(&current).filter(|_| !update.difference().is_empty())
-                {
+                if let Some(obstacle) = update.obstacle() {
                     return Ok(Some(obstacle));
                 }
                 match update.alone(self.force) {

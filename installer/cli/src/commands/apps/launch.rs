@@ -183,13 +183,16 @@ fn difference(marathon: &mut Marathon<'_, '_>, app: &AppDefinition) -> Outcome {
     let (word, text) = match marathon.app(&app.id()) {
         Err(error) => return Outcome::failed(app.id(), with_causes(&error)),
         Ok(None) => (AppOutcome::Differs, "it would be created".to_owned()),
-        Ok(Some(current)) => match (Update { wanted: app, current: &current }).difference().join("\n") {
-            lines if lines.is_empty() => (AppOutcome::Unchanged, "it equals its definition".to_owned()),
-            lines => match blocks_deployment(&current) {
-                Some(obstacle) => return Outcome::failed(app.id(), obstacle),
-                None => (AppOutcome::Differs, format!("it would be changed\n{lines}")),
-            },
-        },
+        Ok(Some(current)) => {
+            let update = Update { wanted: app, current: &current };
+            if let Some(obstacle) = update.obstacle() {
+                return Outcome::failed(app.id(), obstacle);
+            }
+            match update.difference().join("\n") {
+                lines if lines.is_empty() => (AppOutcome::Unchanged, "it equals its definition".to_owned()),
+                lines => (AppOutcome::Differs, format!("it would be changed\n{lines}")),
+            }
+        }
     };
     Outcome { word, id: app.id(), state: None, text, ok: true }
 }

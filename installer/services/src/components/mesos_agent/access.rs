@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use super::{PAUSE, because};
-use crate::apps::api::Call;
+use crate::apps::api::{Call, LOCK};
 use crate::apps::view::{App, Master, STATE, View, is_plain};
 use crate::components::{OnHost, Stop};
 use config::desired::{HealthCheck, Probe};
@@ -74,11 +74,19 @@ impl Access {
         }
     }
 
-    /// Whether a Marathon accepts a change. It may get the request twice.
+    /// Whether a Marathon accepts a change, at the latest when its short lock has ended. It may get the request twice.
     pub(super) fn change(&self, on: &mut dyn OnHost, call: &Call) -> Result<bool, Stop> {
+        let until = on.elapsed() + LOCK;
         for (host, marathon) in &self.marathons {
-            if accepts(call, on.ask_other(host, &[request(marathon, call)], Duration::ZERO)?.pop()) {
-                return Ok(true);
+            let mut pause = Duration::ZERO;
+            while let Some(Answer::Bytes(answer)) =
+                on.ask_other(host, &[request(marathon, call)], pause)?.pop()
+            {
+                match call.read(&answer) {
+                    Ok(_) => return Ok(true),
+                    Err(error) if error.is_locked() && on.elapsed() < until => pause = PAUSE,
+                    Err(_) => break,
+                }
             }
         }
         Ok(false)

@@ -17,12 +17,11 @@ use model::diagnostic::few;
 
 /// Refuses an application whose task might not get its own volume again.
 pub(super) fn can_return(app: &App) -> Result<(), Stop> {
-    let suspended = || app.tasks.iter().filter(|task| task.is_suspended());
     // Marathon counts a lost task when it scales down, and ends a running one in its place (ScalingProposition.scala).
     let (task, why) = if let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) {
         (lost, "was lost with its agent, so Marathon would end other tasks too")
-    } else if let Some(spare) = suspended().nth(app.missing()).filter(|_| !app.is_deploying()) {
-        (spare, "has ended and keeps its volume, which Marathon could take in place of this agent's")
+    } else if let Some(spare) = app.spares().next() {
+        (spare, "holds a spare volume, which Marathon could take in place of this agent's")
     } else {
         return Ok(());
     };

@@ -17,6 +17,8 @@ struct Cluster {
     app: Vec<Value>,
     /// The number of requests to Marathon until the operator interrupts the run.
     requests_left: usize,
+    /// The time until which Marathon refuses changes that are not forced.
+    locked_until: Duration,
     /// The commands and the changing requests.
     done: Vec<String>,
     waits: BTreeSet<String>,
@@ -30,6 +32,7 @@ impl Cluster {
             agents: agents.to_vec(),
             app: app.to_vec(),
             requests_left: usize::MAX,
+            locked_until: Duration::ZERO,
             done: Vec::new(),
             waits: BTreeSet::new(),
             drains: Arc::default(),
@@ -45,6 +48,11 @@ impl Cluster {
             }
             Question::Http(request) if request.method == "GET" => {
                 http(&json!({"apps": [self.app[self.done.len().min(self.app.len() - 1)]]}))
+            }
+            Question::Http(request)
+                if self.elapsed < self.locked_until && !request.path.ends_with("force=true") =>
+            {
+                Answer::Bytes(b"HTTP/1.0 409 Conflict\r\n\r\n{}".to_vec())
             }
             Question::Http(request) => {
                 self.done.push(format!("{} {}", request.path, request.body).trim().to_owned());
@@ -232,6 +240,16 @@ fn tasks_with_volumes_end_before_their_agent_leaves_and_need_no_other_place() {
 }
 
 #[test]
+fn only_a_short_lock_of_marathon_is_waited_for() {
+    let locked =
+        |seconds| Cluster { locked_until: Duration::from_secs(seconds), ..Cluster::new(&[], &resident()) };
+    let mut after_a_wipe = locked(10);
+    assert_eq!(drain(&mut after_a_wipe), "");
+    assert_eq!(after_a_wipe.done, [DOWN, LEAVES, UP]);
+    assert_eq!(drain(&mut locked(30)), "Marathon does not end the tasks of /web that have volumes");
+}
+
+#[test]
 fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
     let mut deaf = Cluster::new(&[], &resident()[..1]);
     assert_eq!(drain(&mut deaf), "the tasks of /web that have volumes do not end");
@@ -244,7 +262,7 @@ fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
 
 #[test]
 fn a_task_is_not_ended_that_could_come_back_on_another_volume() {
-    for (state, why) in [("TASK_LOST", "was lost"), ("TASK_STAGING", "has ended")] {
+    for (state, why) in [("TASK_LOST", "was lost"), ("TASK_STAGING", "holds a spare volume")] {
         let mut cluster = Cluster::new(&[], &resident());
         cluster.app[0]["tasks"].as_array_mut().unwrap().push(with_volume("web.0", "c", state));
         assert!(drain(&mut cluster).starts_with(&format!("the task web.0 of /web on c {why}")));
