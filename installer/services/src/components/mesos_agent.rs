@@ -24,7 +24,6 @@ use self::access::Access;
 use super::{Component, OnHost, Procedure, ServiceOnHost, Stop};
 use crate::apps::places;
 use crate::apps::view::{Agent, App, Resources, Task, View, task_names};
-use config::desired::Text;
 use facts::Question;
 use model::diagnostic::{beginning, commas, few, write_duration};
 use model::{HostName, UnitName};
@@ -81,8 +80,6 @@ struct Move {
     returns: bool,
     /// Whether its host is about to reboot. The agent then leaves even without tasks, and those that cannot move wait for it.
     reboots: bool,
-    /// The script that prints why the agent is not registered.
-    rejoined: Option<Text>,
     within: Duration,
     access: Access,
 }
@@ -149,7 +146,6 @@ impl Move {
             tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
             returns,
             reboots: false,
-            rejoined: unit.rejoined.clone(),
             within: cluster.rollout.drain_within.into(),
             access: Access::new(cluster, health),
         })

@@ -12,9 +12,8 @@ use transport::Command;
 use super::serving::{Need, Spread};
 use super::{Load, Move, PAUSE, SETTLES, because, pause, resident};
 use crate::apps::api::Call;
-use crate::apps::view::App;
+use crate::apps::view::{App, Master};
 use crate::components::{OnHost, Stop};
-use facts::{Answer, Question};
 use model::diagnostic::{beginning, few};
 
 /// The longest stop of the agent. After 75 s, the master would give up its tasks.
@@ -118,11 +117,11 @@ impl Move {
         Ok(())
     }
 
-    /// An agent that has not registered again could not tell the master that it leaves.
+    /// An agent that is told to leave before it has found its master aborts, and its tasks run on (`Slave::shutdown` of 0.28.2).
     fn await_registered(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
-        let Some(script) = &self.rejoined else { return Ok(()) };
+        let is_active = |master: Master| master.agents.iter().any(|agent| self.is(agent) && agent.active);
         let until = on.elapsed() + SETTLES;
-        while on.ask(&[Question::Script(script.to_string())], PAUSE)? != [Answer::Nothing] {
+        while !Master::elected(&on.ask(&self.access.masters, PAUSE)?).is_ok_and(is_active) {
             if on.elapsed() >= until {
                 return Err(because(
                     "the agent has not registered again after its restart",

@@ -126,7 +126,6 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         tasks: tasks.to_owned(),
         returns: true,
         reboots: false,
-        rejoined: None,
         within: Duration::from_secs(60),
         access: Access { masters, marathons },
     }
@@ -295,4 +294,19 @@ fn an_interrupted_split_gives_the_instances_back_and_starts_the_agent() {
     let down = r#"/v2/apps/web?force=false {"instances":2}"#;
     assert_eq!(done(1), [down, UP, STARTS]);
     assert_eq!(done(2), [down, "stop the agent", UP, STARTS]);
+}
+
+#[test]
+fn a_split_ends_only_when_the_agent_has_registered_again() {
+    let split = |is_active: bool| {
+        let mut own = agent("a", 0.0);
+        own["active"] = is_active.into();
+        procedure("0", "0").split(
+            &mut Cluster::new(&[own, agent("b", 0.0)], &[app(2, &[])]),
+            &BTreeSet::new(),
+            &[],
+        )
+    };
+    assert_eq!(split(true), Ok(()));
+    assert!(matches!(split(false), Err(Stop::Because(why)) if why.contains("has not registered again")));
 }
