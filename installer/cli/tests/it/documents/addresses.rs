@@ -10,14 +10,22 @@ const RELEASED: &[(&str, &str)] = &[
     ("backup.md", "emergencies.md#erased-masters"),
     ("backup.md#new-hosts", "emergencies.md#on-new-hosts"),
     ("credentials.md", "# A lost password of ZooKeeper"),
+    ("credentials.md", "# Secrets from the environment"),
+    ("emergencies.md#a-lost-volume", "wipe=true"),
+    ("emergencies.md#erased-masters", "calico-mesos-install restore"),
+    ("emergencies.md#on-new-hosts", "--accept-new-host-keys"),
     ("from-ansible.md", "inventory.md#from-an-ansible-inventory"),
+    ("inventory.md", "# From an Ansible inventory"),
     ("limits.md", "hosts in an inventory"),
+    ("maintenance.md#persistent-volumes", "wipe"),
     ("maintenance.md#when-a-run-stops", "--timeout"),
     ("members.md#restoring-a-backup", "emergencies.md#erased-masters"),
     ("policy.md", "[netgroups."),
     ("security.md", "tls.md#enabling-tls-for-a-running-cluster"),
     ("security.md", "tls.md#replacing-the-ca"),
+    ("team.md", "# Several clusters"),
     ("tls.md", "# Enabling TLS for a running cluster"),
+    ("tls.md", "# If the CA's key is lost"),
     ("tls.md", "# Replacing the CA"),
     ("vagrant.md", "vagrant up"),
 ];
@@ -28,11 +36,12 @@ const RELEASED_ENTRIES: &str = "
     a-service-does-not-become-healthy another-run-holds-the-lock the-hosts-answer-cannot-be-read
     the-hosts-answer-cannot-be-relied-on the-receipt-is-damaged
 
-    bgp-established disk-space dns-leader dns-task docker-cluster-store etcd-cluster etcd-leader etcd-member etcd-relay
-    foreign-keys-refused left-hosts marathon-lb-apps marathon-leader marathon-registered mesos-agent-containerizers
-    mesos-agent-registered mesos-followers mesos-leader network-module-active no-drift packets-forwarded policy-reach
-    policy-rules reachable running-version services-healthy strangers-refused task-addresses task-reach task-runs
-    tasks-removed tls-authority tls-expiry unfinished-restore zookeeper-leader";
+    addresses-held applications bgp-established containers-known disk-space dns-leader dns-task docker-cluster-store
+    etcd-cluster etcd-leader etcd-member etcd-relay foreign-keys-refused left-hosts marathon-framework marathon-lb-apps
+    marathon-leader marathon-registered mesos-agent-containerizers mesos-agent-registered mesos-followers mesos-leader
+    network-module-active no-drift packets-forwarded policy-reach policy-rules reachable running-version services-healthy
+    strangers-refused task-addresses task-reach task-runs tasks-known tasks-removed tls-authority tls-expiry
+    unfinished-restore volumes-in-use zookeeper-leader";
 
 /// Pages of Mesos' own manual, which comments cite.
 const OF_MESOS: [&str; 2] = ["monitoring.md", "operational-guide.md"];
