@@ -133,7 +133,7 @@ fn a_later_lab_is_left_alone() {
 /// Loads certificates and secrets as `apply` does.
 fn load(folder: &Folder, table: &str) -> Result<config::resolve::Cluster, String> {
     let text = format!(
-        "cluster = {{ name = \"t\", release = \"lab\", containerizers = [\"mesos\"] }}\n{table}\n\
+        "cluster = {{ name = \"lab\", release = \"lab\", containerizers = [\"mesos\"] }}\n{table}\n\
          hosts = [{{ name = \"m\", address = \"10.0.0.1\", roles = [\"master\"] }}]"
     );
     let base = PathBase { folder: folder.path(""), home: None };
