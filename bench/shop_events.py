@@ -174,6 +174,9 @@ def take(events: Events, event: Event, seed: int) -> str:
     if status != 0:
         raise Violation(f"the shop is whole, and `verify` ends with {status}: {failures(said)}")
     shop.await_whole(60, "`verify` has passed")
+    if event in COMMANDS:
+        # A command must name a loss before it begins, so a warning of `verify` does not excuse one.
+        shop.check_orders(f"order-{seed}")
     if give_up_lost_volumes(shop, said):
         notes.append("a lost or spare volume is named")
     shop.check_unique()
