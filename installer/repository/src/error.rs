@@ -11,7 +11,8 @@ pub enum RepositoryError {
     /// The repository does not contain the release.
     #[error(
         "{folder} has no packages of release `{release}`\n\
-         Build them: calico-mesos-install build --release {release} --out {folder}"
+         Build them: calico-mesos-install build --release {release} --out {folder}\n\
+         If they are in another folder, name it as `repo` under [packages]."
     )]
     Empty {
         /// The repository.

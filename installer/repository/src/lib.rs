@@ -442,6 +442,7 @@ mod tests {
         insta::assert_snapshot!(error, @r"
         dist has no packages of release `lab`
         Build them: calico-mesos-install build --release lab --out dist
+        If they are in another folder, name it as `repo` under [packages].
         ");
     }
 

@@ -11,7 +11,7 @@ use facts::finding::{Finding, Level};
 use model::diagnostic::{few, write_duration};
 use planner::plan::Action;
 use services::apps::health;
-use services::apps::view::View;
+use services::apps::view::{View, marathon_role};
 use services::apps::volumes::{self, Owners, Threat};
 use services::components::{OnHost, Procedure, Stop};
 
@@ -30,7 +30,7 @@ impl Run<'_> {
     /// # Errors
     /// No threads are available.
     pub fn view(&mut self) -> Result<Option<View>, RunError> {
-        self.ask_services(Duration::ZERO, |_, host, desired| View::questions(host, desired), View::of)
+        self.ask_services(Duration::ZERO, View::questions, View::of)
     }
 
     /// The problems of the applications.
@@ -50,7 +50,7 @@ impl Run<'_> {
 
     /// The applications that have volumes on each agent; `None` if the cluster can have none, or Marathon does not answer.
     pub(super) fn owners_of_volumes(&mut self) -> Result<Option<Owners>, RunError> {
-        if volumes::role(self.options.cluster).is_none() {
+        if marathon_role(self.options.cluster).is_none() {
             return Ok(None);
         }
         Ok(self.view()?.as_ref().map(View::owners))
@@ -58,18 +58,19 @@ impl Run<'_> {
 
     /// Names the applications whose volumes the plans would lose.
     pub(super) fn threatened_volumes(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
-        if volumes::role(self.options.cluster).is_none() {
+        if marathon_role(self.options.cluster).is_none() {
             return Ok(Vec::new());
         }
         let is_accepted = self.skips(volumes::CHECK);
+        let (mut absent, saved) = mission.given_up();
         let findings = self.on_all(|host| {
             let threat = mission.threat(host.steps()?, host.desired())?;
             let answers = host.answers_to(&Threat::questions(host.desired()));
-            threat.finding(host.name(), &answers, is_accepted)
+            let missed = saved.and_then(|saved| volumes::missed(host.name(), saved, &answers, is_accepted));
+            Some([threat.finding(host.name(), &answers, is_accepted), missed])
         })?;
-        let mut findings: Vec<Finding> = findings.into_iter().flatten().collect();
+        let mut findings: Vec<Finding> = findings.into_iter().flatten().flatten().flatten().collect();
         let cluster = self.options.cluster;
-        let (mut absent, saved) = mission.given_up();
         absent.retain(|name| self.hosts.iter().all(|host| host.name() != *name));
         if !absent.is_empty() {
             let present = self.owners_of_volumes()?;

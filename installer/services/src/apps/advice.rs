@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::{AppDefinition, volumes};
+use super::AppDefinition;
+use super::view::marathon_role;
 use config::resolve::Cluster;
 use model::diagnostic::closest;
 use policy::Kind;
@@ -37,7 +38,7 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     }
     let has_volume =
         items(&json["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object());
-    if has_volume && volumes::role(cluster).is_none() {
+    if has_volume && marathon_role(cluster).is_none() {
         warnings.push(format!(
             "{id} has a persistent volume, which Marathon can only reserve with `mesos_role` in `marathon_options`"
         ));

@@ -200,6 +200,12 @@ pub struct AppState {
     pub tasks: Vec<Task>,
     /// The failure of its last failed task.
     pub failure: Option<String>,
+    /// Whether that failure is the app's own, and that of its present definition.
+    #[serde(skip)]
+    has_failed: bool,
+    /// The number of running tasks that have not passed their health checks.
+    #[serde(skip)]
+    unready: usize,
 }
 
 /// A task of an app.
@@ -227,6 +233,8 @@ impl From<&App> for AppState {
             tasks: app.tasks.iter().map(Task::of).collect(),
             failure: failure
                 .map(|last| format!("on {}: {}", last.host.as_deref().unwrap_or("an agent"), last.message)),
+            has_failed: app.own_failure().is_some(),
+            unready: app.unready(),
         }
     }
 }
@@ -247,13 +255,21 @@ impl AppState {
         let Self { instances, running, staged, .. } = self;
         let waiting = instances.saturating_sub(running.saturating_add(*staged));
         let mut text = format!("{running} of {instances} tasks are running");
+        if self.unready > 0 {
+            text.push_str(&format!(", {} of them without a passed health check", self.unready));
+        }
         if *staged > 0 {
             text.push_str(&format!(", {staged} being started"));
         }
         if waiting > 0 {
-            text.push_str(&format!(", {waiting} waiting for an agent with enough free resources"));
+            let what = if self.has_failed {
+                "to be started again"
+            } else {
+                "for an agent with enough free resources"
+            };
+            text.push_str(&format!(", {waiting} waiting {what}"));
         }
-        if let Some(failure) = &self.failure {
+        if let Some(failure) = self.failure.as_ref().filter(|_| self.has_failed || !self.is_done()) {
             text.push_str(&format!("; the last one that failed, {failure}"));
         }
         text
@@ -300,14 +316,23 @@ mod tests {
     fn states_of_apps_are_read() {
         let state = AppState::read(&json!({
             "id": "/x", "instances": 3, "tasksRunning": 1, "tasksStaged": 1, "deployments": [{"id": "d"}],
-            "tasks": [{"id": "x.1", "host": "agent-1", "ipAddresses": [{"ipAddress": "192.168.0.7", "protocol": "IPv4"}]}],
+            "healthChecks": [{}],
+            "tasks": [{"id": "x.1", "host": "agent-1", "state": "TASK_RUNNING", "ipAddresses": [{"ipAddress": "192.168.0.7", "protocol": "IPv4"}]}],
             "lastTaskFailure": {"host": "agent-2", "message": "Missing hostname"},
         })).unwrap();
         assert_eq!(state.tasks[0].addresses, [IpAddr::from([192, 168, 0, 7])]);
         assert!(!state.is_done());
-        insta::assert_snapshot!(state.sentence(), @"1 of 3 tasks are running, 1 being started, 1 waiting for an agent with enough free resources; the last one that failed, on agent-2: Missing hostname");
+        insta::assert_snapshot!(state.sentence(), @"1 of 3 tasks are running, 1 of them without a passed health check, 1 being started, 1 waiting to be started again; the last one that failed, on agent-2: Missing hostname");
         assert!(
             AppState::read(&json!({"instances": 1, "tasksRunning": 1, "deployments": []})).unwrap().is_done()
+        );
+        let after_a_drain = |running: u64| {
+            let app = json!({"instances": 1, "tasksRunning": running, "lastTaskFailure": {"state": "TASK_LOST", "message": "gone"}});
+            AppState::read(&app).unwrap().sentence()
+        };
+        assert_eq!(after_a_drain(1), "1 of 1 tasks are running");
+        assert!(
+            after_a_drain(0).ends_with("enough free resources; the last one that failed, on an agent: gone")
         );
         let info = Info::read(&json!({"version": "1.1.2", "build": "stand-in", "leader": "m:8080"}));
         assert_eq!(info.kind, Some("1.1.2".parse().unwrap()));

@@ -102,6 +102,10 @@ impl View {
         match failure {
             // Marathon pauses longer after each failure, up to an hour.
             Some(failure) => (Condition::Failing, Some(failure.cause())),
+            None if app.unready() > 0 => (
+                Condition::Stuck,
+                Some(format!("{} of its tasks have not passed their health checks", app.unready())),
+            ),
             None if app.is_deploying() => {
                 (Condition::Stuck, Some(format!("its deployment of {} has not ended", app.version)))
             }
@@ -112,6 +116,9 @@ impl View {
     /// What keeps the missing tasks of an application from being launched.
     fn obstacle(&self, app: &App) -> Option<String> {
         let master = self.master.as_ref().filter(|_| app.missing() > 0)?;
+        if let Some(task) = app.tasks.iter().find(|task| self.misses_volume(task)) {
+            return Some(format!("a task waits for a volume that {} no longer has", task.host));
+        }
         match app.tasks.iter().find(|task| task.is_suspended()) {
             Some(task) if is_active(master, &task.host) => None,
             Some(task) => Some(format!("a task waits for its volume on {}, which is away", task.host)),
@@ -140,7 +147,7 @@ fn is_active(master: &Master, host: &str) -> bool {
 
 /// The questions for a host.
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
-    let mut questions = View::questions(host, desired);
+    let mut questions = View::questions(cluster, host, desired);
     questions.extend(containers_question(host, desired));
     questions.extend(store::endpoints_question(cluster, host, desired));
     if cluster.has("marathon") { questions } else { Vec::new() }
@@ -169,7 +176,9 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
         findings.extend(addresses::held(proof, &view, master));
     }
     findings.extend(applications(&view));
-    findings.extend(view.apps.iter().flat_map(|app| unused_volumes(proof.cluster, app)).take(MOST_WARNINGS));
+    findings.extend(
+        view.apps.iter().flat_map(|app| unused_volumes(proof.cluster, &view, app)).take(MOST_WARNINGS),
+    );
     findings
 }
 
@@ -200,7 +209,7 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
         let next = "Marathon replaces them when it next compares its tasks with the master's";
         let remedy = match waits.filter(|_| tasks.iter().any(|(_, task)| is_away(task))) {
             Some(until) => format!(
-                "The master waits until {until} for the agent to return with its former id. After that, {next}."
+                "The master may wait until {until} for the agent to return with its former id. After that, {next}."
             ),
             None => format!("{next}: by default every 30 s."),
         };
@@ -246,8 +255,8 @@ fn applications(view: &View) -> Vec<Finding> {
     seen.into_iter().map(|seen| Finding::new(APPLICATIONS, None, Level::Warned, seen)).collect()
 }
 
-/// The volumes of lost tasks, and the spare ones of an application that runs.
-fn unused_volumes(cluster: &Cluster, app: &App) -> Vec<Finding> {
+/// The volumes of lost tasks, those that are missed, and the spare ones of an application that runs.
+fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     let warning = |task: &Task, state: String, remedy: &str| {
         let host = cluster.host(&task.host);
         let folders = task.local_volumes.iter().map(|volume| volumes::folder(cluster, host, volume));
@@ -258,12 +267,16 @@ fn unused_volumes(cluster: &Cluster, app: &App) -> Vec<Finding> {
         let state = format!("was lost with its agent, and {} goes on without its data in", app.id);
         warning(task, state, "Get the data back: docs/emergencies.md#a-lost-volume")
     });
+    let missed = app.tasks.iter().filter(|task| view.misses_volume(task)).map(|task| {
+        let state = format!("of {} cannot start, since its agent has given up its volume", app.id);
+        warning(task, state, "Get the data back: docs/emergencies.md#a-lost-volume")
+    });
     let runs = app.live_tasks().next().is_some();
-    let spare = app.spares().filter(|_| runs).map(|task| {
+    let spare = app.spares().filter(|task| runs && !view.misses_volume(task)).map(|task| {
         let state = format!("does not run, and a restarted task of {} could get its spare volume", app.id);
         warning(task, state, "Save its data and wipe it: docs/maintenance.md#persistent-volumes")
     });
-    lost.chain(spare).collect()
+    lost.chain(missed).chain(spare).collect()
 }
 
 #[cfg(test)]
@@ -271,7 +284,11 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::super::view::tests::{http, typed};
+    use super::super::view::volumes_on_agents;
     use super::*;
+
+    /// The end of the id of a volume from 2022.
+    const MADE: &str = "c232ab00-9414-11ec-b3c8-9f6bdeced846";
 
     /// The condition at 12:00 of an app from 11:00 with these keys, whose task `web.a` the master knows.
     fn condition(keys: Value) -> String {
@@ -281,7 +298,11 @@ mod tests {
         let state = json!({"elected_time": 1, "frameworks": [{"tasks": [{"id": "web.a"}]}],
             "slaves": [{"hostname": "a", "active": true, "resources": {"cpus": 2, "mem": 64}}]});
         let master = Master::elected([&http(&state)]).ok();
-        let view = View { master, now: "2030-01-01T12:00:00Z".parse().ok(), ..View::default() };
+        let reserved =
+            json!({"db": [{"name": "cpus"}, {"disk": {"persistence": {"id": format!("web#kept#{MADE}")}}}]});
+        let agents = json!({"slaves": [{"hostname": "a", "reserved_resources_full": reserved}]});
+        let volumes = volumes_on_agents(agents).into_iter().collect();
+        let view = View { master, volumes, now: "2030-01-01T12:00:00Z".parse().ok(), ..View::default() };
         let (condition, cause) = view.condition(&typed(app));
         format!("{condition}: {}", cause.unwrap_or_default())
     }
@@ -307,6 +328,36 @@ mod tests {
     }
 
     #[test]
+    fn a_restart_on_a_volume_is_no_failure_once_it_has_succeeded() {
+        let mut met = failure("TASK_FAILED", "11:59", "11:00");
+        met["message"] = "Executor terminated".into();
+        let with = |task: Value| condition(json!({"lastTaskFailure": met, "tasks": [task]}));
+        let runs = json!({"id": "web.a", "state": "TASK_RUNNING", "stagedAt": "1", "localVolumes": [{}]});
+        assert_eq!(with(runs), "running: ");
+        assert!(with(json!({"state": "TASK_STAGING", "localVolumes": [{}]})).starts_with("failing"));
+        assert!(with(json!({"id": "web.a", "state": "TASK_RUNNING"})).starts_with("failing"));
+    }
+
+    #[test]
+    fn a_task_whose_volume_is_gone_is_stuck() {
+        let waiting_for = |id: String| {
+            condition(
+                json!({"tasks": [{"state": "TASK_STAGING", "host": "a", "localVolumes": [{"persistenceId": id}]}]}),
+            )
+        };
+        assert_eq!(waiting_for(format!("web#kept#{MADE}")), "waiting: ");
+        assert_eq!(
+            waiting_for(format!("web#gone#{MADE}")),
+            "stuck: a task waits for a volume that a no longer has"
+        );
+        assert_eq!(
+            waiting_for(format!("web#new#{}", MADE.replace("11ec", "11ff"))),
+            "waiting: ",
+            "it is being made"
+        );
+    }
+
+    #[test]
     fn an_application_that_lacks_tasks_has_the_cause() {
         let unique = json!({"instances": 2, "constraints": [["hostname", "UNIQUE"]]});
         assert_eq!(
@@ -319,6 +370,8 @@ mod tests {
             condition(json!({"deployments": [{}], "version": "2030-01-01T11:59:30.000Z"})),
             "waiting: "
         );
+        let unready = json!({"deployments": [{}], "healthChecks": [{}]});
+        assert_eq!(condition(unready), "stuck: 1 of its tasks have not passed their health checks");
         let away = json!({"tasks": [{"state": "TASK_STAGING", "host": "b", "localVolumes": [{}]}]});
         assert_eq!(condition(away), "stuck: a task waits for its volume on b, which is away");
         let sick = json!({"id": "web.a", "state": "TASK_RUNNING", "healthCheckResults": [{"alive": false}]});

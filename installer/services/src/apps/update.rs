@@ -51,8 +51,8 @@ fn defaults(app: &Value) -> Map<String, Value> {
 /// Whether Marathon adds this to an object inside of an application by itself.
 fn is_added(key: &str, value: &Value) -> bool {
     let defaults = json!({
-        "extract": [true], "gracePeriodSeconds": [300], "httpStatusCodesForReady": [[200]], "intervalSeconds": [60, 30],
-        "maxConsecutiveFailures": [3], "maximumOverCapacity": [1], "minimumHealthCapacity": [1], "path": ["/"],
+        "discovery": [{"ports": []}], "extract": [true], "gracePeriodSeconds": [300], "httpStatusCodesForReady": [[200]],
+        "intervalSeconds": [60, 30], "maxConsecutiveFailures": [3], "maximumOverCapacity": [1], "minimumHealthCapacity": [1], "path": ["/"],
         "protocol": ["tcp", "HTTP"], "relaunchEscalationTimeoutSeconds": [3600], "taskLostBehavior": ["WAIT_FOREVER"],
         "timeoutSeconds": [20, 10], "type": ["DOCKER"],
     });
@@ -120,8 +120,27 @@ impl Update<'_> {
         Some(Call::put_group(&self.wanted.group(), &apps, force))
     }
 
-    /// Why the change would never end, or would take a volume from its task.
+    /// What Marathon has reserved for each task with volumes, and refuses to change (`residentUpdateIsValid` in AppDefinition.scala).
+    fn changes_reservation(&self) -> bool {
+        let volumes = |app: &Value| -> BTreeSet<_> {
+            let volumes = app["container"]["volumes"].as_array().into_iter().flatten();
+            volumes
+                .filter_map(|it| {
+                    Some((it["containerPath"].to_string(), it["persistent"]["size"].as_f64()? as u64))
+                })
+                .collect()
+        };
+        let (wanted, reserved) = (Value::Object(self.whole()), volumes(self.current));
+        let differs = |key: &&str| !is_same(&wanted[*key], &self.current[*key]);
+        volumes(&wanted) != reserved || !reserved.is_empty() && ["cpus", "mem", "disk"].iter().any(differs)
+    }
+
+    /// Why the change would be refused, would never end, or would take a volume from its task.
     pub fn obstacle(&self) -> Option<String> {
+        if self.changes_reservation() {
+            let why = "Marathon changes neither the persistent volumes of an application, nor cpus, mem and disk of one that has any";
+            return Some(format!("{why}\nlaunch it under a new id, and copy its data"));
+        }
         let difference = self.difference();
         let restarts = difference.iter().any(|line| !line.starts_with("~ instances:"));
         let of_restart =
@@ -227,6 +246,18 @@ mod tests {
         assert_eq!(obstacle(&[&runs, &spare], "old", 1), None, "nothing restarts");
         assert_eq!(obstacle(&[&runs, &spare], "new", 2), None, "each volume gets a task");
         assert_eq!(obstacle(&[&runs, &spare], "new", 0), None, "no task starts");
+    }
+
+    #[test]
+    fn what_is_reserved_for_a_task_with_volumes_cannot_change() {
+        let app = |size: u64, mem: u64| {
+            let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": size}});
+            json!({"id": "/db", "cmd": "db", "mem": mem, "container": {"type": "MESOS", "volumes": [volume]}})
+        };
+        let is_refused = |file: Value| {
+            Update { wanted: &file.try_into().unwrap(), current: &app(10, 32) }.obstacle().is_some()
+        };
+        assert_eq!([app(10, 32), app(20, 32), app(10, 64)].map(is_refused), [false, true, true]);
     }
 
     #[test]

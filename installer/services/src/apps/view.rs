@@ -1,7 +1,7 @@
 //! The view of applications: what Marathon wants, what the elected master knows to run, and the addresses that Calico routes.
 //!
-//! It takes one request to each of them, whatever the number of tasks. Only the fields that the tool judges are kept. Sources:
-//! `Formats.scala` of Marathon 1.1.5, and src/master/http.cpp of Mesos 0.28.2.
+//! It takes one request to each of them and one for volumes, whatever the number of tasks. Only the fields that the tool judges are
+//! kept. Sources: `Formats.scala` of Marathon 1.1.5, and src/master/http.cpp of Mesos 0.28.2.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::store::{self, Endpoint};
 use config::desired::{DesiredHost, HealthCheck, Probe};
-use config::resolve::ClusterHost;
+use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};
 use facts::{Answer, HttpRequest, Question};
 use model::diagnostic::parse_duration;
@@ -24,6 +24,9 @@ pub(super) const APPS: &str = "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFail
 
 /// The path at which a master tells its agents and tasks.
 pub(crate) const STATE: &str = "/state";
+
+/// The only path at which a master tells the volumes of its agents.
+const AGENTS: &str = "/slaves";
 
 /// Prints the time by the clock that Marathon's times are from.
 const CLOCK: &str = "date +%s";
@@ -39,13 +42,19 @@ pub struct View {
     pub now: Option<Timestamp>,
     /// Calico's endpoints on all hosts; `None` unless etcd was asked for them and has answered.
     pub(crate) endpoints: Option<Vec<Endpoint>>,
+    /// The ids of the volumes on each registered agent; empty unless a master was asked for them and has answered.
+    pub(crate) volumes: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl View {
     /// The questions for a host: none unless it has Marathon or a master.
-    pub fn questions(host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
+    pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
         let clock = host.has("marathon").then(|| Question::Script(CLOCK.to_owned()));
-        [apps_question(host), state_question(host, desired), clock].into_iter().flatten().collect()
+        let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
+        [apps_question(host), master_question(host, desired, STATE), agents, clock]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Reads the answers to these questions; `None` if no Marathon has answered.
@@ -54,12 +63,15 @@ impl View {
             let apps = App::list(asked.answer(&apps_question(asked.host)?))?;
             Some((apps, asked))
         })?;
-        let states = proof.hosts.iter().filter_map(|asked| {
-            let question = state_question(asked.host, asked.desired)?;
-            Some(asked.answer(&question))
-        });
-        let master = Master::elected(states).ok();
-        Some(Self { apps, master, now: clock(marathon), endpoints: store::endpoints(proof) })
+        let of_masters = |path: &'static str| {
+            proof.hosts.iter().filter_map(move |asked| {
+                let question = master_question(asked.host, asked.desired, path)?;
+                Some(asked.answer(&question))
+            })
+        };
+        let master = Master::elected(of_masters(STATE)).ok();
+        let volumes = of_masters(AGENTS).filter_map(read).flat_map(volumes_on_agents).collect();
+        Some(Self { apps, master, now: clock(marathon), endpoints: store::endpoints(proof), volumes })
     }
 
     /// Whether Marathon lists a task as running.
@@ -75,15 +87,35 @@ impl View {
     }
 }
 
+/// The role in which Marathon reserves resources. Without one there are no volumes.
+pub fn marathon_role(cluster: &Cluster) -> Option<&str> {
+    let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
+    cluster.with_role("marathon").find_map(|host| {
+        places
+            .iter()
+            .find_map(|(var, key)| host.vars.get(*var)?[key].as_str().filter(|role| !role.is_empty()))
+    })
+}
+
+/// The ids of the volumes on each agent, in a master's answer about its agents.
+pub(super) fn volumes_on_agents(answer: Value) -> Vec<(String, BTreeSet<String>)> {
+    let of_agent = |agent: &Value| {
+        let reserved = agent["reserved_resources_full"].as_object()?.values().filter_map(Value::as_array);
+        let ids = reserved.flatten().filter_map(|resource| resource["disk"]["persistence"]["id"].as_str());
+        Some((agent["hostname"].as_str()?.to_owned(), ids.map(ToOwned::to_owned).collect()))
+    };
+    answer["slaves"].as_array().into_iter().flatten().filter_map(of_agent).collect()
+}
+
 /// The question for all applications with their tasks, if the host has Marathon.
 pub(crate) fn apps_question(host: &ClusterHost) -> Option<Question> {
     let port = host.port("marathon_port").filter(|_| host.has("marathon"))?;
     Some(Question::Http(HttpRequest::get(host.interface(), port, APPS)))
 }
 
-fn state_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
+fn master_question(host: &ClusterHost, desired: &DesiredHost, path: &str) -> Option<Question> {
     let port = host.port("mesos_master_port").filter(|_| host.has("mesos-master"))?;
-    let probe = Probe::Http { path: STATE.to_owned(), contains: None };
+    let probe = Probe::Http { path: path.to_owned(), contains: None };
     Some(Question::of_health(&desired.secured(HealthCheck { address: host.interface(), port, probe })))
 }
 
@@ -113,6 +145,7 @@ pub struct App {
     require_ports: bool,
     port_definitions: Option<Vec<Port>>,
     container: Option<Container>,
+    health_checks: Vec<IgnoredAny>,
     deployments: Vec<IgnoredAny>,
     pub(crate) tasks_running: u64,
     pub(crate) tasks_staged: u64,
@@ -179,6 +212,12 @@ impl App {
         usize::try_from(self.instances).unwrap_or(usize::MAX).saturating_sub(self.live_tasks().count())
     }
 
+    /// The number of running tasks that have not passed their health checks, or not yet.
+    pub(crate) fn unready(&self) -> usize {
+        let is_unready = |task: &&Task| task.is_running() && task.is_healthy() != Some(true);
+        if self.health_checks.is_empty() { 0 } else { self.tasks.iter().filter(is_unready).count() }
+    }
+
     /// Whether its tasks keep data in persistent volumes of their agents.
     pub(crate) fn has_volumes(&self) -> bool {
         self.tasks.iter().any(|task| !task.local_volumes.is_empty())
@@ -201,9 +240,13 @@ impl App {
     /// The last failure, if it is the application's own and that of its present definition.
     pub(crate) fn own_failure(&self) -> Option<&Failure> {
         let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
-        // An agent says so of a task that has not outlived the reboot of its host.
-        let is_own =
-            |last: &Failure| last.state != "TASK_LOST" && last.message != "Abnormal executor termination";
+        let is_own = |last: &Failure| match last.message.as_str() {
+            // An agent says so of a task that has not outlived the reboot of its host.
+            "Abnormal executor termination" => false,
+            // A task with volumes restarts under its id, and its first attempt can meet the executor that is still ending.
+            "Executor terminated" if self.has_volumes() && self.missing() == 0 => false,
+            _ => last.state != "TASK_LOST",
+        };
         // Marathon's times sort as texts.
         self.last_task_failure.as_ref().filter(|last| is_own(last) && last.version >= *defined)
     }

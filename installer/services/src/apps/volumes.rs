@@ -5,12 +5,13 @@
 //! (`LaunchedOnReservation` in Task.scala), and a volume whose task Marathon does not know is destroyed (OfferMatcherReconciler.scala).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::view::{App, View, Volume, app_of, task_names};
+use super::view::{App, Task, View, Volume, app_of, marathon_role, task_names};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level};
@@ -29,6 +30,9 @@ const LIST: &str = include_str!("volumes.sh");
 /// Prints the time at which the agent got its id.
 const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
 
+/// The time for which Marathon can list a volume that is not made yet: it gives a reservation up after 20 s.
+const RESERVING: Duration = Duration::from_secs(25);
+
 /// The applications that have volumes on each agent.
 pub type Owners = BTreeMap<String, BTreeSet<String>>;
 
@@ -44,16 +48,6 @@ pub enum Threat {
     Forgotten(Timestamp),
 }
 
-/// The role in which Marathon reserves resources. Without one there are no volumes.
-pub fn role(cluster: &Cluster) -> Option<&str> {
-    let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
-    cluster.with_role("marathon").find_map(|host| {
-        places
-            .iter()
-            .find_map(|(var, key)| host.vars.get(*var)?[key].as_str().filter(|role| !role.is_empty()))
-    })
-}
-
 impl View {
     /// The applications that have volumes on each agent.
     pub fn owners(&self) -> Owners {
@@ -65,6 +59,41 @@ impl View {
         }
         owners
     }
+
+    /// Whether a task waits for a volume that its agent no longer has. Marathon waits for that for ever.
+    pub(super) fn misses_volume(&self, task: &Task) -> bool {
+        let Some(present) = self.volumes.get(&task.host) else { return false };
+        let is_made = |id: &str| created(id).zip(self.now).is_some_and(|(made, now)| made + RESERVING < now);
+        let mut ids = task.local_volumes.iter().map(|volume| &volume.persistence_id);
+        task.is_suspended() && ids.any(|id| is_made(id) && !present.contains(id))
+    }
+}
+
+/// Names the applications that had volumes on an agent at the time of a backup, and have none there now. `answers` are those to
+/// [`Threat::questions`].
+pub fn missed(host: &HostName, saved: &Owners, answers: &[Answer], is_accepted: bool) -> Option<Finding> {
+    let volumes = answers.first()?.text()?;
+    let present: BTreeSet<String> = volumes.split_whitespace().filter_map(owner).collect();
+    let whose = shortened(commas(saved.get(host.as_str())?.difference(&present)), 2000);
+    let seen = format!("it no longer has the volumes of {whose}, so their restored tasks would not start");
+    let remedy = "Their folders may be left, and docs/emergencies.md#a-lost-volume then gets the data back.";
+    (!whose.is_empty()).then(|| loss(host, seen, remedy, is_accepted))
+}
+
+/// The application in the id of a volume.
+fn owner(id: &str) -> Option<String> {
+    Some(format!("/{}", id.split_once('#')?.0.replace('_', "/")))
+}
+
+/// A line for each volume that Marathon gives up when its application is removed.
+pub fn left_by_removal(cluster: &Cluster, app: &Value) -> Vec<String> {
+    let of_task = |task: &Task| {
+        let folders =
+            task.local_volumes.iter().map(|volume| folder(cluster, cluster.host(&task.host), volume));
+        let line = |folder| format!("it gives up the volume on {}, whose data stays in {folder}", task.host);
+        folders.map(|folder| shortened(line(folder), 500)).collect::<Vec<_>>()
+    };
+    App::deserialize(app).unwrap_or_default().tasks.iter().flat_map(of_task).collect()
 }
 
 /// Names the applications that lose volumes because a restore goes on without an agent. `known` is what the backup and the running
@@ -122,7 +151,7 @@ pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<String> {
 /// The folder of a volume on its agent.
 pub(super) fn folder(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
     let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);
-    let role = role(cluster).unwrap_or("*");
+    let role = marathon_role(cluster).unwrap_or("*");
     format!("{}/volumes/roles/{role}/{}", work.unwrap_or("the work folder"), volume.persistence_id)
 }
 
@@ -177,7 +206,7 @@ impl Threat {
         let running: Option<BTreeSet<String>> =
             tasks.map(|ids| ids.iter().filter_map(|id| app_of(id)).collect());
         let victim = |id: &str| {
-            let app = format!("/{}", id.split_once('#')?.0.replace('_', "/"));
+            let app = owner(id)?;
             let is_hit = match self {
                 Self::Undrained => running.as_ref().is_none_or(|running| running.contains(&app)),
                 Self::Left => true,
@@ -237,6 +266,16 @@ mod tests {
         };
         assert_eq!(seen("1799999999\n"), None);
         assert!(seen("1800000001\n").unwrap().contains(" of /queue, so"));
+    }
+
+    #[test]
+    fn a_restore_names_the_applications_whose_volumes_are_gone() {
+        let seen = |apps: &[&str]| {
+            let saved = [("agent-1".to_owned(), apps.iter().map(|app| (*app).to_owned()).collect())].into();
+            missed(&"agent-1".parse().unwrap(), &saved, &[Answer::Bytes(VOLUMES.into())], false)
+        };
+        assert_eq!(seen(&["/shop/db"]), None);
+        assert!(seen(&["/shop/db", "/notes"]).unwrap().seen.contains(" of /notes, so"));
     }
 
     #[test]

@@ -51,6 +51,12 @@ impl Procedure {
         self
     }
 
+    /// Leaves out the commands up to the next one that contains `text`, and that one too.
+    pub(crate) fn after(mut self, text: &str) -> Self {
+        while !self.remaining.pop_front().unwrap().1.command.contains(text) {}
+        self
+    }
+
     /// Runs all remaining commands.
     pub(crate) fn finish(mut self, lab: &Lab) {
         while !self.remaining.is_empty() {

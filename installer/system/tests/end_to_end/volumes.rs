@@ -10,6 +10,9 @@ use testkit::eventually::{LIMIT, eventually, so};
 /// Prints when the data of the host's task of `/store` was first written.
 const BORN: &str = "cat /proc/$(pgrep -nxf 'sleep 360002')/cwd/data/born";
 
+/// Prints the folder of that task's volume.
+const FOLDER: &str = "readlink /proc/$(pgrep -nxf 'sleep 360002')/cwd/data";
+
 impl Lab {
     /// Gives the running Marathon of a single master another role, which that master takes only after its restart.
     pub(crate) fn give_marathon_a_role(&mut self, role: &str) {
@@ -49,6 +52,7 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     a_power_loss_keeps_the_agent_and_its_volume(lab, &born);
     a_lost_task_keeps_its_volume(lab, &born);
     no_task_gets_a_spare_volume(lab, &born);
+    a_removed_application_is_restored_with_its_data(lab, &born);
     lab.apps("remove", &["/store", "/plain", "--yes"]).exit(0);
     lab.await_tasks(0);
     match vars.get("marathon_options") {
@@ -113,12 +117,19 @@ fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
     lab.run("reboot", &["--dry-run", "--limit", "agent-2"]).exit(0);
 }
 
-fn get_the_data_back(lab: &Lab, task: &str, old: &str) {
-    let new = lab.on("agent-1", "readlink /proc/$(pgrep -nxf 'sleep 360002')/cwd/data");
+/// The manual's steps for the volume of a task.
+fn steps_for(task: &str) -> Procedure {
     let password = "$(cut -d : -f 2 /etc/calico-mesos-install/credentials/marathon)";
-    let steps = Procedure::of("a-lost-volume").with("TASK", task).with("OLD", old).with("NEW", &new);
-    let write = |instances| fs_err::write(lab.path("store.json"), store(instances).to_string()).unwrap();
-    write(0);
+    Procedure::of("a-lost-volume").with("TASK", task).with("PASSWORD", password)
+}
+
+fn write_store(lab: &Lab, instances: usize) {
+    fs_err::write(lab.path("store.json"), store(instances).to_string()).unwrap();
+}
+
+fn get_the_data_back(lab: &Lab, task: &str, old: &str) {
+    let steps = steps_for(task).with("OLD", old).with("NEW", &lab.on("agent-1", FOLDER));
+    write_store(lab, 0);
     let file = lab.path("store.json");
     let file = file.as_str();
     for refused in [
@@ -129,8 +140,8 @@ fn get_the_data_back(lab: &Lab, task: &str, old: &str) {
         let refused = refused.exit(1);
         assert!(refused.to_string().contains(&format!("while it lists the lost task {task}")), "{refused}");
     }
-    let steps = steps.with("PASSWORD", password).until(lab, "cp -a");
-    write(2);
+    let steps = steps.until(lab, "cp -a");
+    write_store(lab, 2);
     steps.finish(lab);
 }
 
@@ -145,5 +156,47 @@ fn no_task_gets_a_spare_volume(lab: &Lab, born: &str) {
     assert!(refused.to_string().contains("would get the spare volume"), "{refused}");
     assert_eq!(lab.tasks(), tasks);
     lab.launch_file(&store(2)).exit(0);
+    assert_eq!(lab.on("agent-1", BORN), born);
+}
+
+fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
+    let mut edited = store(2);
+    edited["env"] = json!({"EDITION": "3"});
+    lab.launch_file(&edited).exit(0);
+    let status = lab.run("status", &[]).exit(0);
+    assert!(!status.to_string().contains("is failing"), "{status}");
+
+    let backup = lab.path("store.backup");
+    lab.run("backup", &["--out", backup.as_str()]).exit(0);
+    let old = lab.on("agent-1", FOLDER);
+    let removed = lab.apps("remove", &["/store"]).exit(0);
+    let said = json!(removed.events).to_string();
+    assert!(said.contains(&format!("on agent-1, whose data stays in {old}")), "{said}");
+    for agent in ["agent-1", "agent-2"] {
+        let is_gone = "! grep -qa store# /var/lib/mesos/meta/resources/resources.info";
+        lab.eventually_on(agent, "the end of the volume", is_gone);
+    }
+
+    let refused = lab.run("restore", &[backup.as_str(), "--yes"]).exit(4);
+    refused.assert_check("volumes", "agent-1", &["no longer has the volumes of /store", "--abandon-volumes"]);
+    lab.run("restore", &[backup.as_str(), "--yes", "--abandon-volumes"]).exit(0);
+    let status = eventually("a warning for each missed volume", LIMIT, || {
+        let status = lab.run("status", &[]);
+        let warnings = status.to_string().matches("has given up its volume").count();
+        so(warnings >= 2, status.to_string()).map(|()| status)
+    });
+    status.assert_check("volumes-in-use", "agent-1", &[&old, "#a-lost-volume"]);
+    assert!(status.to_string().contains("/store is stuck: a task waits for a volume"), "{status}");
+
+    let listed: Value = serde_json::from_str(&lab.on("master-1", &ask_marathon("/v2/apps/store"))).unwrap();
+    for task in listed["app"]["tasks"].as_array().unwrap() {
+        drop(steps_for(task["id"].as_str().unwrap()).until(lab, "wipe=true"));
+    }
+    lab.await_tasks(4);
+    write_store(lab, 0);
+    let steps = Procedure::of("a-lost-volume").with("OLD", &old).with("NEW", &lab.on("agent-1", FOLDER));
+    let steps = steps.after("wipe=true").until(lab, "cp -a");
+    write_store(lab, 2);
+    steps.finish(lab);
     assert_eq!(lab.on("agent-1", BORN), born);
 }

@@ -53,7 +53,7 @@ class Master:
             return ""
         if path == "/api/v1/scheduler":
             raise web.Answer(403 if self.flags["authenticate"] == "true" else 405)
-        if path in ("/stand-in/launch", "/stand-in/kill"):
+        if path in ("/stand-in/launch", "/stand-in/kill", "/stand-in/destroy"):
             asked = self.proven(body, "authenticate")
             address = self.agents[asked["agent"]]["pid"].rpartition("@")[2].split(":")
             return web.ask(method, address, path, asked)
@@ -70,8 +70,11 @@ class Master:
         with self.lock:
             late = time.monotonic() - self.patience
             self.agents = {name: agent for name, agent in self.agents.items() if agent["heard"] > late}
-            if path in ("/state", "/slaves"):
-                return self.state() if path == "/state" else {"slaves": self.state()["slaves"]}
+            if path == "/state":
+                return self.state()
+            if path == "/slaves":
+                key = "reserved_resources_full"
+                return {"slaves": [agent | {key: self.agents[agent["id"]].get(key, {})} for agent in self.state()["slaves"]]}
             if path == "/metrics/snapshot":
                 return self.metrics()
             if method == "POST" and path == "/stand-in/agent":
@@ -108,7 +111,7 @@ class Master:
         for name, info in self.registrations.copy().items():
             frameworks[name] = info | {"id": name, "name": name, "active": True, "tasks": [], "completed_tasks": []}
         for agent in self.agents.values():
-            told = {key: agent[key] for key in agent.keys() - {"tasks", "ended", "heard"}}
+            told = {key: agent[key] for key in agent.keys() - {"tasks", "ended", "heard", "reserved_resources_full"}}
             agents.append(told | {"active": self.is_active(agent)})
         for told, key in (("tasks", "tasks"), ("ended", "completed_tasks")):
             for task in (task for agent in self.agents.values() for task in agent[told]):

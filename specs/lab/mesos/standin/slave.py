@@ -94,6 +94,9 @@ class Agent:
     def report(self, leader, **more):
         """Sends a report to a master, and returns the number of seconds until the next one."""
         known = {"credential": read_json(self.flags["credential"])} if self.flags["credential"] else {}
+        reserved = more["reserved_resources_full"] = {}
+        for name, role in self.tasks.volumes().items():
+            reserved.setdefault(role, []).append({"name": "disk", "disk": {"persistence": {"id": name}}})
         told = web.ask("POST", leader["address"], "/stand-in/agent", self.info | self.tasks.report() | known | more)
         if not self.registered:
             self.info["id"] = told["id"]
@@ -121,6 +124,8 @@ class Agent:
             if path == "/stand-in/kill":
                 if task := self.tasks.get(asked["name"]):
                     task.killing = True
+            elif path == "/stand-in/destroy":
+                self.tasks.checkpoint({name: role for name, role in self.tasks.volumes().items() if name != asked["volume"]})
             elif why := self.tasks.launch(**asked):
                 raise web.Answer(409, why)
             else:

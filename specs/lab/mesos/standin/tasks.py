@@ -192,13 +192,20 @@ class Tasks(dict):
 
     def volume(self, role: str, name: str) -> str:
         """Returns the folder of a persistent volume, which it makes and checkpoints at first."""
-        folder, checkpoints = f"{self.flags['work_dir']}/volumes/roles/{role}/{name}", f"{self.flags['work_dir']}/meta/resources"
-        if not os.path.exists(folder):
-            os.makedirs(folder)
-            os.makedirs(checkpoints, exist_ok=True)
-            with open(f"{checkpoints}/resources.info", "a", encoding="utf-8") as file:
-                file.write(name)
+        folder = f"{self.flags['work_dir']}/volumes/roles/{role}/{name}"
+        os.makedirs(folder, exist_ok=True)
+        self.checkpoint(self.volumes() | {name: role})
         return folder
+
+    def volumes(self) -> dict:
+        """Returns the role of each persistent volume, by its id."""
+        file = f"{self.flags['work_dir']}/meta/resources/resources.info"
+        return read_json(file) if os.path.exists(file) else {}
+
+    def checkpoint(self, volumes: dict) -> None:
+        """Records the persistent volumes. Like the real agent, it leaves the folders of those that are destroyed."""
+        os.makedirs(f"{self.flags['work_dir']}/meta/resources", exist_ok=True)
+        write_json(f"{self.flags['work_dir']}/meta/resources/resources.info", volumes)
 
     def begin(self, task):
         """Starts the unit of a task."""

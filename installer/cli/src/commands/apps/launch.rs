@@ -14,13 +14,13 @@ use crate::commands::hosts::Prepared;
 use crate::commands::{Common, Exit, Failure, finish};
 use crate::line::{AppOutcome, Summary};
 use crate::report::show_summary_as;
-use config::resolve::ClusterHost;
+use config::resolve::{Cluster, ClusterHost};
 use deploy::event::Totals;
 use deploy::run::Run;
 use model::Version;
 use model::diagnostic::{Mistakes, Source, with_causes};
 use services::apps::api::Call;
-use services::apps::volumes::blocks_deployment;
+use services::apps::volumes::{blocks_deployment, left_by_removal};
 use services::apps::{AppDefinition, Catalogue, Definitions, Update, warnings};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
@@ -92,7 +92,7 @@ pub(super) fn remove(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure
             let samples = rendered(&catalogue, &prepared.cluster, &names, &version)?;
             ids.extend(samples.iter().flat_map(|sample| &sample.apps).map(AppDefinition::id));
         }
-        Ok(ids.iter().map(|id| remove_one(marathon, id)).collect())
+        Ok(ids.iter().map(|id| remove_one(marathon, &prepared.cluster, id)).collect())
     })
 }
 
@@ -161,13 +161,15 @@ fn read(file: &Utf8Path, definitions: &mut Definitions) -> Result<(), Failure> {
     })
 }
 
-fn remove_one(marathon: &mut Marathon<'_, '_>, id: &str) -> Outcome {
-    if let Some(obstacle) = marathon.app(id).ok().flatten().as_ref().and_then(blocks_deployment) {
+fn remove_one(marathon: &mut Marathon<'_, '_>, cluster: &Cluster, id: &str) -> Outcome {
+    let app = marathon.app(id).ok().flatten().unwrap_or_default();
+    if let Some(obstacle) = blocks_deployment(&app) {
         return Outcome::failed(id.to_owned(), obstacle);
     }
     match marathon.call(&Call::remove(id), Duration::ZERO) {
         Ok(_) => {
-            let text = format!("Marathon on {} is stopping its tasks", marathon.name());
+            let stops = format!("Marathon on {} is stopping its tasks", marathon.name());
+            let text = [vec![stops], left_by_removal(cluster, &app)].concat().join("\n");
             Outcome { word: AppOutcome::Removed, id: id.to_owned(), state: None, text, ok: true }
         }
         Err(error) if error.is_unknown() => {

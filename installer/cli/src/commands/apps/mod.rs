@@ -37,7 +37,7 @@ enum Verb {
     /// List Marathon's applications with the state of their tasks.
     #[command(after_long_help = examples::APPS_LIST)]
     List(ListArgs),
-    /// Remove applications with their tasks.
+    /// Remove applications with their tasks, and give up their volumes.
     #[command(after_long_help = examples::APPS_REMOVE)]
     Remove(RemoveArgs),
 }

@@ -57,7 +57,10 @@ pub(super) fn count(outcomes: &[Outcome]) -> String {
         return "done".to_owned();
     }
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    outcomes.iter().for_each(|outcome| *counts.entry(outcome.word.to_string()).or_default() += 1);
+    for Outcome { word, .. } in outcomes {
+        let word = if *word == AppOutcome::Differs { "to change".to_owned() } else { word.to_string() };
+        *counts.entry(word).or_default() += 1;
+    }
     commas(counts.into_iter().map(|(word, count)| format!("{} {word}", quantity(count, "app"))))
 }
 

@@ -20,8 +20,14 @@ pub(super) fn open(lab: &mut Lab) {
     }
     lab.give_marathon_a_role("shop");
     let others = lab.tasks().len();
-    lab.apps("launch", &["--file", example.join("apps.json").to_str().unwrap()]).exit(0);
+    let file = example.join("apps.json");
+    let file = file.to_str().unwrap();
+    lab.apps("launch", &["--file", file]).exit(0);
     lab.await_tasks(others + TASKS);
+    let again = lab.apps("launch", &["--file", file, "--dry-run"]).exit(0);
+    let unchanged =
+        again.events.iter().filter(|event| event["outcome"] == "unchanged" && event["type"] == "app");
+    assert_eq!(unchanged.count(), APPS.len(), "{:?}", again.events);
     for replica in replicas(lab) {
         lab.on("agent-1", &format!("curl -sSf -m 20 -X PUT {replica}/{ORDER}"));
     }
