@@ -69,40 +69,43 @@ fn workload(host: &str, task: usize) -> String {
     within(folder.clone(), within(format!("{folder}/endpoint"), node)).to_string()
 }
 
+/// An answer with a list between two texts. It is written in one piece, since copies of it would count as the tool's memory.
+fn answer(before: &str, items: impl Iterator<Item = String>, after: &str) -> Answer {
+    let mut text = format!("HTTP/1.1 200 OK\r\n\r\n{before}");
+    for (place, item) in items.enumerate() {
+        text.extend([if place == 0 { "" } else { "," }, &item]);
+    }
+    text.push_str(after);
+    Answer::Bytes(text.into_bytes())
+}
+
 /// The answers about 1,000 applications of ten tasks on a host, with the fields of Marathon 1.1.5 and Mesos 0.28.2.
 fn answers_about_tasks(host: &str) -> [Answer; 4] {
     let (time, agent) = ("2030-01-01T00:00:00.000Z", "9c1c7b5e-3f5a-4a4e-8d3b-0a1b2c3d4e5f-S1");
-    let (mut apps, mut known) = (Vec::new(), Vec::new());
-    for app in 0..1000 {
-        let ids: Vec<String> =
-            (0..10).map(|task| format!("app-{app}.c232ab0{task}-9414-11ec-b3c8-9f6bdeced846")).collect();
-        let listed = ids.iter().zip(app * 10..).map(|(id, task)| {
-            json!({"id": id, "slaveId": agent, "host": host, "state": "TASK_RUNNING", "startedAt": time, "stagedAt": time,
+    let id = |task: usize| format!("app-{}.c232ab0{}-9414-11ec-b3c8-9f6bdeced846", task / 10, task % 10);
+    let apps = (0..1000).map(|app| {
+        let listed = (app * 10..app * 10 + 10).map(|task| {
+            json!({"id": id(task), "slaveId": agent, "host": host, "state": "TASK_RUNNING", "startedAt": time, "stagedAt": time,
                 "ports": [31000], "version": time, "ipAddresses": [{"ipAddress": address(task), "protocol": "IPv4"}],
-                "appId": format!("/app-{app}"), "healthCheckResults": [{"alive": true, "firstSuccess": time, "taskId": id}]})
+                "appId": format!("/app-{app}"), "healthCheckResults": [{"alive": true, "firstSuccess": time, "taskId": id(task)}]})
         });
-        apps.push(
-            json!({"id": format!("/app-{app}"), "instances": 10, "tasks": Vec::from_iter(listed)})
-                .to_string(),
-        );
-        known.extend(ids.iter().map(|id| {
-            let network = json!({"ip_address": "192.168.0.1", "ip_addresses": [{"ip_address": "192.168.0.1"}]});
-            let status = json!({"state": "TASK_RUNNING", "timestamp": 1.9e9, "container_status": {"network_infos": [network]}});
-            json!({"id": id, "name": "app", "framework_id": agent, "executor_id": "", "slave_id": agent, "state": "TASK_RUNNING",
-                "resources": {"cpus": 0.1, "disk": 0, "mem": 32, "ports": "[31000-31000]"}, "statuses": [status],
-                "discovery": {"visibility": "FRAMEWORK", "name": "app", "ports": {"ports": [{"number": 31000, "protocol": "tcp"}]}}})
-            .to_string()
-        }));
-    }
-    let apps = format!(r#"{{"apps":[{}]}}"#, apps.join(","));
+        json!({"id": format!("/app-{app}"), "instances": 10, "tasks": Vec::from_iter(listed)}).to_string()
+    });
+    let known = (0..10_000).map(|task| {
+        let network = json!({"ip_address": "192.168.0.1", "ip_addresses": [{"ip_address": "192.168.0.1"}]});
+        let status = json!({"state": "TASK_RUNNING", "timestamp": 1.9e9, "container_status": {"network_infos": [network]}});
+        json!({"id": id(task), "name": "app", "framework_id": agent, "executor_id": "", "slave_id": agent, "state": "TASK_RUNNING",
+            "resources": {"cpus": 0.1, "disk": 0, "mem": 32, "ports": "[31000-31000]"}, "statuses": [status],
+            "discovery": {"visibility": "FRAMEWORK", "name": "app", "ports": {"ports": [{"number": 31000, "protocol": "tcp"}]}}})
+        .to_string()
+    });
     let agents = json!([{"hostname": host, "active": true}]);
-    let state =
-        format!(r#"{{"elected_time":1,"slaves":{agents},"frameworks":[{{"tasks":[{}]}}]}}"#, known.join(","));
-    drop(known);
-    let workloads = Vec::from_iter((0..10_000).map(|task| workload(host, task))).join(",");
-    let endpoints = format!(r#"{{"node":{{"nodes":[{workloads}]}}}}"#);
-    let http = |body: String| Answer::Bytes(format!("HTTP/1.1 200 OK\r\n\r\n{body}").into_bytes());
-    [http(apps), http(state), Answer::Bytes(b"2000000000".to_vec()), http(endpoints)]
+    [
+        answer(r#"{"apps":["#, apps, "]}"),
+        answer(&format!(r#"{{"elected_time":1,"slaves":{agents},"frameworks":[{{"tasks":["#), known, "]}]}"),
+        Answer::Bytes(b"2000000000".to_vec()),
+        answer(r#"{"node":{"nodes":["#, (0..10_000).map(|task| workload(host, task)), "]}}"),
+    ]
 }
 
 fn tasks(inventory: &Utf8Path) -> Result<(), Failure> {
