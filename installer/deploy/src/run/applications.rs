@@ -11,7 +11,7 @@ use facts::finding::{Finding, Level};
 use model::diagnostic::{few, write_duration};
 use planner::plan::Action;
 use services::apps::health;
-use services::apps::view::{View, marathon_role};
+use services::apps::view::{View, role_of_volumes};
 use services::apps::volumes::{self, Owners, Threat};
 use services::components::{OnHost, Procedure, Stop};
 
@@ -50,7 +50,7 @@ impl Run<'_> {
 
     /// The applications that have volumes on each agent; `None` if the cluster can have none, or Marathon does not answer.
     pub(super) fn owners_of_volumes(&mut self) -> Result<Option<Owners>, RunError> {
-        if marathon_role(self.options.cluster).is_none() {
+        if role_of_volumes(self.options.cluster).is_none() {
             return Ok(None);
         }
         Ok(self.view()?.as_ref().map(View::owners))
@@ -58,18 +58,20 @@ impl Run<'_> {
 
     /// Names the applications whose volumes the plans would lose.
     pub(super) fn threatened_volumes(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
-        if marathon_role(self.options.cluster).is_none() {
+        if role_of_volumes(self.options.cluster).is_none() {
             return Ok(Vec::new());
         }
         let is_accepted = self.skips(volumes::CHECK);
         let (mut absent, saved) = mission.given_up();
         let findings = self.on_all(|host| {
-            let threat = mission.threat(host.steps()?, host.desired())?;
+            let Some(threat) = host.steps().and_then(|plan| mission.threat(plan, host.desired())) else {
+                return Vec::new();
+            };
             let answers = host.answers_to(&Threat::questions(host.desired()));
             let missed = saved.and_then(|saved| volumes::missed(host.name(), saved, &answers, is_accepted));
-            Some([threat.finding(host.name(), &answers, is_accepted), missed])
+            threat.finding(host.name(), &answers, is_accepted).into_iter().chain(missed).collect()
         })?;
-        let mut findings: Vec<Finding> = findings.into_iter().flatten().flatten().flatten().collect();
+        let mut findings: Vec<Finding> = findings.into_iter().flatten().collect();
         let cluster = self.options.cluster;
         absent.retain(|name| self.hosts.iter().all(|host| host.name() != *name));
         if !absent.is_empty() {

@@ -50,7 +50,7 @@ impl View {
     /// The questions for a host: none unless it has Marathon or a master.
     pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
         let clock = host.has("marathon").then(|| Question::Script(CLOCK.to_owned()));
-        let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
+        let agents = master_question(host, desired, AGENTS).filter(|_| role_of_volumes(cluster).is_some());
         [apps_question(host), master_question(host, desired, STATE), agents, clock]
             .into_iter()
             .flatten()
@@ -88,7 +88,7 @@ impl View {
 }
 
 /// The role in which Marathon reserves resources. Without one there are no volumes.
-pub fn marathon_role(cluster: &Cluster) -> Option<&str> {
+pub fn role_of_volumes(cluster: &Cluster) -> Option<&str> {
     let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
     cluster.with_role("marathon").find_map(|host| {
         places
