@@ -19,6 +19,11 @@ impl Explanation {
         Self { cause: cause.into(), help: Some(help.into()) }
     }
 
+    /// The cause for a one-line display, without the details that some causes list on further lines.
+    pub fn headline(&self) -> &str {
+        self.cause.lines().next().unwrap_or_default()
+    }
+
     /// Puts `prefix` directly before the cause.
     #[must_use]
     pub fn prefixed(self, prefix: impl fmt::Display) -> Self {
