@@ -71,7 +71,7 @@ pub(super) struct Endpoint {
 }
 
 impl Endpoint {
-    /// Name, address and port, for messages.
+    /// Name, address and port, for messages. [`address_and_port`] reads this format.
     pub(super) fn place(&self) -> String {
         if self.label == self.address {
             format!("{} (port {})", self.label, self.port)
@@ -79,6 +79,12 @@ impl Endpoint {
             format!("{} ({} port {})", self.label, self.address, self.port)
         }
     }
+}
+
+/// Finds the SSH address and port of `host` in a message that contains `agent-1 (203.0.113.7 port 2201)`. Journals
+/// store only the text of an error, so a report of an earlier run has no other source for them.
+pub fn address_and_port<'t>(message: &'t str, host: &str) -> Option<(&'t str, &'t str)> {
+    message.split_once(&format!("{host} ("))?.1.split_once(')')?.0.split_once(" port ")
 }
 
 /// The endpoint for `target`, which is called `name`; `label` is its name in messages.
