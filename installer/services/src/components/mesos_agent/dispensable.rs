@@ -61,7 +61,7 @@ impl Move {
         loop {
             match self.survey(on) {
                 Err(Stop::Because(why)) if on.elapsed() < until => {
-                    on.waits("a place for its tasks", why.cause.lines().next().unwrap_or_default());
+                    on.waits("a place for its tasks", why.headline());
                 }
                 result => return result,
             }
