@@ -41,8 +41,9 @@ pub enum HostError {
     Facts(#[source] ParseFactsError),
     /// A remote command failed.
     #[error(
-        "`{command}` ended with status {status}{output}\nCorrect the cause on the host and run again.\n\
-         More: docs/troubleshooting.md#a-command-ended-with-another-status-than-0"
+        "{}\nCorrect the cause on the host and run again.\n\
+         More: docs/troubleshooting.md#a-command-ended-with-another-status-than-0",
+        command_cause(command, *status, output)
     )]
     Command {
         /// A description of the command.
@@ -147,6 +148,11 @@ impl HostError {
     pub fn is_unreachable(&self) -> bool {
         matches!(self, Self::Transport(error) if error.is_unreachable())
     }
+}
+
+/// The cause of [`HostError::Command`], without its help.
+pub(super) fn command_cause(command: &str, status: i32, output: &Tail) -> String {
+    format!("`{command}` ended with status {status}{output}")
 }
 
 /// The last lines of some output, under a title. Empty if there was no output.

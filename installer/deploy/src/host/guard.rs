@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use facts::STATE_DIR;
-use model::diagnostic::{with_causes, write_duration};
+use model::diagnostic::write_duration;
 use planner::plan::CONFIRM_SCRIPT;
 use transport::{Command, Session, TransportError};
 
@@ -51,7 +51,7 @@ impl Armed {
                 }
                 Err(error) => error,
             };
-            let why = first.get_or_insert_with(|| error.lines().next().unwrap_or_default().to_owned());
+            let why = first.get_or_insert(error);
             if begun.elapsed() > within + GRACE {
                 return Err(HostError::CutOff { within: write_duration(within), why: std::mem::take(why) });
             }
@@ -66,7 +66,7 @@ fn try_confirm(reconnect: &Reconnect<'_>) -> Result<bool, String> {
     let script = format!("{CONFIRM_SCRIPT}\nconfirm \"$1\"");
     let output = reconnect()
         .and_then(|mut session| session.run(&Command::script(&script, [STATE_DIR])))
-        .map_err(|error| with_causes(&error))?;
+        .map_err(|error| error.explanation().headline().to_owned())?;
     match String::from_utf8_lossy(&output.stdout).trim() {
         // Empty output means that the changes were already confirmed when a new connection took the lock.
         "" | "confirmed" if output.success() => Ok(true),

@@ -3,10 +3,11 @@
 use std::time::{Duration, Instant};
 
 use facts::BOOT_ID;
-use model::diagnostic::{with_causes, write_duration};
+use model::diagnostic::{Explanation, write_duration};
 use transport::{Command, Output};
 
 use super::connection::Connection;
+use super::error::command_cause;
 use super::guard::pause;
 use super::{Cancel, HostError, Progress};
 
@@ -41,7 +42,11 @@ pub(super) fn reboot(
         let why = match answer {
             Ok((boot, session)) if boot != old_boot => return connection.resume(session),
             Ok(_) => "it has not shut down".to_owned(),
-            Err(error) => with_causes(&error).lines().next().unwrap_or_default().to_owned(),
+            Err(HostError::Transport(error)) => error.explanation().headline().to_owned(),
+            Err(HostError::Command { command, status, output }) => {
+                Explanation::from(command_cause(&command, status, &output)).headline().to_owned()
+            }
+            Err(error) => return Err(error),
         };
         if cancel.is_cancelled() {
             return Err(HostError::Interrupted);

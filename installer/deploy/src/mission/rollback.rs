@@ -50,6 +50,9 @@ pub struct EarlierRun {
     pub counts: bool,
     /// Why a host cannot return to this run, including the help text. Only the first such host is reported.
     pub error: Option<String>,
+    /// The cause of `error` in one line, without the help text.
+    #[serde(skip)]
+    pub cause: Option<String>,
 }
 
 /// Why there is no run to return to.
@@ -86,7 +89,7 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
     let error = |name: &RunName| {
         histories.iter().find_map(|(host, records)| {
             let error = records.iter().find(|record| record.run == *name)?.state.as_ref().err()?;
-            Some(format!("{host}: {error}"))
+            Some(error.explanation().prefixed(format!("{host}: ")))
         })
     };
     let run = |(name, (hosts, packages)): (&RunName, (BTreeSet<&HostName>, BTreeSet<String>))| EarlierRun {
@@ -95,7 +98,8 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
         hosts: hosts.into_iter().cloned().collect(),
         packages: packages.into_iter().collect(),
         current: false,
-        error: error(name),
+        error: error(name).map(|error| error.to_string()),
+        cause: error(name).map(|error| error.headline().to_owned()),
     };
     let mut runs: Vec<EarlierRun> = runs.into_iter().map(run).collect();
     runs.sort_by(|one, other| one.name.order().cmp(&other.name.order()));

@@ -448,19 +448,19 @@ fn places(done: &Done, end: &str) -> (usize, usize) {
 
 #[test]
 fn a_larger_majority_is_told_to_the_running_members_before_new_ones_start() {
+    let starts = ": start zookeeper.service";
     let (old, all) = (["a", "b", "c"], ["a", "b", "c", "d", "e"]);
     for told in [true, false] {
         let (bench, packages, hosts) = growing(&old, &all, told);
         let done = bench.apply(&hosts, &packages);
         assert!(done.all_well(), "{done:?}");
-        let (start, restart) =
-            (places(&done, ": start zookeeper.service"), places(&done, "restart zookeeper.service"));
+        let (start, restart) = (places(&done, starts), places(&done, "restart zookeeper.service"));
         assert!(if told { restart.1 < start.0 } else { start.1 < restart.0 }, "{:?}", done.begun);
     }
     let (bench, packages, hosts) = growing(&old, &all, true);
     bench.hosts.host("b").sick.push(unit(0));
     let done = bench.apply(&hosts, &packages);
-    assert!(done.begun.iter().all(|step| !step.ends_with(": start zookeeper.service")), "{:?}", done.begun);
+    assert!(done.begun.iter().all(|step| !step.ends_with(starts)), "{:?}", done.begun);
 }
 
 #[test]
@@ -491,9 +491,8 @@ fn a_single_member_serves_until_all_others_are_started() {
         let (bench, packages, hosts) = growing(&["a"], &["a", "b", "c"], told);
         let done = bench.apply(&hosts, &packages);
         assert!(done.all_well(), "{done:?}");
-        assert!(
-            places(&done, ": start zookeeper.service").1 < places(&done, "a: restart zookeeper.service").0
-        );
+        let restart = "a: restart zookeeper.service";
+        assert!(places(&done, ": start zookeeper.service").1 < places(&done, restart).0);
 
         // One of them fails before its start, or cannot be reached.
         for is_reached in [true, false] {
@@ -501,7 +500,7 @@ fn a_single_member_serves_until_all_others_are_started() {
             bench.hosts.host("b").steps_left = Some(0);
             bench.hosts.host("b").unreachable = !is_reached;
             let done = bench.apply(&hosts, &packages);
-            assert!(!done.begun.contains(&"a: restart zookeeper.service".to_owned()), "{:?}", done.begun);
+            assert!(!done.begun.contains(&restart.to_owned()), "{:?}", done.begun);
         }
     }
 }

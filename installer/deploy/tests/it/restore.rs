@@ -260,16 +260,21 @@ fn the_operator_is_told_what_differs_from_the_backup() {
     let done = site.restore(&[]).unwrap();
     let is_said = |done: &Done, text: &str| done.findings.iter().any(|finding| finding.seen.contains(text));
     assert!(is_said(&done, "returns to its state of 1970-01-01"));
-    assert!(!is_said(&done, "is of release") && !is_said(&done, "has no data of"), "{:#?}", done.findings);
+    let (other_release, no_data) = ("is of release", "has no data of");
+    assert!(!is_said(&done, other_release) && !is_said(&done, no_data), "{:#?}", done.findings);
     let mut steps = done.plans.iter().flat_map(|plan| &plan.steps);
     assert!(steps.any(|step| step.reason == "the backup may have another value"));
 
     site.archive.manifest.release = "0.27".to_owned();
-    assert!(is_said(&site.restore(&[]).unwrap(), "is of release 0.27"));
+    assert!(is_said(&site.restore(&[]).unwrap(), &format!("{other_release} 0.27")));
     assert_eq!(Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch(), None);
     site.archive.manifest.cluster = "other".to_owned();
     let mismatch = Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch();
     assert!(mismatch.unwrap().contains("another cluster"));
+
+    site.archive.manifest.parts.clear();
+    let warnings = Restoration::new(&site.bench.cluster, &site.archive, "run").consequences();
+    assert!(warnings.iter().any(|warning| warning.seen.contains(no_data)), "{warnings:#?}");
 }
 
 #[test]

@@ -13,6 +13,9 @@ use planner::ensemble::Peers;
 use planner::plan::{Action, HostPlan, with_peers};
 use planner::rollout::{self, Graph, Node, Opens, PlannedHost};
 
+/// Part of the error for members that cannot leave safely.
+const WOULD_STOP: &str = "would be stopped on";
+
 /// Settled hosts after a change of the inventory, whose members with this number lead.
 fn changed(leader: u32, before: &str, after: &str) -> Bench {
     let (old, new) = (Bench::with(before), Bench::with(after));
@@ -139,11 +142,7 @@ fn running_members_leave_only_if_the_others_can_do_without_them() {
             bench.fact(&format!("m{number}"), &fact, &serves(5));
         }
         let findings = bench.findings();
-        assert_eq!(
-            findings.contains("would be stopped on"),
-            !expected.is_empty(),
-            "{role} {leave:?}: {findings}"
-        );
+        assert_eq!(findings.contains(WOULD_STOP), !expected.is_empty(), "{role} {leave:?}: {findings}");
         assert!(findings.contains(expected), "{role} {leave:?}: {findings}");
     }
 }
@@ -321,7 +320,8 @@ fn an_interrupted_shrink_goes_on_with_its_spare() {
     let unit: model::UnitName = "zookeeper.service".parse().unwrap();
     let of_spare = |bench: &Bench| {
         let bench = learned(bench);
-        assert!(!bench.findings().contains("zookeeper would be stopped"), "{}", bench.findings());
+        let is_refusal = |line: &str| line.contains("zookeeper") && line.contains(WOULD_STOP);
+        assert!(!bench.findings().lines().any(is_refusal), "{}", bench.findings());
         let steps = bench.plans().remove(4).unwrap().steps.into_iter().map(|step| step.action.to_string());
         let verb = |step: String| {
             step.contains("zookeeper.service").then(|| step.split(' ').next().map(str::to_owned))
