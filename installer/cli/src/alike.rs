@@ -3,6 +3,8 @@
 
 use std::net::IpAddr;
 
+use transport::ssh::address_and_port;
+
 /// Looks up the address of a host.
 pub type AddressOf<'a> = &'a dyn Fn(&str) -> Option<IpAddr>;
 
@@ -35,7 +37,7 @@ impl Texts {
     fn new(host: &str, address_of: AddressOf<'_>, texts: Vec<String>) -> Self {
         let address = address_of(host).map(|address| address.to_string()).unwrap_or_default();
         let common = |text: &str| {
-            let (ssh, port) = ssh_place(text, host).unwrap_or_default();
+            let (ssh, port) = address_and_port(text, host).unwrap_or_default();
             let own = [(host, "\0name"), (&address, "\0address"), (ssh, "\0ssh"), (port, "\0port")];
             own.into_iter().fold(text.to_owned(), |text, (word, mark)| without(&text, word, mark))
         };
@@ -49,11 +51,6 @@ impl Texts {
             |(one, other): (&(String, String), &(String, String))| one.0 == other.0 || one.1 == other.1;
         self.0.len() == other.0.len() && self.0.iter().zip(&other.0).all(is_like)
     }
-}
-
-/// Extracts a host's SSH address and port from a transport message such as `agent-1 (203.0.113.7 port 2201)`.
-fn ssh_place<'t>(text: &'t str, host: &str) -> Option<(&'t str, &'t str)> {
-    text.split_once(&format!("{host} ("))?.1.split_once(')')?.0.split_once(" port ")
 }
 
 /// Replaces a word in a text by `mark`.

@@ -104,9 +104,7 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
         };
         table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), commas(&run.packages)]);
     }
-    let closed = |run: &EarlierRun| {
-        Some(format!("no way back to {}: {}\n", run.name, run.error.as_ref()?.lines().next()?))
-    };
+    let closed = |run: &EarlierRun| Some(format!("no way back to {}: {}\n", run.name, run.cause.as_ref()?));
     format!("{table}\n{}", runs.iter().filter_map(closed).collect::<String>())
 }
 

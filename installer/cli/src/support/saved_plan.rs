@@ -223,8 +223,10 @@ mod tests {
             write.digest = model::Digest::of("made in this checkout");
             same(&saved, &inventory, &[&plan]).unwrap_err().message()
         };
-        assert!(refusal(true).contains("/operator/secrets.toml must travel with it"));
-        assert!(!refusal(false).contains("travel"));
+        let (path, help) = ("/operator/secrets.toml", "must travel with it");
+        assert!(refusal(true).contains(&format!("{path} {help}")));
+        let plain = refusal(false);
+        assert!(!plain.contains(path) && !plain.contains(help), "{plain}");
     }
 
     /// No saved plan causes a panic, and a plan with different changes is never accepted.

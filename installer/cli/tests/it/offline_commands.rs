@@ -312,7 +312,10 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
     assert!(stderr(&tool(&["report"])).contains("no run was recorded"));
     let failed = tool(&["apply", "inventory.toml", "--yes"]);
     assert_eq!(failed.status.code(), Some(1));
-    assert!(!stdout(&failed).contains("Next:"), "only a successful run suggests the next command");
+    assert!(
+        !stdout(&failed).contains("calico-mesos-install verify"),
+        "only a successful run suggests the next command"
+    );
     assert_eq!(
         tool(&["plan", "inventory.toml", "--limit", "m", "--log-file", "run.jsonl"]).status.code(),
         Some(1)

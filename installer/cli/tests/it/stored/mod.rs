@@ -32,7 +32,9 @@ const LATER: &str = r#"{"format": 99, "hosts": "in another shape"}"#;
 
 #[track_caller]
 fn assert_later(refusal: &str) {
-    assert!(refusal.contains("it has format 99") && refusal.contains("update the tool"), "{refusal}");
+    let help = model::Format(1).of_json(LATER.as_bytes()).unwrap_err().explanation().help.unwrap();
+    let unwrapped = refusal.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(refusal.contains("it has format 99") && unwrapped.contains(&help), "{refusal}");
     assert!(!refusal.to_lowercase().contains("delete"), "{refusal}");
 }
 

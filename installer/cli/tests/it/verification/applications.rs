@@ -51,7 +51,10 @@ fn after_a_power_loss_it_says_until_when_the_master_waits() {
     assert_eq!(phantom.seen, "Marathon lists 1 task of /web as running, which the master does not know");
     assert!(phantom.remedy.unwrap().starts_with("The master may wait until 1970-01-01T00:10:00Z"));
     let of_known_agent = problem(findings(&[task("web.1", "new", "TASK_RUNNING")], &[], "0"));
-    assert!(!of_known_agent.remedy.unwrap().contains("wait"));
+    assert_eq!(
+        of_known_agent.remedy.unwrap(),
+        "Marathon replaces them when it next compares its tasks with the master's: by default every 30 s."
+    );
 }
 
 #[test]
