@@ -28,7 +28,7 @@ pub(crate) fn a_missing_mount_is_not_taken_for_lost_data(lab: &Lab) {
     lab.run("status", &[]).exit(1).assert_check("mounts", "master-1", &seen);
     let refused = lab.apply().exit(4);
     refused.assert_check("mounts", "master-1", &seen);
-    assert!(!refused.to_string().contains("begin anew"), "{refused}");
+    assert!(refused.problems("membership").is_empty(), "{refused}");
     assert_eq!(lab.on("master-1", "ls -A /var/lib/mesos"), "");
     lab.on("master-1", &format!("rm -r {drop_ins} && systemctl daemon-reload && mount -a"));
     lab.apply().exit(0);

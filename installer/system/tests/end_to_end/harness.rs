@@ -349,6 +349,12 @@ impl Run {
         assert!(self.events.iter().any(is_it), "the check {name} does not say {parts:?} of {host}: {self}");
     }
 
+    /// The observations of a check that are warnings or failures.
+    pub(crate) fn problems(&self, name: &str) -> Vec<&str> {
+        let of_check = self.events.iter().filter(|event| event["type"] == "check" && event["name"] == name);
+        of_check.filter(|event| event["ok"] == false).map(|event| event["seen"].as_str().unwrap()).collect()
+    }
+
     /// The planned steps for a host, each with its action and its subject.
     #[track_caller]
     pub(crate) fn planned(&self, host: &str) -> Vec<String> {

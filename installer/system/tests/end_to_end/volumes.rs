@@ -81,6 +81,11 @@ fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
     lab.set_roles("agent-2", &["agent"]);
 }
 
+/// Whether an application is reported with the condition `failing`.
+fn has_failing_app(run: &Run) -> bool {
+    run.problems("applications").iter().any(|seen| seen.contains("failing"))
+}
+
 fn a_power_loss_keeps_the_agent_and_its_volume(lab: &Lab, born: &str) {
     let id = || lab.on("agent-1", "readlink /var/lib/mesos/meta/slaves/latest");
     let before = id();
@@ -89,7 +94,7 @@ fn a_power_loss_keeps_the_agent_and_its_volume(lab: &Lab, born: &str) {
     lab.await_tasks(4);
     assert_eq!((id(), lab.on("agent-1", BORN)), (before, born.to_owned()));
     let verified = lab.run("verify", &[]).exit(0);
-    assert!(!verified.to_string().contains("is failing"), "{verified}");
+    assert!(!has_failing_app(&verified), "{verified}");
 }
 
 fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
@@ -207,7 +212,7 @@ fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
     edited["env"] = json!({"EDITION": "3"});
     lab.launch_file(&edited).exit(0);
     let status = lab.run("status", &[]).exit(0);
-    assert!(!status.to_string().contains("is failing"), "{status}");
+    assert!(!has_failing_app(&status), "{status}");
 
     let backup = lab.path("store.backup");
     lab.run("backup", &["--out", backup.as_str()]).exit(0);

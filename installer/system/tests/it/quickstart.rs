@@ -114,7 +114,8 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
     for source in ["calico_mesos", "mesosphere/marathon:", "calico/node:", "calico/node-libnetwork:"] {
         assert!(lock.contains(source), "no {source} in\n{lock}");
     }
-    assert!(said.contains(&format!("the passwords are in {}", checkout.path(".lab/secrets.toml"))), "{said}");
+    let passwords = "the passwords are in";
+    assert!(said.contains(&format!("{passwords} {}", checkout.path(".lab/secrets.toml"))), "{said}");
     assert!(checkout.read(".lab/secrets.toml").contains("marathon_secret"));
 
     let init = Command::new(TOOL).arg("init").output().unwrap();
@@ -132,7 +133,7 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
     fs_err::write(checkout.path(".lab/inventory.toml"), lab.to_string()).unwrap();
     let (succeeded, said) = checkout.quickstart(&["--offline"]);
     assert!(succeeded && said.contains(": 0 built") && said.contains("3 were running"), "{said}");
-    assert!(!said.contains("the passwords are"), "{said}");
+    assert!(!said.contains(passwords), "{said}");
     assert_eq!(checkout.read(".lab/inventory.toml"), lab.to_string());
     assert_eq!(checkout.read("sources.lock"), lock);
 }

@@ -134,8 +134,10 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     let inside = [("CLUSTER_PROVISION_FROM", "guest"), ("CLUSTER_TOOL", "")];
     let said = vagrant.ok(&["provision"], &inside);
     assert!(said.contains("apply: 2 changed") && said.contains("the cluster works"), "{said}");
+    let uploading = "uploading";
+    assert!(said.contains(uploading), "{said}");
     let said = vagrant.ok(&["provision"], &inside);
-    assert!(said.contains("apply: 2 unchanged") && !said.contains("uploading"), "{said}");
+    assert!(said.contains("apply: 2 unchanged") && !said.contains(uploading), "{said}");
     let status = "cd cluster && calico-mesos-install status inventory.toml";
     let said = vagrant.ok(&["ssh", "master-1", "-c", status], &[]);
     assert!(said.contains("mesos-slave") && said.contains("services healthy, 0 unhealthy in"), "{said}");

@@ -42,7 +42,8 @@ impl Drop for Keys {
 fn another_user_in_another_directory_makes_the_same_packages() {
     let data = Data::new();
     let (one, other) = (Tool::with_data(&data), Tool::with_data(&data));
-    one.build_json(&[]);
+    let (warnings, as_root) = (one.build_json(&[]).warnings(), "as root");
+    assert!(warnings.contains(as_root), "{warnings}");
     // The user `nobody`, who has no home and another umask.
     let everybody = |path: &Utf8Path| tool::run("chmod", &["-R", "a+rX", path.as_str()], &other.directory);
     everybody(&data.directory);
@@ -59,7 +60,7 @@ fn another_user_in_another_directory_makes_the_same_packages() {
         ["--reuid=nobody", "--regid=nogroup", "--clear-groups", "--", "sh", "-c", script.as_str()];
     let built = tool::run("setpriv", &arguments, &other.directory);
     assert_eq!(built.status, 0, "{}", built.stderr);
-    assert!(!built.stderr.contains("as root"), "{}", built.stderr);
+    assert!(!built.stderr.contains(as_root), "{}", built.stderr);
     for file in
         ["top-1-1.noarch.rpm", "base-1-1.noarch.rpm", "SRPMS/top-1-1.src.rpm", "SRPMS/base-1-1.src.rpm"]
     {

@@ -15,17 +15,18 @@ fn a_key_that_expires_soon_is_warned_of_and_republished_when_it_is_extended() {
     let key = listing.lines().find_map(|line| line.strip_prefix("fpr:")).unwrap().trim_matches(':');
     let published = || fs_err::read_to_string(tool.set().join("RPM-GPG-KEY-calico-mesos-install")).unwrap();
 
+    let extend = format!("gpg --quick-set-expire {key}");
     keys.gpg(&["--quick-set-expire", key, "3d"]).ended(0);
     for options in [&["--check"][..], &[]] {
         let warnings = sign(&tool, &keys, key, options).ended(0).warnings();
-        assert!(warnings.contains(&format!("gpg --quick-set-expire {key}")), "{options:?}: {warnings}");
+        assert!(warnings.contains(&extend), "{options:?}: {warnings}");
     }
     let expiring = published();
 
     keys.gpg(&["--quick-set-expire", key, "2y"]).ended(0);
     let extended = sign(&tool, &keys, key, &[]).ended(0);
     assert_eq!(extended.names("package-unchanged"), ["base", "top"]);
-    assert!(!extended.warnings().contains("expires"), "{}", extended.stdout);
+    assert!(!extended.warnings().contains(&extend), "{}", extended.stdout);
     assert_ne!(published(), expiring);
     assert_eq!(published(), keys.gpg(&["--armor", "--export", key]).stdout);
     assert!(!sign(&tool, &keys, key, &[]).ended(0).stdout.contains("\"published\""));
