@@ -40,11 +40,15 @@ pub(crate) struct Draft {
 #[derive(Debug, thiserror::Error)]
 pub enum SaveError {
     /// The file changed after it was read, probably because of a concurrent run.
-    #[error("{0} was changed during this run, probably by another one\nNo host was changed. Run again.")]
+    #[error(
+        "{0} was modified during this run, probably by a concurrent run\nNo host was changed. Run the \
+         command again."
+    )]
     Changed(Utf8PathBuf),
     /// A file cannot be written.
     #[error(
-        "saving the cluster's secrets and certificates\nMake sure that their folders are yours to write."
+        "cannot save the cluster's secrets and certificates\nMake sure that you have write access to \
+         their directories."
     )]
     File(#[from] io::Error),
 }

@@ -40,8 +40,9 @@ impl Shared {
     pub fn as_foreign(&self, cluster: &str) -> (String, String) {
         let seen = format!("{} belongs to the cluster {}, not to `{cluster}`", self.path, list(&self.others));
         let remedy = format!(
-            "Give `{cluster}` its own: set `secrets` in `[access]` and `dir` in `[tls]`, or move its inventory to another folder. \
-             If it is this cluster's, write `{MARK} {cluster}` in {}.",
+            "Give `{cluster}` its own secrets and certificates: set `secrets` in `[access]` and `dir` in \
+             `[tls]`, or move its inventory to another directory. If the path does belong to this cluster, \
+             write `{MARK} {cluster}` in {}.",
             self.marked_in
         );
         (seen, remedy)
@@ -51,8 +52,9 @@ impl Shared {
     pub fn as_common(&self, cluster: &str) -> (String, String) {
         let seen = format!("`{cluster}` shares {} with the cluster {}", self.path, list(&self.others));
         let remedy = format!(
-            "Give each a copy with `secrets` in `[access]` and `dir` in `[tls]`, as \"Parting two clusters\" in \
-             docs/team.md says. Remove a former name from the line `{MARK}` in {}.",
+            "Give each cluster its own copy with `secrets` in `[access]` and `dir` in `[tls]`; see \
+             \"Parting two clusters\" in docs/team.md. If the cluster was renamed, remove its old name \
+             from the line `{MARK}` in {}.",
             self.marked_in
         );
         (seen, remedy)

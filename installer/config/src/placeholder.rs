@@ -30,7 +30,7 @@ pub(crate) fn warn(table: &Table, warnings: &mut Diagnostics) {
 fn warn_of_value(value: &Value, warnings: &mut Diagnostics) {
     match &value.kind {
         Kind::String(text) if is_whole(text) => warnings.push(
-            Diagnostic::new(&value.place, format!("`{text}` is not expanded: this text itself is the value")).help(
+            Diagnostic::new(&value.place, format!("`{text}` is not expanded and is used literally")).help(
                 "write the value here or in an included file; only secrets come from the environment, see docs/credentials.md",
             ),
         ),

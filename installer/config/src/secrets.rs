@@ -29,7 +29,7 @@ use model::{LaterFormat, VarName};
 #[derive(Debug, thiserror::Error)]
 pub enum SecretsError {
     /// The file cannot be read.
-    #[error("{path} with the cluster's secrets cannot be read\nCheck its owner and permissions.")]
+    #[error("cannot read the secrets file {path}\nCheck its owner and permissions.")]
     File {
         /// The file.
         path: Utf8PathBuf,
@@ -44,7 +44,7 @@ pub enum SecretsError {
     #[error("{0} {1}")]
     Later(Utf8PathBuf, LaterFormat),
     /// The file has invalid lines.
-    #[error("{path} has mistakes:\n{}", .diagnostics.join("\n"))]
+    #[error("{path} has errors:\n{}", .diagnostics.join("\n"))]
     Diagnostics {
         /// The file.
         path: Utf8PathBuf,
@@ -52,7 +52,7 @@ pub enum SecretsError {
         diagnostics: Vec<String>,
     },
     /// The cryptographic library failed to generate random bytes.
-    #[error("making a secret")]
+    #[error("cannot generate a secret")]
     Random(#[from] openssl::error::ErrorStack),
 }
 
@@ -83,13 +83,11 @@ fn load_with(
         if access != Access::Offline {
             return Err(wrong(vec![remedy]));
         }
-        cluster
-            .notes
-            .push(Diagnostic::new(place, format!("the secrets in {path} are left out")).help(remedy));
+        cluster.notes.push(Diagnostic::new(place, format!("the secrets in {path} are skipped")).help(remedy));
         return Ok(());
     }
     let source = Source::decode(path.as_str(), &bytes)
-        .map_err(|_| wrong(vec!["it is not in UTF-8: save it again with this encoding".to_owned()]))?;
+        .map_err(|_| wrong(vec!["the file is not valid UTF-8: save it as UTF-8".to_owned()]))?;
     let text = source.text();
     let lines = file::parse(path, text)?;
     let is_written = |line: &&Line| matches!(line.given, Given::Text(_));
@@ -109,7 +107,7 @@ fn load_with(
     cluster.placeholders = placeholders.map(|(name, _)| name.clone()).collect();
     let variables: Vec<&str> = lines.iter().filter_map(Line::variable).collect();
     if access == Access::Offline && !variables.is_empty() {
-        let note = Diagnostic::new(place, format!("the secrets in {} are left out", list(variables)));
+        let note = Diagnostic::new(place, format!("the secrets in {} are skipped", list(variables)));
         cluster.notes.push(note.help("commands that contact hosts need these environment variables"));
     }
 
@@ -152,10 +150,13 @@ fn load_with(
 
 /// The message and help for a secret that looks like a placeholder.
 pub fn as_placeholder(name: &VarName) -> (String, String) {
-    let seen =
-        format!("the secret `{name}` is a placeholder, which is not expanded: its text is the password");
+    let seen = format!(
+        "the secret `{name}` looks like a placeholder, but is not expanded: the literal text is used \
+             as the password"
+    );
     let remedy = format!(
-        "Write `{name} = {{ env = \"VARIABLE\" }}` and export the secret as that variable, or delete the line to get a random one."
+        "Write `{name} = {{ env = \"VARIABLE\" }}` and export the secret in that environment variable, or \
+         delete the line to generate a random secret."
     );
     (seen, remedy)
 }
@@ -194,7 +195,7 @@ fn generate(path: &Utf8Path, cluster: &mut Cluster) -> Result<String, SecretsErr
         let secret = BASE64_URL_SAFE_NO_PAD.encode(bytes);
         lines.push_str(&format!("\n# {}\n{name} = \"{secret}\"\n", variable.description));
         cluster.secrets.insert(name.clone(), secret.into());
-        cluster.drafts.lines.push(format!("generate the secret {name} ({path} lacks it)"));
+        cluster.drafts.lines.push(format!("generate the secret {name} (missing from {path})"));
     }
     Ok(lines)
 }
@@ -206,7 +207,7 @@ fn require_passwords(path: &Utf8Path, cluster: &Cluster) -> Result<(), SecretsEr
     for (name, registry) in &cluster.registries {
         if let Some(login) = registry.login.as_ref().filter(|login| !secrets.contains_key(&login.secret)) {
             diagnostics.push(format!(
-                "the password of `{}` at {name} is missing: add the line `{} = \"PASSWORD\"`",
+                "the password for `{}` at {name} is missing: add the line `{} = \"PASSWORD\"`",
                 login.user.value, login.secret
             ));
         }

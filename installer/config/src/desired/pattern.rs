@@ -39,8 +39,8 @@ impl TryFrom<String> for Pattern {
         let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().to_owned();
         regex::Regex::new(&text).map(Self).map_err(|error| {
             InvalidValue::new(
-                format!("`{text}` is not a regular expression, {}", why(error)),
-                "write one as in \"^[0-9]+$\"",
+                format!("`{text}` is not a valid regular expression: {}", why(error)),
+                "write a regular expression such as \"^[0-9]+$\"",
             )
         })
     }

@@ -195,8 +195,8 @@ impl FromStr for SystemSetting {
         };
         parse().ok_or_else(|| {
             InvalidValue::new(
-                format!("`{text}` is not a setting of a system"),
-                "write for example `port 5050/tcp`",
+                format!("`{text}` is not a valid system setting"),
+                "write a setting such as `port 5050/tcp`",
             )
         })
     }

@@ -60,14 +60,14 @@ impl TryFrom<String> for Network {
         let address = text.parse::<Ipv4Addr>().map(Ipv4Net::from);
         let network = address.or_else(|_| text.parse::<Ipv4Net>()).map_err(|_| {
             InvalidValue::new(
-                format!("`{text}` is not an IPv4 network"),
-                "write for example \"10.0.0.0/8\", or an address",
+                format!("`{text}` is not a valid IPv4 network"),
+                "write a network such as \"10.0.0.0/8\", or a single address",
             )
         })?;
         if network.trunc() != network {
             let help = format!("write \"{}\"", network.trunc());
             return Err(InvalidValue::new(
-                format!("`{text}` is an address in a network, not a network"),
+                format!("`{text}` is not a network address: it has host bits set"),
                 help,
             ));
         }

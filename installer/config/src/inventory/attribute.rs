@@ -62,7 +62,7 @@ impl JsonSchema for Attribute {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "A number, `true`, `false`, or a text without `;` and line breaks.",
+            "description": "A number, `true`, `false`, or a string without `;` or line breaks.",
             "anyOf": [{"type": "string", "pattern": r"^[^;\x00-\x1f]*$"}, {"type": "number"}, {"type": "boolean"}],
         })
     }
@@ -83,16 +83,16 @@ impl<'de> Deserialize<'de> for Attribute {
                 let blank = !text.is_empty() && text.trim().is_empty();
                 if blank || text.contains(|c: char| c == ';' || c.is_control()) {
                     return Err(E::custom(InvalidValue::new(
-                        "this cannot be an attribute's value",
-                        "write a text without `;` and line breaks that \
-                         is not blank, and several attributes each with its name, as in { rack = \"a\", zone = \"b\" }",
+                        "invalid attribute value",
+                        "write a non-blank string without `;` or line breaks; give each attribute its own \
+                         key, as in { rack = \"a\", zone = \"b\" }",
                     )));
                 }
                 let pattern = Pattern::parse(text).ok().filter(|pattern| !pattern.is_plain());
                 let texts = pattern.as_ref().map_or_else(|| vec![text.to_owned()], Pattern::expand);
                 match texts.iter().find_map(|text| Some((text, unfit(text)?))) {
                     Some((text, why)) => Err(E::custom(InvalidValue::new(
-                        format!("`{text}` cannot be an attribute's value, {why}"),
+                        format!("`{text}` is not a valid attribute value: {why}"),
                         "write a word, a number or ranges such as [1-5]",
                     ))),
                     None => Ok(Attribute(texts, pattern)),
@@ -122,7 +122,7 @@ fn unfit(text: &str) -> Option<&'static str> {
         _ if text.is_empty() => None,
         Ok(Offer::Set(_)) => Some("attributes cannot be sets"),
         // Mesos strips spaces, so the agent's value would differ from the inventory's.
-        Ok(Offer::Text(_)) if text.contains(' ') => Some("blanks are lost in attributes"),
+        Ok(Offer::Text(_)) if text.contains(' ') => Some("Mesos strips spaces from attributes"),
         Ok(_) => None,
         Err(why) => Some(why),
     }

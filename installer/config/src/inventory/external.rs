@@ -42,7 +42,7 @@ pub enum Written {
 /// An existing service outside the cluster. No host has its role, and all roles that need it use this service.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(extend("x-other-keys" = "users and passwords are variables of the roles that connect to it"))]
+#[schemars(extend("x-other-keys" = "set users and passwords in the variables of the roles that connect to this service"))]
 pub(super) struct ExternalTable {
     /// The servers as `HOST:PORT`, for services that are addressed in this form.
     #[schemars(length(min = 1), extend("uniqueItems" = true, "examples" = [["a.example.org:2181"]]))]
@@ -72,7 +72,7 @@ impl TryFrom<String> for Server {
 
     fn try_from(text: String) -> Result<Self, InvalidValue> {
         let not = |why: &str| {
-            InvalidValue::new(format!("`{text}` {why}"), "write HOST:PORT, one server in each text")
+            InvalidValue::new(format!("`{text}` {why}"), "write each server as a separate HOST:PORT string")
         };
         if text.contains(['/', '@', ',']) {
             // A connection string: `SCHEME://USER:PASSWORD@HOST:PORT,HOST:PORT/PATH`. A message must not repeat the password.
@@ -81,9 +81,10 @@ impl TryFrom<String> for Server {
             let servers = rest.split('/').next().unwrap_or_default().split(',');
             let servers: Vec<String> = servers.map(|server| format!("\"{}\"", server.trim())).collect();
             return Err(InvalidValue::new(
-                "this is more than HOST:PORT of one server",
+                "expected a single server as HOST:PORT",
                 format!(
-                    "write {}; paths, users and passwords are variables of the roles that connect to it",
+                    "write {}; set paths, users and passwords in the variables of the roles that connect \
+                     to this service",
                     servers.join(", ")
                 ),
             ));
@@ -92,7 +93,7 @@ impl TryFrom<String> for Server {
         let port = port.parse::<u16>().ok().filter(|port| *port > 0);
         match port {
             Some(port) if is_server(host) => Ok(Self(host.to_owned(), port)),
-            _ => Err(not("is not a server")),
+            _ => Err(not("is not a valid server address")),
         }
     }
 }
@@ -112,8 +113,8 @@ impl TryFrom<String> for Endpoint {
     fn try_from(text: String) -> Result<Self, InvalidValue> {
         let not = || {
             InvalidValue::new(
-                format!("`{text}` is not an endpoint"),
-                "write http://HOST:PORT or https://HOST:PORT, one in each text",
+                format!("`{text}` is not a valid endpoint"),
+                "write each endpoint as a separate string: http://HOST:PORT or https://HOST:PORT",
             )
         };
         let (scheme, rest) = text.split_once("://").ok_or_else(not)?;
@@ -125,15 +126,17 @@ impl TryFrom<String> for Endpoint {
         let rest = rest.trim_end_matches('/');
         if let Some((server, _)) = rest.split_once('/').filter(|(server, _)| !server.contains('@')) {
             return Err(InvalidValue::new(
-                format!("`{text}` has a path"),
+                format!("endpoint `{text}` must not have a path"),
                 format!("write {scheme}://{server}"),
             ));
         }
         let server = Server::try_from(rest.to_owned()).map_err(|_| not())?;
         if tls && server.0.parse::<Ipv4Addr>().is_ok() {
             return Err(InvalidValue::new(
-                format!("`{text}` has an address, and not all programs check a certificate for one"),
-                "write the name that the certificate is for",
+                format!(
+                    "`{text}` uses an IP address, and not all programs can verify a certificate against one"
+                ),
+                "use the host name in the server's certificate",
             ));
         }
         Ok(Self { server, tls })
@@ -175,15 +178,19 @@ impl ExternalTable {
                 is_unknown = endpoints.is_empty();
                 let tls = endpoints.first().is_some_and(|first| first.tls);
                 if let Some(other) = endpoints.iter().find(|endpoint| endpoint.tls != tls) {
-                    let message = "some endpoints are `https` and some are `http`".to_owned();
-                    diagnostic(&other.place, message, "write the same for all of them");
+                    let message = "the endpoints mix `https` and `http`".to_owned();
+                    diagnostic(&other.place, message, "use the same scheme for all endpoints");
                 }
                 let members = endpoints.into_iter().map(|endpoint| endpoint.value.server);
                 (members.map(|server| (server.0, server.1)).collect(), Some(Written::Endpoints), tls)
             }
             (Some(_), Some(endpoints)) => {
                 let place = endpoints.first().map_or(&name.place, |first| &first.place);
-                diagnostic(place, "both `servers` and `endpoints` are given".to_owned(), "keep one of them");
+                diagnostic(
+                    place,
+                    "`servers` and `endpoints` cannot both be set".to_owned(),
+                    "keep one of them",
+                );
                 return None;
             }
             // The servers may have been rejected already. Otherwise the missing key is reported later, when the role
@@ -193,7 +200,7 @@ impl ExternalTable {
         };
         let given = [&self.ca, &self.cert, &self.key].into_iter().flatten().next();
         if let Some(file) = given.filter(|_| !tls && !is_unknown) {
-            let message = format!("`{}` is reached without TLS", name.value);
+            let message = format!("connections to `{}` do not use TLS", name.value);
             diagnostic(
                 &file.place,
                 message,
@@ -205,12 +212,16 @@ impl ExternalTable {
             diagnostic(
                 &name.place,
                 message,
-                "add `ca = \"ca.pem\"`: the authority that issued the servers' certificates",
+                "add `ca = \"ca.pem\"`: the CA that issued the server certificates",
             );
         }
         if let (Some(one), None) | (None, Some(one)) = (&self.cert, &self.key) {
-            let message = "`cert` and `key` belong together".to_owned();
-            diagnostic(&one.place, message, "give both, or none where the servers ask for no certificate");
+            let message = "`cert` and `key` must be set together".to_owned();
+            diagnostic(
+                &one.place,
+                message,
+                "set both, or neither if the servers do not require a client certificate",
+            );
         }
         let mut file = |path: Option<Spanned<LocalPath>>| path.map(|path| resolve(path, base, document));
         let (ca, cert, key) = (file(self.ca), file(self.cert), file(self.key));

@@ -41,18 +41,19 @@ fn recognise(source: &Source, has_cluster: bool) -> Option<Diagnostic> {
         && !lines().any(is_header)
         && lines().filter(|line| is_ini(line) || is_toml(line)).count() * 2 < lines().count()
     {
-        "not an inventory but some other text"
+        "text in an unknown format"
     } else if lines().any(is_ini) || (!text.contains('=') && text.contains('[')) {
-        "an INI file, as Ansible has them"
+        "an Ansible-style INI file"
     } else {
         return None;
     };
-    let help = "print one with `calico-mesos-install init`; docs/inventory.md shows how an inventory of Ansible becomes one";
+    let help = "generate an inventory with `calico-mesos-install init`; docs/inventory.md shows how to convert \
+         an Ansible inventory";
     let expected = match source.directory() {
-        Some(_) => "an included file is TOML or JSON",
-        None => "an inventory is TOML",
+        Some(_) => "an included file must be TOML or JSON",
+        None => "an inventory must be TOML",
     };
-    Some(Diagnostic::new(&source.place(0..0), format!("this is {what}, and {expected}")).help(help))
+    Some(Diagnostic::new(&source.place(0..0), format!("this is {what}, but {expected}")).help(help))
 }
 
 /// Whether the line looks like `[name]` or `[[name]]`.

@@ -20,7 +20,7 @@ use model::{ContainerizerName, GroupName, RoleName};
     "children": "groups = [\"…\"]` in `[[hosts]]",
     "hosts": "groups = [\"…\"]` in `[[hosts]]",
     "members": "groups = [\"…\"]` in `[[hosts]]",
-}, "x-other-keys" = "variables of roles belong into `vars`"))]
+}, "x-other-keys" = "role variables belong in `vars`"))]
 pub(super) struct GroupTable {
     /// Roles of all hosts in the group, in addition to their own.
     #[serde(default)]
@@ -113,7 +113,7 @@ impl Groups {
             // comparing each with thousands of names is slow.
             let help = match self.0.len() {
                 1..=50 => suggestion(name.as_str(), "groups", self.0.keys().map(GroupName::as_str)),
-                _ => format!("add a table `[groups.{}]`, or remove the name", name.value),
+                _ => format!("add a `[groups.{}]` table, or remove the group from this list", name.value),
             };
             document.push(Diagnostic::new(&name.place, format!("unknown group `{}`", name.value)).help(help));
         }

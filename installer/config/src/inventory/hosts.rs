@@ -21,7 +21,7 @@ use model::{ContainerizerName, GroupName, HostName, RoleName};
 /// A host, or several if name and address contain ranges of the same length.
 #[derive(Debug, serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(extend("x-known-as" = BTreeMap::from(HOST_KEY_HINTS), "x-other-keys" = "variables of roles belong into `vars`"))]
+#[schemars(extend("x-known-as" = BTreeMap::from(HOST_KEY_HINTS), "x-other-keys" = "role variables belong in `vars`"))]
 pub(super) struct HostTable {
     /// The host's name, which is also the host name that its services use.
     #[schemars(required, extend("examples" = ["agent-1", "agent-{1..3}"]))]
@@ -62,8 +62,8 @@ pub(super) const MOST: usize = 20_000;
 
 /// The error for an inventory with too many hosts.
 pub(super) fn too_many(place: &Place) -> Diagnostic {
-    Diagnostic::new(place, format!("the inventory has more hosts than the limit of {MOST}"))
-        .help("correct the ranges, or divide the hosts into several clusters; see docs/limits.md")
+    Diagnostic::new(place, format!("the inventory exceeds the limit of {MOST} hosts"))
+        .help("check the ranges, or split the hosts into several clusters; see docs/limits.md")
 }
 
 /// The settings that apply to hosts that do not override them.
@@ -159,12 +159,15 @@ impl HostTable {
         if let (Some(own), Some(inherited)) = (&self.roles, roles.first())
             && own.is_empty()
         {
-            let message =
-                format!("`roles = []` does not take away the role `{}` of a group", inherited.value);
+            let message = format!(
+                "`roles = []` does not remove the role `{}`, which is inherited from a group",
+                inherited.value
+            );
             document.push(
-                Diagnostic::new(place, message)
-                    .also(&inherited.place, "the group's role is here")
-                    .help("remove the group from `groups` of this host, and write its other settings here, such as `ssh`"),
+                Diagnostic::new(place, message).also(&inherited.place, "the group sets the role here").help(
+                    "remove the group from this host's `groups`, and copy the group's other settings, \
+                         such as `ssh`, to the host",
+                ),
             );
         }
         roles.extend(self.roles.into_iter().flatten());
@@ -174,7 +177,7 @@ impl HostTable {
         {
             document.push_missing(
                 Diagnostic::new(place, "`roles` is missing in [[hosts]]")
-                    .help("add `roles = [\"agent\"]`, or a group that has some"),
+                    .help("add `roles = [\"agent\"]`, or add the host to a group that has roles"),
             );
         }
         let containerizers = self.containerizers.as_deref().unwrap_or(containerizers);
@@ -186,10 +189,12 @@ impl HostTable {
         let mut attributes = self.attributes;
         for (name, place) in attribute::removed(&attributes) {
             if !known.iter().filter_map(|group| groups.get(group)).any(|group| group.has_attribute(name)) {
-                let message = format!("the empty `{name}` removes nothing from the attributes");
+                let message =
+                    format!("attribute `{name}` is empty, but there is no inherited value to remove");
                 document.push(
-                    Diagnostic::new(place, message)
-                        .help("write a value, or remove the key: no group of the host has it"),
+                    Diagnostic::new(place, message).help(
+                        "set a value, or remove the key: none of the host's groups sets this attribute",
+                    ),
                 );
             }
         }
@@ -203,7 +208,7 @@ impl HostTable {
                 if all.len() > 1 && is_known {
                     fits(all.len(), hosts.len(), &text.place, document);
                 } else if hosts.len() > 1 && all.iter().any(|address| !address.is_unspecified()) {
-                    let message = format!("`{}` can be the address of one host only", text.value);
+                    let message = format!("several hosts cannot listen on the same address `{}`", text.value);
                     document.push(Diagnostic::new(&text.place, message).help(
                         "write a range with one address for each host, or \"0.0.0.0\" for all interfaces",
                     ));
@@ -240,7 +245,7 @@ fn check_ssh_endpoints(hosts: &[Host], document: &mut Document) {
         let Some(port) = host.ssh.port else { continue };
         let address = host.ssh.address.clone().unwrap_or_else(|| host.address.to_string());
         let message = |other: &Host| {
-            format!("`{}` and `{}` are one host for SSH: {address} port {port}", other.name, host.name)
+            format!("`{}` and `{}` have the same SSH endpoint: {address} port {port}", other.name, host.name)
         };
         match ways.entry((address.clone(), port, &host.ssh.jump)) {
             Entry::Vacant(entry) => drop(entry.insert(host)),
@@ -248,8 +253,8 @@ fn check_ssh_endpoints(hosts: &[Host], document: &mut Document) {
             Entry::Occupied(other) if other.get().address == host.address => {}
             Entry::Occupied(other) => document.push(
                 Diagnostic::new(&host.place, message(other.get()))
-                    .also(&other.get().place, "the other is here")
-                    .help("give each an `address` or a `port` of its own in its `ssh`"),
+                    .also(&other.get().place, "the other host is defined here")
+                    .help("set a different `address` or `port` in each host's `ssh`"),
             ),
         }
     }
@@ -275,8 +280,8 @@ fn check_jump_cycles(hosts: &[Host], document: &mut Document) {
             continue;
         };
         let names = few(way[circle..].iter().map(|host| &host.name));
-        let message = format!("SSH would reach {names} only through each other");
-        let help = "give one of them `jump = \"none\"` or another jump host in its `ssh`";
+        let message = format!("the jump hosts form a cycle: {names}");
+        let help = "set `jump = \"none\"` or a different jump host in the `ssh` table of one of these hosts";
         document.push(Diagnostic::new(&way[circle].place, message).help(help));
     }
 }

@@ -102,7 +102,7 @@ impl Files<'_> {
         self.size += bytes.len();
         self.check_limits(at)?;
         if let Some(remedy) = model::text::if_encrypted(&bytes) {
-            return Err(Diagnostic::new(at, format!("{name} cannot be included")).help(remedy));
+            return Err(Diagnostic::new(at, format!("cannot include {name}")).help(remedy));
         }
         let directory = path.parent().unwrap_or(&path).to_owned();
         let source = Source::decode(name.as_str(), &bytes)?.in_directory(directory);
@@ -123,16 +123,16 @@ impl Files<'_> {
         let cycle = self.open[first..].iter().chain([&self.open[first]]);
         let names: Vec<&str> = cycle.map(|(_, name)| name.as_str()).collect();
         Err(Diagnostic::new(at, format!("the includes form a cycle: {}", names.join(" → ")))
-            .help("remove one of them; put what the files share into another file"))
+            .help("remove one of the includes, and move the shared settings to a separate file"))
     }
 
     fn check_limits(&self, at: &Place) -> Result<(), Diagnostic> {
         let message = if self.open.len() > MAX_DEPTH {
-            format!("includes are nested deeper than the limit of {MAX_DEPTH}")
+            format!("includes exceed the nesting limit of {MAX_DEPTH} levels")
         } else if self.done.len() + self.open.len() > MOST_FILES {
-            format!("the inventory includes more files than the limit of {MOST_FILES}")
+            format!("the inventory exceeds the limit of {MOST_FILES} included files")
         } else if self.size > MOST_MIB << 20 {
-            format!("the included files are larger than the limit of {MOST_MIB} MiB together")
+            format!("the included files exceed the total size limit of {MOST_MIB} MiB")
         } else {
             return Ok(());
         };
@@ -142,18 +142,21 @@ impl Files<'_> {
 
 fn no_list(value: &Value) -> Diagnostic {
     Diagnostic::new(&value.place, format!("expected a list of files, found {}", value.describe()))
-        .help("write for example `include = [\"common.toml\"]`, above the first table")
+        .help("write a list such as `include = [\"common.toml\"]` above the first table")
 }
 
 fn unreadable(at: &Place, name: &Utf8Path, error: &std::io::Error) -> Diagnostic {
     use std::io::ErrorKind::{FileTooLarge, NotFound};
     let (message, help) = match error.kind() {
         NotFound if name.as_str().contains(['*', '?']) => {
-            (format!("there is no file {name}"), "name each file: patterns are not expanded")
+            (format!("file {name} does not exist"), "list each file: glob patterns are not expanded")
         }
-        NotFound => (format!("there is no file {name}"), "a relative path starts at the file that has it"),
-        FileTooLarge => (error.to_string(), "divide it into several files"),
-        kind => (format!("{name} cannot be read: {kind}"), "name a file that you may read"),
+        NotFound => (
+            format!("file {name} does not exist"),
+            "relative paths are resolved from the directory of the including file",
+        ),
+        FileTooLarge => (error.to_string(), "split it into several files"),
+        kind => (format!("cannot read {name}: {kind}"), "include a file that you have permission to read"),
     };
     Diagnostic::new(at, message).help(help)
 }

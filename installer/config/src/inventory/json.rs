@@ -21,7 +21,7 @@ pub(super) fn parse(source: &Source, is_key: IsKey, warnings: &mut Diagnostics) 
 }
 
 fn entries(value: Value, is_key: IsKey, warnings: &mut Diagnostics) -> Result<Vec<Entry>, Diagnostic> {
-    let help = "it must have keys of an inventory, such as `hosts`, or be a list of hosts";
+    let help = "the file must contain inventory keys, such as `hosts`, or a list of hosts";
     let entries = match value.kind {
         Kind::List(_) => {
             return Ok(vec![Entry { key: Spanned::new("hosts".to_owned(), value.place.clone()), value }]);
@@ -29,13 +29,17 @@ fn entries(value: Value, is_key: IsKey, warnings: &mut Diagnostics) -> Result<Ve
         Kind::Table(table) if table.entries.iter().all(is_output) => outputs(table, is_key, warnings),
         Kind::Table(table) => table.entries,
         _ => {
-            return Err(Diagnostic::new(&value.place, format!("the file is {}", value.describe())).help(help));
+            return Err(Diagnostic::new(
+                &value.place,
+                format!("expected a JSON object or list, found {}", value.describe()),
+            )
+            .help(help));
         }
     };
     // Terraform prints `{}` in a directory without its state. Accepting that would remove all hosts from the cluster.
     match entries.is_empty() {
-        true => Err(Diagnostic::new(&value.place, "the file has nothing for an inventory")
-            .help(format!("{help}; `terraform output -json NAME` prints one output alone"))),
+        true => Err(Diagnostic::new(&value.place, "the file contains no inventory keys")
+            .help(format!("{help}; `terraform output -json NAME` prints a single output"))),
         false => Ok(entries),
     }
 }
@@ -56,9 +60,9 @@ fn outputs(table: Table, is_key: IsKey, warnings: &mut Diagnostics) -> Vec<Entry
         warnings.push(
             Diagnostic::new(
                 &first.key.place,
-                format!("outputs that are no keys of an inventory are ignored: {names}"),
+                format!("ignoring Terraform outputs that are not inventory keys: {names}"),
             )
-            .help("`terraform output -json NAME` prints one output alone"),
+            .help("`terraform output -json NAME` prints a single output"),
         );
     }
     let unwrapped = |Entry { key, value }| {

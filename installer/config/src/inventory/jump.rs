@@ -27,20 +27,20 @@ impl TryFrom<String> for Hop {
         let shown = text.rsplit('@').next().unwrap_or_default();
         let refused = || {
             InvalidValue::new(
-                format!("`{shown}` is not a jump host"),
-                "write [USER@]HOST[:PORT], several as a list",
+                format!("`{shown}` is not a valid jump host"),
+                "write [USER@]HOST[:PORT], or a list for several jump hosts",
             )
         };
         if text == "none" {
             return Err(InvalidValue::new(
-                "`none` is no jump host",
+                "`none` is not allowed in a list of jump hosts",
                 "write `jump = \"none\"`, without a list",
             ));
         }
         if text.starts_with("ssh ") || text.contains("%h") {
             return Err(InvalidValue::new(
-                "this is a command, not a jump host",
-                "write only its [USER@]HOST[:PORT], or the command as `ProxyCommand` in ~/.ssh/config",
+                "expected a jump host, found a command",
+                "write only [USER@]HOST[:PORT], or set the command as `ProxyCommand` in ~/.ssh/config",
             ));
         }
         let hop: JumpHost = text.parse().map_err(|_| refused())?;

@@ -29,12 +29,15 @@ impl TryFrom<String> for Everywhere {
                 ))
             }
             _ if text.parse::<Ipv4Addr>().is_err() => Err(InvalidValue::new(
-                format!("`{text}` is not an address"),
+                format!("`{text}` is not a valid IPv4 address"),
                 format!("write \"{EVERYWHERE}\" for all interfaces"),
             )),
             _ => Err(InvalidValue::new(
-                format!("`{text}` can be the address of one host only"),
-                format!("write it as `listen` in `[[hosts]]`, or \"{EVERYWHERE}\" for all interfaces"),
+                format!("several hosts cannot listen on the same address `{text}`"),
+                format!(
+                    "set `listen` for each host in `[[hosts]]`, or write \"{EVERYWHERE}\" for all \
+                     interfaces"
+                ),
             )),
         }
     }

@@ -13,7 +13,7 @@ use model::diagnostic::{Diagnostic, Diagnostics, Source};
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// The file does not exist.
-    #[error("there is no inventory {path}\ncreate one with `calico-mesos-install init > {path}`")]
+    #[error("inventory {path} does not exist\ncreate one with `calico-mesos-install init > {path}`")]
     Missing {
         /// The path as given.
         path: Utf8PathBuf,
@@ -119,7 +119,7 @@ pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Dia
     for key in inventory.packages.keys.iter().filter(|key| !key.is_file()) {
         let help = "export the public key that `build --sign` used: gpg --armor --export KEY";
         diagnostics
-            .push(Diagnostic::new(&key.place, format!("there is no key file {}", key.value)).help(help));
+            .push(Diagnostic::new(&key.place, format!("key file {} does not exist", key.value)).help(help));
     }
     let all = std::iter::once(&inventory.ssh).chain(inventory.hosts.iter().map(|host| &host.ssh));
     // Deduplicate, because most hosts use the same key.
@@ -129,27 +129,26 @@ pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Dia
         let has_public = || Utf8PathBuf::from(format!("{}.pub", key.value)).is_file();
         if key.is_file() || has_public() {
             if let Some((cause, remedy)) = transport::ssh::key_defect(&key.value) {
-                let message = format!("no login can use {}: {cause}", key.value);
+                let message = format!("cannot use {} to log in: {cause}", key.value);
                 let found = if for_logins { &mut diagnostics } else { &mut notes };
                 found.push(Diagnostic::new(&key.place, message).help(remedy));
             }
             continue;
         }
-        let missing = Diagnostic::new(&key.place, format!("there is no identity file {}", key.value));
+        let missing = Diagnostic::new(&key.place, format!("identity file {} does not exist", key.value));
         match key.as_str().contains('{') {
-            true => diagnostics.push(
-                missing.help("write ranges in `ssh` of hosts and groups, where each host gets its own"),
-            ),
+            true => diagnostics.push(missing.help(
+                "ranges are expanded only in the `ssh` table of a host or group, to one file per host",
+            )),
             // A range expands to one file per host; report it only once.
             false if notes.iter().any(|note| note.place == key.place) => {}
-            false => {
-                notes.push(missing.help("logins use the keys of the agent and of `~/.ssh/config` instead"))
-            }
+            false => notes.push(missing.help("the keys from ssh-agent and `~/.ssh/config` are used instead")),
         }
     }
     if let Some(file) = inventory.ssh.become_password_file.as_ref().filter(|file| !file.exists()) {
-        let note = Diagnostic::new(&file.place, format!("there is no password file {}", file.value));
-        notes.push(note.help("if sudo needs a password, make the file, readable by you only, or add `-K`"));
+        let note = Diagnostic::new(&file.place, format!("password file {} does not exist", file.value));
+        notes
+            .push(note.help("if sudo needs a password, create the file, readable only by you, or pass `-K`"));
     }
     (diagnostics.sorted(), notes.sorted())
 }

@@ -39,7 +39,7 @@ impl std::str::FromStr for Offer {
             }
             let count = all.len();
             all.dedup();
-            return if all.len() < count { Err("an item is there twice") } else { Ok(Self::Set(all)) };
+            return if all.len() < count { Err("it has a duplicate item") } else { Ok(Self::Set(all)) };
         }
         match text.parse::<f64>() {
             _ if text.is_empty() => Err("it is empty"),
@@ -55,9 +55,11 @@ fn range(item: &str) -> Result<(u64, u64), &'static str> {
         item.split_once('-').and_then(|(first, last)| Some((first.parse().ok()?, last.parse().ok()?)));
     match bounds {
         Some((first, last)) if first <= last => Ok((first, last)),
-        Some(_) => Err("a range begins with its greater number"),
-        None if item.parse::<u64>().is_ok() => Err("a single number is written as a range too, like 80-80"),
-        None => Err("it has something else than ranges of two numbers"),
+        Some(_) => Err("a range starts with the larger number"),
+        None if item.parse::<u64>().is_ok() => {
+            Err("a single number must also be written as a range, such as 80-80")
+        }
+        None => Err("each item must be a range of two numbers"),
     }
 }
 

@@ -72,20 +72,20 @@ impl TryFrom<String> for Addresses {
         let address = |text: String| match is_address_or_name(&text) {
             true => Ok(text),
             false if text.contains('@') => Err(InvalidValue::new(
-                format!("`{text}` has a user"),
-                "write the address alone, and the user as `user`",
+                format!("address `{text}` includes a user name"),
+                "write only the address, and set `user` separately",
             )),
             false if text.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() => Err(InvalidValue::new(
-                format!("`{text}` has brackets"),
-                "write the address alone, and the port as `port`",
+                format!("address `{text}` includes brackets"),
+                "write only the address, and set `port` separately",
             )),
             false if text.contains(':') => Err(InvalidValue::new(
-                format!("`{text}` has a port"),
-                "write the address alone, and the port as `port`",
+                format!("address `{text}` includes a port"),
+                "write only the address, and set `port` separately",
             )),
             false => Err(InvalidValue::new(
-                format!("`{text}` is neither a name nor an IP address"),
-                "write for example 203.0.113.7",
+                format!("`{text}` is not a valid host name or IP address"),
+                "write an address such as 203.0.113.7",
             )),
         };
         pattern.expand().into_iter().map(address).collect::<Result<_, _>>().map(Self)
@@ -104,7 +104,7 @@ impl TryFrom<NumberOrText> for Ports {
         let port = |number: Option<u16>, text: &str| match number.filter(|port| *port > 0) {
             Some(port) => Ok(port),
             None => Err(InvalidValue::new(
-                format!("`{text}` is not a port"),
+                format!("`{text}` is not a valid port"),
                 "use a number from 1 to 65535, or a range such as \"{2201..2203}\"",
             )),
         };
@@ -177,8 +177,8 @@ impl OwnSsh {
     pub(super) fn fits(&self, hosts: usize, document: &mut Document) {
         let mut check = |count: usize, place: &Place, what: &str| {
             if count != 1 && count != hosts {
-                let message = format!("{count} {what} of SSH for {}", quantity(hosts, "host"));
-                let help = "write one value for all hosts, or a range with one value for each";
+                let message = format!("found {count} SSH {what} for {}", quantity(hosts, "host"));
+                let help = "write one value for all hosts, or a range with one value per host";
                 document.push(Diagnostic::new(place, message).help(help));
             }
         };

@@ -79,7 +79,7 @@ pub struct InventoryFile {
 /// The cluster's name, release and containerizers.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(extend("x-other-keys" = "variables of roles belong into `[vars]`"))]
+#[schemars(extend("x-other-keys" = "role variables belong in `[vars]`"))]
 struct ClusterTable {
     /// The cluster's name: ASCII letters, digits, spaces and `._-`, beginning with a letter or digit. It is stored on
     /// each host, and runs for another cluster are refused.
@@ -168,7 +168,7 @@ impl Parsed {
         // empty one here.
         if let Some(release) = cluster.release.as_ref().filter(|release| release.is_empty()) {
             let help = "write the name of a file in specs/releases/, for example `release = \"0.28\"`";
-            document.push(Diagnostic::new(&release.place, "`release` is empty").help(help));
+            document.push(Diagnostic::new(&release.place, "`release` must not be empty").help(help));
         }
         let packages = file.packages.unwrap_or_default();
         let ssh = file.ssh.map_or_else(Ssh::default, |table| table.check(base, &mut document));
@@ -234,8 +234,11 @@ fn reject_removals(vars: &Vars, document: &mut Document) {
         for Entry { key, value } in &table.entries {
             // Keys that start with `?` are rejected by another check.
             if value.is_empty_text() && !key.starts_with('?') {
-                let message = format!("the empty `{}` removes nothing from `{name}`", key.value);
-                let help = "write a value, or remove the key: there is none before `[vars]` to take away";
+                let message = format!(
+                    "key `{}` in `{name}` is empty, but there is no inherited value to remove",
+                    key.value
+                );
+                let help = "set a value, or remove the key: `[vars]` does not inherit any values";
                 document.push(Diagnostic::new(&value.place, message).help(help));
             }
         }

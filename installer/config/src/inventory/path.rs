@@ -18,24 +18,24 @@ impl TryFrom<String> for LocalPath {
 
     fn try_from(path: String) -> Result<Self, InvalidValue> {
         if path.is_empty() {
-            return Err(InvalidValue::new("the path is empty", "write a path, or leave the key out"));
+            return Err(InvalidValue::new("the path must not be empty", "write a path, or remove the key"));
         }
         if path.split('/').rfind(|name| !name.is_empty()) == Some("-") {
             return Err(InvalidValue::new(
-                "no file or folder is named `-`, and this key takes no pipe",
-                "write another path",
+                "`-` is not a valid path: this key does not support standard input",
+                "write the path of a file or directory",
             ));
         }
         if path.contains("://") {
             return Err(InvalidValue::new(
-                "this is a URL",
-                "write the path of a file or folder on this machine",
+                "expected a path, found a URL",
+                "write the path of a file or directory on this machine",
             ));
         }
         if path.starts_with('~') && path != "~" && !path.starts_with("~/") {
             return Err(InvalidValue::new(
-                "`~` can only stand for your own home",
-                "write `~/…`, or the whole path",
+                "`~` can only refer to your own home directory",
+                "write `~/…`, or an absolute path",
             ));
         }
         Ok(Self(path))
@@ -51,8 +51,8 @@ impl LocalPath {
     /// Resolves the path relative to the file that contains `place`.
     pub(super) fn resolve(&self, place: &Place, base: &PathBase) -> Result<Utf8PathBuf, Diagnostic> {
         if self.0.starts_with('~') && base.home.is_none() {
-            let diagnostic = Diagnostic::new(place, "`~` stands for nothing: HOME is not set");
-            return Err(diagnostic.help("write the whole path, or set HOME"));
+            let diagnostic = Diagnostic::new(place, "cannot expand `~`: HOME is not set");
+            return Err(diagnostic.help("write an absolute path, or set HOME"));
         }
         Ok(base.resolve_in(place.source().directory().unwrap_or(&base.directory), &self.0))
     }

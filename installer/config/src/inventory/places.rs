@@ -29,20 +29,23 @@ pub(super) fn expand<T>(text: &Spanned<String>, document: &mut Document, parse: 
 
 pub(super) fn host_name(text: &str) -> Result<HostName, (String, String)> {
     if text.parse::<IpAddr>().is_ok() {
-        let help = "write the host's name here, and the address as `address`".to_owned();
-        return Err((format!("`{text}` is an address, not a name"), help));
+        let help = "write the host name here, and set `address` to the address".to_owned();
+        return Err((format!("`{text}` is an IP address, not a host name"), help));
     }
     let first = text.split('.').next().unwrap_or_default();
     if first.eq_ignore_ascii_case("localhost") {
-        let help = "write a name of its own, which the others know it by, too".to_owned();
-        return Err((format!("every host calls itself `{text}`"), help));
+        let help = "write a unique name by which the other hosts also know this host".to_owned();
+        return Err((
+            format!("`{text}` cannot be a host name: it refers to the local machine on every host"),
+            help,
+        ));
     }
     if text.split('.').all(is_number) {
-        let help = "begin it with a letter".to_owned();
-        return Err((format!("programs would read `{text}` as an address"), help));
+        let help = "start the host name with a letter".to_owned();
+        return Err((format!("host name `{text}` would be interpreted as an IP address"), help));
     }
     text.parse().map_err(|error: model::NameError| {
-        (format!("`{text}` is not a host name"), error.allowed().to_owned())
+        (format!("`{text}` is not a valid host name"), error.allowed().to_owned())
     })
 }
 
@@ -60,7 +63,7 @@ pub(super) fn listen_address(text: &str, is_range: bool) -> Result<IpAddr, (Stri
     match text.parse::<IpAddr>() {
         Ok(everywhere) if everywhere == IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ok(everywhere),
         _ => host_address(text, is_range).map_err(|(message, _)| {
-            let help = "write the address of one of the host's interfaces, or \"0.0.0.0\" for all of them";
+            let help = "write the address of one of the host's interfaces, or \"0.0.0.0\" for all interfaces";
             (message, help.to_owned())
         }),
     }
@@ -79,26 +82,26 @@ pub(super) fn host_address(text: &str, is_range: bool) -> Result<IpAddr, (String
         Ok(IpAddr::V4(address)) if address.is_loopback() || address.is_link_local() => Err((
             format!("other hosts cannot reach `{text}`"),
             format!(
-                "write the address at which they reach this one; if SSH needs another, write `ssh = {{ address = \"{text}\" }}`"
+                "write the address at which the other hosts reach this host; if SSH needs a different \
+                 one, add `ssh = {{ address = \"{text}\" }}`"
             ),
         )),
         Ok(IpAddr::V4(_)) => not(
-            "is not the address of a host in a network",
-            "write the address at which the other hosts reach this one",
+            "is a reserved or multicast address, not a host address",
+            "write the address at which the other hosts reach this host",
         ),
         Ok(IpAddr::V6(_)) => {
             not("is an IPv6 address", "write an IPv4 address: not all services listen on IPv6")
         }
-        Err(_) if text.trim() != text => not("has a blank before or behind it", "write the address alone"),
-        Err(_) if text.contains('/') => not(
-            "is a network, not the address of a host",
-            "write the address alone, without `/` and the mask",
-        ),
+        Err(_) if text.trim() != text => not("has leading or trailing whitespace", "write only the address"),
+        Err(_) if text.contains('/') => {
+            not("is a network, not a host address", "write only the address, without `/` and the mask")
+        }
         Err(_) if text.parse::<std::net::SocketAddrV4>().is_ok() => {
-            not("has a port", "write the address alone, and the port as `port` under `[ssh]`")
+            not("includes a port", "write only the address, and set `port` under `[ssh]`")
         }
         Err(_) => not(
-            "is not an IPv4 address",
+            "is not a valid IPv4 address",
             "write four numbers from 0 to 255, for example \"172.24.197.101\", or for several hosts \"172.24.197.{101..103}\"",
         ),
     }
@@ -126,15 +129,16 @@ pub(super) fn count_mismatch(
     let fitting = Pattern::parse(address).ok().and_then(|pattern| pattern.with_len(names));
     let help = match fitting {
         Some(text) => format!(
-            "write `address = \"{text}\"`, or give the name a range of {addresses}, such as `{{1..{addresses}}}`"
+            "write `address = \"{text}\"`, or use a range of {addresses} in `name`, such as \
+             `{{1..{addresses}}}`"
         ),
-        None => format!("give the address a range of {names} too"),
+        None => format!("use a range of {names} in `address` too"),
     };
     Diagnostic::new(
         &address.place,
-        format!("{} for {}", plural(addresses, "address", "addresses"), quantity(names, "name")),
+        format!("found {} for {}", plural(addresses, "address", "addresses"), quantity(names, "name")),
     )
-    .also(&name.place, "the name is here")
+    .also(&name.place, "the name is set here")
     .help(help)
 }
 

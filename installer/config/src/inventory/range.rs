@@ -60,8 +60,9 @@ impl Pattern {
             else {
                 return Err(RangeError {
                     span: open..text.len(),
-                    message: "a brace of a range is missing".to_owned(),
-                    help: "write every range with both braces and none inside, for example `agent-{1..3}`"
+                    message: "unbalanced braces in a range".to_owned(),
+                    help: "enclose each range in one pair of braces, without nesting, for example \
+                         `agent-{1..3}`"
                         .to_owned(),
                 });
             };
@@ -175,7 +176,7 @@ fn items(inside: &str) -> Result<Vec<String>, Refusal> {
         } else if word.is_empty() {
             return Err((
                 format!("`{{{inside}}}` has an empty item"),
-                "write something before and after every comma: `{1,3}`".to_owned(),
+                "write an item before and after every comma: `{1,3}`".to_owned(),
             ));
         } else {
             items.push((*word).to_owned());
@@ -206,13 +207,13 @@ pub(super) fn from_brackets(text: &str) -> Option<String> {
 
 fn not_a_range(text: &str) -> Refusal {
     (
-        format!("`{{{text}}}` is not a range"),
-        "write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}`".to_owned(),
+        format!("`{{{text}}}` is not a valid range"),
+        "write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}`".to_owned(),
     )
 }
 
 fn too_many(text: &str) -> Refusal {
-    (format!("`{text}` stands for more than {LARGEST} hosts"), "write a smaller range".to_owned())
+    (format!("`{text}` expands to more than {LARGEST} hosts"), "write a smaller range".to_owned())
 }
 
 /// Parses `FIRST..LAST` or `FIRST..LAST..STEP`.
@@ -257,15 +258,15 @@ impl<'a> Bounds<'a> {
         }
         if octets(first) != octets(last) || octets(first) > 4 {
             return Err((
-                format!("the bounds of `{{{text}}}` have different numbers of parts"),
-                "write as many numbers in both: `{1.250..2.13}`".to_owned(),
+                format!("the bounds of `{{{text}}}` have different numbers of octets"),
+                "write the same number of octets in both bounds: `{1.250..2.13}`".to_owned(),
             ));
         }
         let dotted = |bound: &str| {
             bound.split('.').try_fold(0, |before, octet| match number(octet)? {
                 octet @ 0..=255 => Ok(before * 256 + octet),
                 _ => Err((
-                    format!("`{{{text}}}` has a part of an address above 255"),
+                    format!("`{{{text}}}` has an octet above 255"),
                     "write numbers from 0 to 255 between the dots".to_owned(),
                 )),
             })

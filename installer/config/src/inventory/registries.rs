@@ -58,9 +58,10 @@ pub(super) fn check(
     for (name, table) in tables {
         if !is_registry(&name.value) {
             let diagnostic =
-                Diagnostic::new(&name.place, format!("`{}` is not the name of a registry", name.value));
+                Diagnostic::new(&name.place, format!("`{}` is not a valid registry name", name.value));
             document.push(diagnostic.help(
-                "write what the names of its images begin with, which has a dot or a port: `[registries.\"registry.example.org:5000\"]`",
+                "use the registry's prefix in image names, which contains a dot or a port: \
+                 `[registries.\"registry.example.org:5000\"]`",
             ));
         }
         let login = table.login(access).unwrap_or_else(|diagnostic| {
@@ -79,21 +80,24 @@ impl RegistryTable {
             (Some(user), _) => user,
             (None, None) => return Ok(None),
             (None, Some(secret)) => {
-                return Err(
-                    Diagnostic::new(&secret.place, "this password has no user").help("add `user = \"NAME\"`")
-                );
+                return Err(Diagnostic::new(
+                    &secret.place,
+                    "`password_secret` is set, but `user` is missing",
+                )
+                .help("add `user = \"NAME\"`"));
             }
         };
         if user.is_empty() || user.contains(|c: char| c == ':' || c.is_control()) {
-            let help = "write the name alone, without a colon; the password belongs in the file of `[access] secrets`";
-            return Err(Diagnostic::new(&user.place, "this is not the name of a user").help(help));
+            let help = "write only the user name, without a colon; the password belongs in the secrets file \
+                 (`[access] secrets`)";
+            return Err(Diagnostic::new(&user.place, "invalid user name").help(help));
         }
         if access.secrets.is_none() {
             let help =
                 "add `secrets = \"secrets.toml\"` to `[access]`, and write the password into that file";
             return Err(Diagnostic::new(
                 &user.place,
-                "a login needs a password, and the cluster has no secrets",
+                "a registry login needs a password, but the cluster has no secrets file",
             )
             .help(help));
         }

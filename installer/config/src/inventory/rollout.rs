@@ -81,8 +81,8 @@ impl TryFrom<NumberOrText> for AgentsAtOnce {
 
     fn try_from(value: NumberOrText) -> Result<Self, InvalidValue> {
         let none = InvalidValue::new(
-            "this is not a number of agents",
-            "write a number, or a share of all agents between quotes, such as \"20%\"",
+            "expected a number or a percentage of agents",
+            "write a number, or a quoted percentage of all agents, such as \"20%\"",
         );
         match value {
             NumberOrText::Number(number) => match u32::try_from(number) {

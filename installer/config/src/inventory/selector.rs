@@ -59,11 +59,12 @@ impl SelectorError {
         match self {
             Self::Empty(selector) => Explanation::new(
                 format!("the selector `{selector}` has an empty part"),
-                "write names, globs, @roles or @groups with commas between",
+                "write a comma-separated list of names, globs, @roles or @groups",
             ),
-            Self::BadGlob { text, why } => {
-                Explanation::new(format!("`{text}` is not a glob: {why}"), "use `*`, `?`, `[abc]` or `{a,b}`")
-            }
+            Self::BadGlob { text, why } => Explanation::new(
+                format!("`{text}` is not a valid glob: {why}"),
+                "use `*`, `?`, `[abc]` or `{a,b}`",
+            ),
             Self::Unknown { text, help } => Explanation::new(format!("no host matches `{text}`"), help),
             Self::Nothing(selector) => Explanation::new(
                 format!("the selector `{selector}` excludes all hosts"),
@@ -212,7 +213,7 @@ impl Term {
                 match closest(tag, roles.iter().chain(&groups).copied()) {
                     Some(near) => format!("did you mean `@{near}`?"),
                     None if groups.is_empty() => format!("the roles in this cluster are {}", list(roles)),
-                    None => format!("the groups are {}, the roles {}", list(groups), list(roles)),
+                    None => format!("the groups are {}; the roles are {}", list(groups), list(roles)),
                 }
             }
             What::Names(_) if hosts.iter().any(|host| host.roles.contains(&self.text.as_str())) => {

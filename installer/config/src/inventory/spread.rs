@@ -62,15 +62,18 @@ fn kind(text: String) -> Kind {
 /// Rejects ranges whose length differs from the number of hosts.
 pub(super) fn fits(values: usize, hosts: usize, place: &Place, document: &mut Document) {
     if values != hosts {
-        let message = format!("{} for {}", quantity(values, "value"), quantity(hosts, "host"));
-        let help = "braces are a range, not a set: write one value for all hosts, or a range with one value for each";
+        let message = format!("found {} for {}", quantity(values, "value"), quantity(hosts, "host"));
+        let help = "braces denote a range, not a set: write one value for all hosts, or a range with one value \
+             per host";
         document.push(Diagnostic::new(place, message).help(help));
     }
 }
 
 /// The error for a range outside `[[hosts]]`, where it would apply to several host tables.
 pub(crate) fn only_for_hosts(name: &str, place: &Place) -> Diagnostic {
-    let message = format!("`{name}` has a range, which gives each host of a table a value of its own");
-    Diagnostic::new(place, message)
-        .help("write it in `[[hosts]]`, in the table whose hosts have such a range in their names")
+    let message = format!("`{name}` contains a range, which is allowed only in `[[hosts]]`");
+    Diagnostic::new(place, message).help(
+        "a range assigns one value per host: move it to the `[[hosts]]` table whose `name` has a \
+             matching range",
+    )
 }

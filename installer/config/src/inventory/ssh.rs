@@ -138,8 +138,8 @@ impl SshTable {
             let given = given?;
             let duration = Duration::from(given.value);
             if duration.is_zero() {
-                let help = format!("write how long to wait, for example `{key} = \"10s\"`");
-                document.push(Diagnostic::new(&given.place, format!("`{key}` is nothing")).help(help));
+                let help = format!("set a timeout, for example `{key} = \"10s\"`");
+                document.push(Diagnostic::new(&given.place, format!("`{key}` must not be zero")).help(help));
             }
             Some(duration)
         };

@@ -29,9 +29,9 @@ impl Taken {
         // Host names are case-insensitive.
         if let Some(first) = self.names.get(&name.as_str().to_lowercase()) {
             document.push(
-                Diagnostic::new(name_at, format!("there are two hosts `{name}`"))
-                    .also(first, "the first is here")
-                    .help("give every host a name of its own"),
+                Diagnostic::new(name_at, format!("duplicate host name `{name}`"))
+                    .also(first, "first used here")
+                    .help("give every host a unique name"),
             );
         } else {
             self.names.insert(name.as_str().to_lowercase(), name_at.clone());
@@ -42,19 +42,22 @@ impl Taken {
                     let (other, place) = entry.get();
                     let message =
                         format!("`{other}` and `{name}` have the same short name `{}`", entry.key());
-                    document.push(Diagnostic::new(name_at, message).also(place, "the other is here").help(
-                        "change the part before the first dot of one of them: hosts are called by it as well",
-                    ));
+                    document.push(
+                        Diagnostic::new(name_at, message).also(place, "the other host is defined here").help(
+                            "change the part before the first dot in one of the names: hosts are also known \
+                         by their short names",
+                        ),
+                    );
                 }
             }
         }
         if let Some(first) = self.addresses.get(&ip) {
             document.push(
-                Diagnostic::new(ip_at, format!("there are two hosts with the address {ip}"))
-                    .also(first, "the first is here")
+                Diagnostic::new(ip_at, format!("duplicate host address {ip}"))
+                    .also(first, "first used here")
                     .help(format!(
-                        "write the address at which the other hosts reach it; where SSH reaches both at {ip}, add \
-                         `ssh = {{ address = \"{ip}\", port = … }}`"
+                        "write the address at which the other hosts reach this host; if SSH reaches both \
+                         hosts at {ip}, add `ssh = {{ address = \"{ip}\", port = … }}`"
                     )),
             );
         } else {

@@ -151,14 +151,14 @@ impl TlsTable {
         let at = self.renew_before.as_ref().or(self.validity.as_ref()).map_or(place, |span| &span.place);
         if renew_before >= validity {
             document.push(
-                Diagnostic::new(at, "a certificate would be due for renewal from its first moment")
+                Diagnostic::new(at, "certificates would be due for renewal as soon as they are issued")
                     .help("make `renew_before` shorter than `validity`"),
             );
         }
         if validity < Duration::from_secs(60) || validity > 36_500 * DAY {
             document.push(
-                Diagnostic::new(at, "a certificate cannot be valid for that long")
-                    .help("write a `validity` from \"1m\" to \"36500d\", for example \"365d\""),
+                Diagnostic::new(at, "the certificate validity is out of range")
+                    .help("set `validity` to between \"1m\" and \"36500d\", for example \"365d\""),
             );
         }
         let dir = dir.unwrap_or_else(|| base.resolve("tls"));
@@ -169,10 +169,10 @@ impl TlsTable {
         };
         let is_list = |names: &[String]| !names.is_empty() && names.iter().all(is_name);
         if let Some(names) = self.authorities.as_ref().filter(|names| !is_list(&names.value)) {
-            document.push(
-                Diagnostic::new(&names.place, "these are no names of authorities")
-                    .help("write `ca`, or `ca_` and up to 20 letters and digits: [\"ca\", \"ca_2\"]"),
-            );
+            document
+                .push(Diagnostic::new(&names.place, "invalid list of CA names").help(
+                    "write `ca`, or `ca_` followed by up to 20 letters and digits: [\"ca\", \"ca_2\"]",
+                ));
         }
         let authorities = self.authorities.map(|names| names.value).filter(|names| is_list(names));
         Generate {

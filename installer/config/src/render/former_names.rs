@@ -69,12 +69,12 @@ pub(super) fn note(unknown: &Diagnostic) -> Diagnostic {
     let written = |name: &str| -> String {
         let part = |part: &str| if part.contains('-') { format!("[\"{part}\"]") } else { format!(".{part}") };
         let name = name.split('.').map(part).collect::<String>();
-        let numbers = if name.ends_with(".members") { ", with `number` for `id`" } else { "" };
+        let numbers = if name.ends_with(".members") { ", with `number` instead of `id`" } else { "" };
         format!("`{}`{numbers}", name.trim_start_matches('.'))
     };
     let said = meant
         .iter()
-        .map(|(_, former, successor)| format!("`{former}` is a former name of {}", written(successor)));
+        .map(|(_, former, successor)| format!("`{former}` is a deprecated name for {}", written(successor)));
     Diagnostic::new(place, said.collect::<Vec<_>>().join("; "))
 }
 

@@ -166,13 +166,13 @@ fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> 
                 .filter_map(|path| path.strip_prefix("templates").ok())
                 .map(AsRef::as_ref)
                 .collect();
-            Diagnostic::new(place, format!("there is no template `{name}`")).help(suggestion(
+            Diagnostic::new(place, format!("template `{name}` does not exist")).help(suggestion(
                 name,
                 "templates",
                 names,
             ))
         }
-        _ => Diagnostic::new(place, format!("the template `{name}` is not a text")).help("save it as UTF-8"),
+        _ => Diagnostic::new(place, format!("template `{name}` is not a text file")).help("save it as UTF-8"),
     })?;
     Template::parse(&source)
 }

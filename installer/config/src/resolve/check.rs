@@ -23,7 +23,8 @@ pub(super) fn names(inventory: &Inventory, roles: &Catalogue) -> Diagnostics {
     if inventory.containerizers.is_empty() && !inventory.incomplete {
         let known = || roles.containerizers().map(|known| known.name.as_str());
         let example = known().next().unwrap_or("…");
-        let help = format!("write `containerizers = [\"{example}\"]`; there are {}", list(known()));
+        let help =
+            format!("write `containerizers = [\"{example}\"]`; the containerizers are {}", list(known()));
         let message = "no containerizer is selected for the agents";
         diagnostics.push(Diagnostic::new(&inventory.containerizers_place, message).help(help));
     }
@@ -38,9 +39,9 @@ pub(super) fn names(inventory: &Inventory, roles: &Catalogue) -> Diagnostics {
             diagnostics.push(
                 Diagnostic::new(
                     &group.place,
-                    format!("`{name}` is a role, and `@{name}` must mean one thing"),
+                    format!("group `{name}` has the same name as a role, so `@{name}` would be ambiguous"),
                 )
-                .help("give the group another name; `roles = [\"…\"]` in it gives its hosts a role"),
+                .help("rename the group; to give its hosts a role, set `roles = [\"…\"]` in the group"),
             );
         }
     }
@@ -48,7 +49,7 @@ pub(super) fn names(inventory: &Inventory, roles: &Catalogue) -> Diagnostics {
     for name in &inventory.packages.provided {
         if !packages().any(|package| package == name.as_str()) {
             diagnostics.push(
-                Diagnostic::new(&name.place, format!("no role installs a package `{}`", name.value))
+                Diagnostic::new(&name.place, format!("no role installs the package `{}`", name.value))
                     .help(suggestion(name.as_str(), "packages", packages())),
             );
         }
@@ -88,9 +89,11 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
     if !lacking.is_empty() {
         let (release, names) = (&cluster.release, list(&lacking));
         let (role, need) = if roles.len() == 1 { ("role", "needs") } else { ("roles", "need") };
-        let message = format!("release `{release}` lacks {names}, which the {role} {} {need}", list(roles));
+        let message =
+            format!("release `{release}` is missing {names}, which the {role} {} {need}", list(roles));
         let help = format!(
-            "add {names} to specs/releases/{release}.toml, or to `[packages] provided` for packages of the hosts' own repositories"
+            "add {names} to specs/releases/{release}.toml, or to `[packages] provided` to install from \
+             the hosts' own repositories"
         );
         diagnostics.push(Diagnostic::new(&inventory.release.place, message).help(help));
     }
@@ -175,15 +178,15 @@ fn missing_role_error(cluster: &Cluster, needed: &RoleName, by: &[&Spanned<RoleN
     let role_or_roles = if with.len() == 1 { "the role" } else { "one of the roles" };
     let verb = if by.len() == 1 { "needs" } else { "need" };
     let names = list(by.iter().map(|name| name.as_str()));
-    Diagnostic::new(&by[0].place, format!("{names} {verb} `{needed}` on a host of the cluster")).help(
-        match cluster.roles.get(needed.as_str()).and_then(external::written) {
+    Diagnostic::new(&by[0].place, format!("{names} {verb} `{needed}` on at least one host in the cluster"))
+        .help(match cluster.roles.get(needed.as_str()).and_then(external::written) {
             Some(key) => format!(
-                "give a host {role_or_roles} {}, or name an external service: `{key}` in `[external.{needed}]`",
+                "give a host {role_or_roles} {}, or use an external service: set `{key}` in \
+                 `[external.{needed}]`",
                 list(with)
             ),
             None => format!("give a host {role_or_roles} {}", list(with)),
-        },
-    )
+        })
 }
 
 fn needs<'a>(
@@ -209,13 +212,16 @@ fn needs<'a>(
             )
             .help(match &need.containerizer {
                 Some(_) if host.containerizers.len() > 1 => format!(
-                    "add \"{needed}\" to these roles, or say what this host has, for example `containerizers = [{}]`",
+                    "add \"{needed}\" to these roles, or limit this host's containerizers, for example \
+                     `containerizers = [{}]`",
                     other(host, need).map(|name| format!("\"{name}\"")).unwrap_or_default()
                 ),
                 _ => format!("add \"{needed}\" to these roles, or use a role that includes both"),
             }),
             Where::Cluster
-                if !inventory.incomplete && !lacking.placed.contains(needed) && !cluster.is_external(needed.as_str()) =>
+                if !inventory.incomplete
+                    && !lacking.placed.contains(needed)
+                    && !cluster.is_external(needed.as_str()) =>
             {
                 let by = lacking.roles.entry(needed).or_default();
                 if !by.contains(&name) {
@@ -266,10 +272,12 @@ fn attributes(cluster: &Cluster, host: &ClusterHost, asked: &Host, diagnostics: 
     };
     let roles = || cluster.roles.iter().filter(|role| reads(role));
     if !asked.attributes.is_empty() && !roles().any(|role| host.has(role.name.as_str())) {
-        diagnostics.push(
-            Diagnostic::new(&host.place, "attributes are given to a host that has no use for them")
-                .help(format!("remove them: they are for {}", list(roles().map(|role| role.name.as_str())))),
-        );
+        diagnostics.push(Diagnostic::new(&host.place, "`attributes` has no effect on this host").help(
+            format!(
+                "remove the key: it applies only to hosts with {}",
+                list(roles().map(|role| role.name.as_str()))
+            ),
+        ));
     }
 }
 
@@ -294,8 +302,8 @@ fn containerizers(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Di
     }
     for (place, _) in used.into_values().filter(|(_, is_used)| !is_used) {
         diagnostics.push(
-            Diagnostic::new(place, "containerizers are given to hosts that have no use for them")
-                .help(format!("remove them: they are for {}", list(&dependent))),
+            Diagnostic::new(place, "`containerizers` has no effect on these hosts")
+                .help(format!("remove the key: it applies only to hosts with {}", list(&dependent))),
         );
     }
 }
@@ -321,11 +329,10 @@ fn ports(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
                 let diagnostic = Diagnostic::new(place, message);
                 diagnostics.push(match free(cluster, host, [role.name.as_str(), other.as_str()], shared) {
                     vars if vars.is_empty() => {
-                        diagnostic.help("put one of them on another host: neither can have another port")
+                        diagnostic.help("move one of the roles to another host: neither port is configurable")
                     }
-                    vars => {
-                        diagnostic.help(format!("give a variable another value, for example {}", list(vars)))
-                    }
+                    vars => diagnostic
+                        .help(format!("change the port with a variable, for example {}", list(vars))),
                 });
             }
         }
@@ -392,16 +399,13 @@ fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnosti
         let same = hosts.iter().all(|host| asked(host).is_some_and(|other| other.value == at.value));
         let (name, count) = (if same { &at.value } else { &role.name }, hosts.len());
         diagnostics.push(
-            Diagnostic::new(
-                &at.place,
-                format!("there are {count} hosts with the role `{name}`, an even number"),
-            )
-            .help(format!(
-                "use {} or {}: {count} tolerate no more failures than {}",
-                count - 1,
-                count + 1,
-                count - 1
-            )),
+            Diagnostic::new(&at.place, format!("an even number of hosts ({count}) has the role `{name}`"))
+                .help(format!(
+                    "use {} or {} hosts: {count} tolerate no more failures than {}",
+                    count - 1,
+                    count + 1,
+                    count - 1
+                )),
         );
     }
 }

@@ -18,7 +18,7 @@ const NETWORKS: [&str; 4] = ["192.168.0.0/16", "10.244.0.0/16", "172.20.0.0/16",
 
 /// Networks that cannot contain host or container addresses (IANA's special-purpose address registry, RFC 6890).
 const RESERVED: [(&str, &str); 4] = [
-    ("0.0.0.0/8", "the addresses of no host"),
+    ("0.0.0.0/8", "unspecified addresses"),
     ("127.0.0.0/8", "loopback addresses"),
     ("169.254.0.0/16", "link-local addresses"),
     ("224.0.0.0/3", "multicast and reserved addresses"),
@@ -122,26 +122,26 @@ pub(super) fn networks(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
             |used: &&Used<'_>| net.contains(&used.address) && (used.role.is_none() || used.role != of);
         let reserved = RESERVED.iter().filter_map(|(net, what)| Some((net.parse::<IpNet>().ok()?, what)));
         let diagnostic = if let Some(Used { name, address, place: at, .. }) = addresses.iter().find(within) {
-            let message = format!("{name} has the address {address}, which is in `{var}`, {net}");
+            let message = format!("{name} has the address {address}, which is inside `{var}` ({net})");
             let diagnostic = Diagnostic::new(place.unwrap_or(at), message);
             let diagnostic =
-                if place.is_some() { diagnostic.also(at, "the address is here") } else { diagnostic };
+                if place.is_some() { diagnostic.also(at, "the address is set here") } else { diagnostic };
             diagnostic.help(format!(
-                "write `{var} = \"{}\"` under `[vars]`: no host's address may be in it",
+                "write `{var} = \"{}\"` under `[vars]`: the network must not contain any host's address",
                 free()
             ))
         } else if let Some((_, what)) = { reserved }.find(|(reserved, _)| overlap(reserved, net)) {
             let place = place.unwrap_or(&inventory.containerizers_place);
-            Diagnostic::new(place, format!("`{var}` cannot be {net}: these are {what}"))
-                .help(format!("write for example `{var} = \"{}\"`", free()))
+            Diagnostic::new(place, format!("`{var}` cannot be {net}: it contains {what}"))
+                .help(format!("use a different network, for example `{var} = \"{}\"`", free()))
         } else if let Some((other, clash)) = own[..index].iter().find(|(_, other)| overlap(other, net)) {
             // Suggest changing the variable that is set in the inventory.
             let is_other = place.is_none() && written(other).is_some();
             let [(change, net), (other, clash)] =
                 if is_other { [(other, clash), (var, net)] } else { [(var, net), (other, clash)] };
             let place = written(change).map_or(&inventory.containerizers_place, |value| &value.place);
-            Diagnostic::new(place, format!("`{change}`, {net}, and `{other}`, {clash}, overlap"))
-                .help(format!("write another network, for example `{change} = \"{}\"`", free()))
+            Diagnostic::new(place, format!("`{change}` ({net}) overlaps `{other}` ({clash})"))
+                .help(format!("use a different network, for example `{change} = \"{}\"`", free()))
         } else {
             continue;
         };
@@ -204,7 +204,7 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
                 format!("`{short}` and `{name}` are the same resource, and agents would add them up");
             diagnostics.push(
                 Diagnostic::new(place, message)
-                    .help("keep one of them; an empty text removes an inherited one"),
+                    .help("keep one of them; an empty string removes an inherited resource"),
             );
         }
         for known in DETECTED {
@@ -217,11 +217,9 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
             };
             let place = host.place_of(cluster, var, name).unwrap_or(&host.place);
             let (message, help) = match is_mistyped(name) {
-                true => {
-                    (format!("frameworks ask for `{known}`, not for `{name}`"), format!("write `{known}`"))
-                }
+                true => (format!("frameworks request `{known}`, not `{name}`"), format!("write `{known}`")),
                 false => (
-                    format!("with `{name}` and without `{known}`, agents would offer no `{known}`"),
+                    format!("if `{name}` is set without `{known}`, agents offer no `{known}`"),
                     format!("add `{known}` with its amount"),
                 ),
             };
@@ -235,7 +233,7 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
                 let message = format!("`{other}` and `{name}` overlap, so two tasks could get the same port");
                 diagnostics.push(
                     Diagnostic::new(place, message)
-                        .help(format!("leave the ports of `{name}` out of `{other}`")),
+                        .help(format!("remove the ports in `{name}` from `{other}`")),
                 );
             }
             let taken: Vec<_> = cluster.ports_of(host).filter(|(ports, ..)| overlaps(ports)).collect();
@@ -243,17 +241,15 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
                 let offer = host.place_of(cluster, var, name).filter(|_| entries.contains_key(*name));
                 // The default port range has no source location, so point at the service port that was moved into it.
                 let moved = taken.iter().find_map(|(_, _, port)| host.written_port(cluster, &port.port));
-                let help = format!("leave them out of `ports` in `{var}`");
+                let help = format!("exclude these ports from `ports` in `{var}`");
                 let (place, help) = match (offer, moved) {
-                    (None, Some((port, place))) => {
-                        (place, format!("write other ports as `{port}`, or {help}"))
-                    }
+                    (None, Some((port, place))) => (place, format!("change `{port}`, or {help}")),
                     (offer, _) => (offer.unwrap_or(&host.place), help),
                 };
                 let taken: BTreeSet<(PortRange, &RoleName)> =
                     taken.iter().map(|(ports, role, _)| (*ports, &role.name)).collect();
-                let taken = commas(taken.iter().map(|(ports, role)| format!("{ports} of `{role}`")));
-                let message = format!("ports of services would be offered to tasks: {taken}");
+                let taken = commas(taken.iter().map(|(ports, role)| format!("{ports} (`{role}`)")));
+                let message = format!("ports that services use would be offered to tasks: {taken}");
                 diagnostics.push(Diagnostic::new(place, message).help(help));
             }
         }
@@ -275,20 +271,21 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
             path.as_str().strip_prefix(of).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
         if let Some(value) = written.filter(|_| VOLATILE_DIRECTORIES.iter().any(|of| is_in(&path, of))) {
-            let message =
-                format!("`{}` would keep its data in {path}, which is emptied by and by", role.name);
+            let message = format!(
+                "`{}` would store its data in {path}, which is cleaned periodically or at boot",
+                role.name
+            );
             diagnostics.push(
                 Diagnostic::new(&value.place, message)
-                    .help("write a folder that lasts, for example below /var/lib"),
+                    .help("use a persistent directory, for example under /var/lib"),
             );
         }
         // Logs may be written directly to /var/log.
         if let Some(value) = written.filter(|_| has_system_directory(&path) && path.as_str() != "/var/log") {
-            let message =
-                format!("`{}` would keep its data in {path}, which belongs to the system", role.name);
+            let message = format!("`{}` would store its data in the system directory {path}", role.name);
             diagnostics.push(
                 Diagnostic::new(&value.place, message)
-                    .help("write a folder of its own, for example below /var/lib"),
+                    .help("use a dedicated directory, for example under /var/lib"),
             );
         }
         let other = seen
@@ -299,13 +296,13 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
             && let Some(value) = written.or_else(|| host.written(cluster, (*of)?))
         {
             let message = match inside == &path {
-                true => format!("`{}` and `{}` would both keep their data in {path}", other.name, role.name),
+                true => format!("`{}` and `{}` would both store their data in {path}", other.name, role.name),
                 false => format!(
-                    "the data of `{}` and `{}` would be in one another: {inside}, {path}",
+                    "the data directories of `{}` and `{}` would be nested: {inside}, {path}",
                     other.name, role.name
                 ),
             };
-            diagnostics.push(Diagnostic::new(&value.place, message).help("give each a folder of its own"));
+            diagnostics.push(Diagnostic::new(&value.place, message).help("give each role its own directory"));
         }
         seen.push((path, var, role));
     }

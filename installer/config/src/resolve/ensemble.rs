@@ -199,17 +199,19 @@ pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEns
 fn not_a_number(name: &VarName, value: &Value, roles: &Catalogue) -> Diagnostic {
     let most = roles.variable(name.as_str()).and_then(|variable| variable.max);
     let numbers = most.map_or_else(|| "from 1".to_owned(), |most| format!("from 1 to {most}"));
-    Diagnostic::new(&value.place, format!("`{name}` cannot be 0 beside the numbers of other hosts"))
+    Diagnostic::new(&value.place, format!("`{name}` cannot be 0 when other hosts have explicit numbers"))
         .help(format!("use numbers {numbers}"))
 }
 
 fn taken(role: &Role, declared: &RoleEnsemble, one: &Member, other: &Member, place: &Place) -> Diagnostic {
-    let message =
-        format!("`{}` and `{}` would both be number {} of `{}`", one.name, other.name, one.number, role.name);
+    let message = format!(
+        "`{}` and `{}` would both have member number {} in `{}`",
+        one.name, other.name, one.number, role.name
+    );
     let diagnostic = Diagnostic::new(place, message);
     match &declared.number {
         Some(name) => {
-            diagnostic.help(format!("give each of these hosts a `{}` of its own in its `vars`", name.value))
+            diagnostic.help(format!("set a unique `{}` in the `vars` of each of these hosts", name.value))
         }
         None => diagnostic,
     }

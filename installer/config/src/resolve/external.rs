@@ -21,7 +21,7 @@ pub(super) fn check_names(inventory: &Inventory, roles: &Catalogue, diagnostics:
         let Some(key) = roles.get(name.as_str()).and_then(written) else {
             let known = roles.iter().filter(|role| written(role).is_some()).map(|role| role.name.as_str());
             let message = match roles.get(name.as_str()) {
-                Some(_) => format!("`{name}` must run on hosts of the inventory"),
+                Some(_) => format!("`{name}` cannot be external: it must run on hosts in the inventory"),
                 None => format!("unknown role `{name}`"),
             };
             let help = suggestion(name.as_str(), "roles that can be external", known);
@@ -44,9 +44,12 @@ pub(super) fn check_names(inventory: &Inventory, roles: &Catalogue, diagnostics:
         }
         for asked in inventory.hosts.iter().flat_map(|host| &host.roles).filter(|role| role.value == *name) {
             diagnostics.push(
-                Diagnostic::new(&asked.place, format!("the role `{name}` is on a host and external"))
-                    .also(&external.place, "the external service is here")
-                    .help("remove one of both"),
+                Diagnostic::new(
+                    &asked.place,
+                    format!("the role `{name}` is both assigned to a host and declared external"),
+                )
+                .also(&external.place, "the external service is declared here")
+                .help("remove the role from the host, or remove the external service"),
             );
         }
     }
@@ -73,9 +76,8 @@ fn peer_port_error(role: &Role, external: &External, roles: &Catalogue) -> Optio
         && external.members.iter().all(|(_, port)| port == given)
         && role.ports.iter().any(|port| usual(&port.port) == Some(u64::from(*given)));
     is_of_peers.then(|| {
-        let message = format!("{given} is a port for the connections among the servers of `{}`", role.name);
-        Diagnostic::new(&external.place, message)
-            .help(format!("write their port for clients, usually {of_clients}"))
+        let message = format!("{given} is a peer port of `{}`, not its client port", role.name);
+        Diagnostic::new(&external.place, message).help(format!("use the client port, usually {of_clients}"))
     })
 }
 
@@ -84,9 +86,16 @@ fn loopback(external: &External) -> Option<Diagnostic> {
         server == "localhost" || server.parse().is_ok_and(|address: IpAddr| address.is_loopback())
     };
     let (server, _) = external.members.iter().find(|(server, _)| is_local(server))?;
-    Some(Diagnostic::new(&external.place, format!("each host would look for `{server}` on itself")).help(
-        "write the servers as all hosts reach them; for a proxy on every host, write a name that resolves to it there",
-    ))
+    Some(
+        Diagnostic::new(
+            &external.place,
+            format!("`{server}` is a loopback address, so each host would connect to itself"),
+        )
+        .help(
+            "write addresses that all hosts can reach; for a proxy on every host, write a name that resolves \
+         to the local proxy",
+        ),
+    )
 }
 
 fn missing_certificate(role: &Role, external: &External, cluster: &Cluster) -> Option<Diagnostic> {
@@ -100,6 +109,6 @@ fn missing_certificate(role: &Role, external: &External, cluster: &Cluster) -> O
         format!("`{}` uses TLS for `{}` only if it has a client certificate", client.name, role.name);
     Some(
         Diagnostic::new(&external.place, message)
-            .help("add `cert` and `key`, even if the servers ask for none"),
+            .help("add `cert` and `key`, even if the servers do not require a client certificate"),
     )
 }

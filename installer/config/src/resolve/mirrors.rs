@@ -15,8 +15,9 @@ pub(super) fn find(
 ) -> Option<Mirrors> {
     let place = inventory.packages.mirror.as_ref()?;
     if inventory.packages.keys.is_empty() {
-        diagnostics.push(Diagnostic::new(place, "only signed packages are distributed by mirrors").help(
-            "sign them with `build --sign KEY`, and name the public key here: `keys = [\"packages.asc\"]`",
+        diagnostics.push(Diagnostic::new(place, "mirrors distribute only signed packages").help(
+            "sign the packages with `build --sign KEY`, and list the public key here: `keys = \
+             [\"packages.asc\"]`",
         ));
     }
     let roles = || cluster.roles.iter().filter(|role| role.serves_uploads.is_some());
@@ -25,8 +26,8 @@ pub(super) fn find(
     if found.is_none() && !inventory.incomplete {
         let names = list(roles().map(|role| role.name.as_str()));
         diagnostics.push(
-            Diagnostic::new(place, "no host is a mirror for packages")
-                .help(format!("give one or more hosts a role that serves them: {names}")),
+            Diagnostic::new(place, "no host is a package mirror")
+                .help(format!("give at least one host a mirror role: {names}")),
         );
     }
     found

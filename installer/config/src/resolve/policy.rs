@@ -105,7 +105,8 @@ fn point_to_tables(role: &RolePolicy, inventory: &Inventory, diagnostics: &mut D
     let written = inventory.vars.iter().find(|(name, _)| name.value == role.other_profiles);
     let Some(diagnostic::Kind::List(items)) = written.map(|(_, value)| &value.kind) else { return };
     let tables = items.iter().filter(|item| matches!(item.kind, diagnostic::Kind::Table(_)));
-    let help = "write only names here; rules belong into `[netgroups.NAME]` or `[networks.NAME]`, as `inbound = [\"allow …\"]`";
+    let help = "list only profile names here; rules belong in `[netgroups.NAME]` or `[networks.NAME]`, as \
+         `inbound = [\"allow …\"]`";
     for diagnostic in std::mem::take(diagnostics) {
         let is_of_table = tables.clone().any(|table| table.place == diagnostic.place);
         diagnostics.push(if is_of_table { diagnostic.help(help) } else { diagnostic });
@@ -128,7 +129,7 @@ fn unsupported(
     inventory: &Inventory,
 ) -> Option<Diagnostic> {
     let Some(role) = role else {
-        let help = "a copy of a built-in role lacks the table `[policy]`: update the copy, or delete it";
+        let help = "a copy of a built-in role is missing the `[policy]` table: update or delete the copy";
         return Some(Diagnostic::new(place, "no role applies a network policy").help(help));
     };
     let containerizer = &role.plugin(kind).containerizer;
@@ -140,7 +141,7 @@ fn unsupported(
             place,
             format!("{kind}s need the containerizer `{containerizer}`, which no agent has"),
         )
-        .help(format!("add \"{containerizer}\" to the `containerizers` of agents, or remove the table"))
+        .help(format!("add \"{containerizer}\" to the agents' `containerizers`, or remove the table"))
     })
 }
 
@@ -261,7 +262,8 @@ impl Resolver<'_> {
         let had_room = self.count <= MOST_RULES;
         self.count += more;
         if had_room && self.count > MOST_RULES {
-            let help = "merge rules with lists of ports, `tags` or `cidr`; `hosts` counts once for each block of adjacent addresses";
+            let help = "merge rules by using port lists, `tags` or `cidr`; `hosts` counts as one rule per block \
+                 of adjacent addresses";
             self.diagnostics.push(
                 Diagnostic::new(place, format!("the policy has more than {MOST_RULES} rules")).help(help),
             );

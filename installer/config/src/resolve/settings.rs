@@ -40,7 +40,7 @@ pub(super) fn check(
             if is_single(name) && settings[..index].iter().any(|(other, _)| other == name) {
                 let place = host.place_of(cluster, var, name).unwrap_or(&host.place);
                 let hyphens = if name.len() == 1 { "-" } else { "--" };
-                let message = format!("`{hyphens}{name}` is in `{var}` twice, and takes one value");
+                let message = format!("`{hyphens}{name}` appears twice in `{var}`, but takes only one value");
                 diagnostics.push(Diagnostic::new(place, message).help("remove one of them"));
             }
         }
@@ -108,7 +108,7 @@ impl Given<'_> {
         Some(
             Diagnostic::new(
                 place,
-                format!("`{name}` is passed on, but the tool does not take it into account"),
+                format!("`{name}` is passed to the program, but this tool does not take it into account"),
             )
             .help(help),
         )
@@ -134,35 +134,36 @@ impl Given<'_> {
         };
         if let Some(positive) = name.strip_prefix("no-").filter(|positive| accepts.kind(positive).is_some()) {
             let help = format!("write `{positive} = false`");
-            return wrong(format!("`{program}` takes no value with `{written}`"), help);
+            return wrong(format!("`{program}` does not accept a value for `{written}`"), help);
         }
         if let Some(other) = self.directory.and_then(|directory| other_with(directory, name, roles)) {
             let message =
-                format!("`{program}` gets the flag `{written}` from the role `{}` already", other.name);
+                format!("the `{program}` flag `{written}` is already set by the role `{}`", other.name);
             return wrong(message, "remove the flag here".to_owned());
         }
         let is_known_release = is_known_release(self.cluster, self.role, self.accepts);
         // Programs ignore unknown environment variables.
         let ignores = variable.kind == VarKind::Environment || !accepts.is_complete_for(name);
-        let then = if ignores { "ignore it" } else { "not start" };
+        let then = if ignores { "ignore it" } else { "fail to start" };
         let is_there = |name: &str| self.other_supporting_versions(name).is_none();
         let kind = accepts.kind(name);
         if let Some(elsewhere) =
             self.other_supporting_versions(name).filter(|_| kind.is_some() && is_known_release)
         {
-            let message = format!("`{program}` of release {release} knows no `{written}`, and would {then}");
-            return wrong(message, format!("remove it: it is there in {elsewhere}"));
+            let message =
+                format!("`{program}` in release {release} does not support `{written}`, and would {then}");
+            return wrong(message, format!("remove it: it is supported only in {elsewhere}"));
         }
         let is_variant = |known: &&str| plain(known) == plain(name) && known != name;
         let known = || accepts.names.values().flatten().map(String::as_str);
         if let Some(known) = known().find(is_variant).filter(|_| kind.is_none()) {
-            let message = format!("`{program}` knows no `{written}`, and would {then}");
+            let message = format!("`{program}` does not recognize `{written}`, and would {then}");
             return wrong(message, format!("did you mean `{known}`?"));
         }
         if kind.is_none() && is_known_release && accepts.is_complete_for(name) {
             let all = accepts.names.values().flatten().map(String::as_str).filter(|name| is_there(name));
             let help = suggestion(name, "settings", all);
-            return wrong(format!("`{program}` knows no `{written}`, and would {then}"), help);
+            return wrong(format!("`{program}` does not recognize `{written}`, and would {then}"), help);
         }
         if value.is_null() {
             return None;
@@ -181,7 +182,7 @@ impl Given<'_> {
             _ => kind.misfit(&text).map(|(expected, example)| (expected, example.to_owned())),
         });
         if let Some((expected, example)) = misfit {
-            let message = format!("`{program}` cannot read `{text}`: `{written}` is {expected}");
+            let message = format!("`{program}` cannot parse `{text}`: `{written}` must be {expected}");
             let help = match (accepts.forms.get(*name), kind.and_then(|kind| kind.meant(&text))) {
                 _ if let Some(bytes) = bytes => format!("write `{name} = {bytes}`"),
                 // The form of a list setting applies to each item. If the value matches it, the value is one item and
@@ -195,9 +196,9 @@ impl Given<'_> {
                 (_, Some(meant)) if kind == Some(SettingKind::Bool) => format!("write `{name} = {meant}`"),
                 (_, Some(meant)) => format!("write `{name} = \"{meant}\"`"),
                 (_, None) if variable.kind == VarKind::Options => {
-                    format!("write for example `{written}={example}`")
+                    format!("for example, write `{written}={example}`")
                 }
-                (_, None) => format!("write for example `{name} = {example}`"),
+                (_, None) => format!("for example, write `{name} = {example}`"),
             };
             return wrong(message, help);
         }
@@ -208,7 +209,7 @@ impl Given<'_> {
         let unfit = |text: String| accepts.expected(name, &text).map(|expected| (text, expected));
         let (text, expected) = texts.into_iter().find_map(unfit).filter(|_| is_known_release)?;
         let help = bytes.map_or(format!("write {expected}"), |bytes| format!("write `{name} = {bytes}`"));
-        wrong(format!("`{written}` of `{program}` cannot be `{text}`"), help)
+        wrong(format!("`{program}` does not accept `{text}` for `{written}`"), help)
     }
 
     /// Describes the versions that support a setting; `None` if the release's version is one of them.
@@ -249,10 +250,12 @@ pub fn unchecked_settings(cluster: &Cluster) -> Diagnostics {
             .as_ref()
             .map_or_else(|| format!("release {}", list(&accepts.releases)), ToString::to_string);
         let message = format!(
-            "the names in `{var}` are not checked: they are known only for {known}, and not for packages in `[packages] provided`"
+            "the setting names in `{var}` are not checked: the tool knows them only for {known}, and not \
+             for packages in `[packages] provided`"
         );
         notes.push(
-            Diagnostic::new(&written.place, message).help("compare them with the manual of your version"),
+            Diagnostic::new(&written.place, message)
+                .help("check the names against the documentation for your version"),
         );
     }
     notes.sorted()
@@ -274,18 +277,18 @@ fn instead(cluster: &Cluster, variable: &Variable, name: &str) -> Option<String>
         return Some(format!("remove it: it is {source}"));
     };
     if !other.kind.is_table() {
-        return Some(format!("set the variable `{source}`, and remove it here"));
+        return Some(format!("set the variable `{source}` instead"));
     }
     // Programs read environment variables as options, for example `WEB_LOG_DIR` as `log_dir`.
     let beginning = given.strip_suffix('*').filter(|beginning| !beginning.is_empty());
     let Some(option) = beginning.and_then(|beginning| name.strip_prefix(beginning)).map(str::to_lowercase)
     else {
-        return Some(format!("write it in `{source}`, and remove it here"));
+        return Some(format!("move it to `{source}`"));
     };
     Some(instead(cluster, other, &option).unwrap_or_else(|| match other.accepts.kind(&option) {
-        Some(_) => format!("write it as `{option}` in `{source}`, and remove it here"),
+        Some(_) => format!("set `{option}` in `{source}` instead"),
         None => {
-            format!("remove it: it would be read as the option `{option}`, which `{source}` does not know")
+            format!("remove it: it would be read as the option `{option}`, which is not valid in `{source}`")
         }
     }))
 }

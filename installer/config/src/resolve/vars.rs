@@ -160,8 +160,7 @@ fn merged(old: Json, new: &Json, is_inner: bool) -> Json {
 }
 
 /// The help for an empty string that removes nothing.
-const NOTHING_INHERITED: &str =
-    "write a value, or remove the key: there is none in `[vars]` or a group to take away";
+const NOTHING_INHERITED: &str = "set a value, or remove the key: neither `[vars]` nor a group sets it";
 
 struct Check<'a> {
     inventory: &'a Inventory,
@@ -187,9 +186,10 @@ impl Check<'_> {
                 && variable.kind.is_table()
             {
                 if table.entries.is_empty() && self.is_inherited(owner, name, None) {
-                    let message = format!("the empty `{name}` changes nothing: tables are merged");
+                    let message =
+                        format!("an empty table for `{name}` has no effect, because tables are merged");
                     let help =
-                        format!("write `{name} = \"\"` to remove what is inherited, or remove the line");
+                        format!("write `{name} = \"\"` to remove the inherited value, or remove the line");
                     diagnostics.push(Diagnostic::new(&value.place, message).help(help));
                 }
                 let (strayed, own): (Vec<&Entry>, Vec<&Entry>) =
@@ -197,7 +197,8 @@ impl Check<'_> {
                 diagnostics.extend(strayed.iter().map(|entry| {
                     let message = format!("`{}` is a variable, not a setting in `{name}`", entry.key.value);
                     let help = format!(
-                        "write it beside `{name}` instead of in it: keys below a header belong to its table"
+                        "move it out of `{name}`: in TOML, keys below a header belong to that header's \
+                         table"
                     );
                     Diagnostic::new(&entry.key.place, message).help(help)
                 }));
@@ -210,7 +211,7 @@ impl Check<'_> {
             }
             if !matches!(owner, Owner::Cluster) && variable.is_removed_by(&value) {
                 if !self.is_inherited(owner, name, None) {
-                    let message = format!("the empty `{name}` removes nothing");
+                    let message = format!("`{name}` is empty, but there is no inherited value to remove");
                     diagnostics.push(Diagnostic::new(&value.place, message).help(NOTHING_INHERITED));
                 }
                 values.insert(name.value.clone(), Json::Null);
@@ -263,7 +264,10 @@ impl Check<'_> {
                 && !self.is_inherited(owner, name, Some(entry.key.as_str()))
         };
         let diagnostic = |entry: &&Entry| {
-            let message = format!("the empty `{}` removes nothing from `{name}`", entry.key.value);
+            let message = format!(
+                "key `{}` in `{name}` is empty, but there is no inherited value to remove",
+                entry.key.value
+            );
             Diagnostic::new(&entry.value.place, message).help(NOTHING_INHERITED)
         };
         entries.iter().filter(is_idle).map(diagnostic).collect()
@@ -293,8 +297,8 @@ impl Check<'_> {
     fn not_a_variable(&self, name: &str) -> Option<String> {
         if let Some(here) = self.roles.iter().find_map(|role| role.other_names.get(name)) {
             return Some(match here.parse::<VarName>() {
-                Ok(variable) => format!("here it is `{variable}`"),
-                Err(_) => format!("here it is {here}"),
+                Ok(variable) => format!("use `{variable}` instead"),
+                Err(_) => format!("in this tool, it is {here}"),
             });
         }
         if let Some(help) = belongs_to::<InventoryFile>(name) {
@@ -304,9 +308,7 @@ impl Check<'_> {
         let can_be_external =
             self.roles.get(component).and_then(|role| role.ensemble.as_ref()?.external).is_some();
         if can_be_external && ["endpoints", "hosts", "servers"].contains(&setting) {
-            return Some(format!(
-                "remove it: name a service outside the cluster in `[external.{component}]`"
-            ));
+            return Some(format!("remove it, and declare the external service in `[external.{component}]`"));
         }
         let of_component =
             |of: &VarName| of.as_str().split('_').next() == Some(component) || component.is_empty();
@@ -329,7 +331,7 @@ impl Check<'_> {
                     before.is_some_and(|before| table.as_str().starts_with(before))
                 })?;
                 Some(match variable.given.get(known.as_str()) {
-                    Some(instead) if instead.parse::<VarName>().is_ok() => format!("here it is `{instead}`"),
+                    Some(instead) if instead.parse::<VarName>().is_ok() => format!("use `{instead}` instead"),
                     Some(instead) => format!("remove it: it is {instead}"),
                     None => format!("write it as `{table} = {{ {known} = … }}`"),
                 })
@@ -347,12 +349,12 @@ impl Check<'_> {
         let (what, without) = match owner {
             Owner::Cluster => return None,
             Owner::Group(_) => {
-                ("no host of this group has", "remove it, or set it where hosts have the role")
+                ("no host in this group has", "remove it, or set it in a group whose hosts have the role")
             }
             Owner::Host(_) => ("this host does not have", "remove it, or set it on hosts that have the role"),
         };
         if variable.scope == Scope::Cluster {
-            let message = format!("all hosts must agree on `{name}`");
+            let message = format!("`{name}` must have the same value on all hosts");
             return Some(Diagnostic::new(&name.place, message).help("set it under `[vars]`"));
         }
         let concerned = match owner {

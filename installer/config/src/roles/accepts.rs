@@ -232,23 +232,25 @@ impl SettingKind {
     /// Source: `parse` in stout's flags/parse.hpp, duration.hpp and bytes.hpp, all at 0.28.2.
     pub fn misfit(self, text: &str) -> Option<(&'static str, &'static str)> {
         let (fits, expected) = match self {
-            Self::Text | Self::List | Self::Texts => (true, ("a text", "\"text\"")),
+            Self::Text | Self::List | Self::Texts => (true, ("a string", "\"text\"")),
             Self::Bool => (["true", "false", "1", "0"].contains(&text), ("true or false", "true")),
-            Self::Integer => (text.parse::<u64>().is_ok(), ("a whole number", "5")),
-            Self::Milliseconds => (text.parse::<u64>().is_ok(), ("a whole number of milliseconds", "60000")),
+            Self::Integer => (text.parse::<u64>().is_ok(), ("an integer", "5")),
+            Self::Milliseconds => {
+                (text.parse::<u64>().is_ok(), ("an integer number of milliseconds", "60000"))
+            }
             Self::Number => (text.parse::<f64>().is_ok_and(f64::is_finite), ("a number", "0.1")),
             Self::Duration => (
                 self.amount(text).is_some(),
-                ("a number with `secs`, `mins`, `hrs`, `days` or `weeks` behind it", "\"10secs\""),
+                ("a number followed by `secs`, `mins`, `hrs`, `days` or `weeks`", "\"10secs\""),
             ),
             Self::Size => {
-                (self.amount(text).is_some(), ("a whole number with `KB`, `MB` or `GB` behind it", "\"2GB\""))
+                (self.amount(text).is_some(), ("an integer followed by `KB`, `MB` or `GB`", "\"2GB\""))
             }
             Self::Json => (
                 text.starts_with('/')
                     || text.starts_with("file://")
                     || serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(text).is_ok(),
-                ("a JSON object or the path of a file", "\"file:///etc/site.json\""),
+                ("a JSON object or a file path", "\"file:///etc/site.json\""),
             ),
         };
         (!fits).then_some(expected)
@@ -259,18 +261,18 @@ impl SettingKind {
         let is_text = |value: &Json| value.is_string();
         let (fits, expected, example) = match self {
             Self::Bool => (value.is_boolean(), "true or false", "true"),
-            Self::Integer | Self::Milliseconds => (value.is_i64(), "a whole number", "5"),
+            Self::Integer | Self::Milliseconds => (value.is_i64(), "an integer", "5"),
             Self::Number => (value.is_number(), "a number", "0.1"),
             Self::Json => (value.is_object() || value.is_array(), "a table or a list", "{ name = \"text\" }"),
             Self::List => {
                 let fits = value.as_array().is_some_and(|items| items.iter().all(is_text));
-                (fits, "a list of texts", "[\"text\"]")
+                (fits, "a list of strings", "[\"text\"]")
             }
             Self::Texts => {
                 let fits = value.as_object().is_some_and(|table| table.values().all(is_text));
-                (fits, "a table of texts", "{ name = \"5\" }")
+                (fits, "a table of strings", "{ name = \"5\" }")
             }
-            Self::Text | Self::Duration | Self::Size => (value.is_string(), "a text", "\"text\""),
+            Self::Text | Self::Duration | Self::Size => (value.is_string(), "a string", "\"text\""),
         };
         // Suggest what was probably meant: a single-item list, or the same value quoted.
         let meant = match (self, value) {

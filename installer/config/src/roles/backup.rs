@@ -98,24 +98,25 @@ impl RoleBackup {
             (Some(one), None) | (None, Some(one)) => {
                 diagnostic(
                     one,
-                    "`save` and `load` belong together",
-                    "write both, or none to copy the `data` folders",
+                    "`save` and `load` must be set together",
+                    "set both, or neither to copy the `data` directories",
                 );
             }
             (None, None) if !has_directories => {
                 diagnostic(
                     &self.contains,
-                    "the role has nothing to save",
-                    "name its folders in `data`, or write `save` and `load`",
+                    "the role has no data to back up",
+                    "list its directories in `data`, or set `save` and `load`",
                 );
             }
             _ => {}
         }
         if self.kind == BackupKind::Seeded && !can_join {
-            let help = "write `member` in `[ensemble]` and `first_start` in its unit, or another `kind`";
+            let help =
+                "set `member` in `[ensemble]` and `first_start` in the role's unit, or use another `kind`";
             diagnostic(
                 &self.contains,
-                "the other hosts of a `seeded` role could not join the first one",
+                "a `seeded` backup needs a way for the role's other hosts to join the first host",
                 help,
             );
         }
@@ -123,8 +124,8 @@ impl RoleBackup {
         for entry in self.entries.iter().filter(|entry| !is_name(entry)) {
             diagnostic(
                 entry,
-                "this is no name of a file or folder",
-                "write one that is directly in a `data` folder, without `/` and `*`",
+                "invalid file or directory name",
+                "write the name of an entry directly in a `data` directory, without `/` or `*`",
             );
         }
     }

@@ -34,7 +34,8 @@ impl Catalogue {
             let Ok(source) = data.text(path) else {
                 let source = Source::new(path.as_str(), "");
                 diagnostics.push(
-                    Diagnostic::new(&source.place(0..0), "this is not a text").help("save it as UTF-8"),
+                    Diagnostic::new(&source.place(0..0), "the role file is not a text file")
+                        .help("save it as UTF-8"),
                 );
                 continue;
             };
@@ -49,7 +50,7 @@ impl Catalogue {
                     roles.extend(role.map(|role| (name, role)));
                 }
                 Err(error) => diagnostics.push(
-                    Diagnostic::new(&source.place(0..0), "the file's name is not a role's name")
+                    Diagnostic::new(&source.place(0..0), "the file name is not a valid role name")
                         .help(error.allowed()),
                 ),
             }
@@ -222,10 +223,10 @@ impl Catalogue {
                 diagnostics.push(
                     Diagnostic::new(
                         &one.name.place,
-                        format!("the containerizer `{}` is there twice", one.name.value),
+                        format!("the containerizer `{}` is defined twice", one.name.value),
                     )
-                    .also(&other.name.place, "the other is here")
-                    .help("remove one"),
+                    .also(&other.name.place, "the other definition is here")
+                    .help("remove one of the definitions"),
                 );
             }
         }
@@ -239,7 +240,7 @@ impl Catalogue {
             let names = names.values().filter(|instead| instead.parse::<VarName>().is_ok());
             for unknown in names.filter(|name| self.variable(name).is_none()) {
                 let help = suggestion(unknown, "variables", self.variables().map(|(name, _)| name.as_str()));
-                let message = format!("`{key}` names an unknown variable `{unknown}`");
+                let message = format!("`{key}` refers to the unknown variable `{unknown}`");
                 diagnostics.push(Diagnostic::new(place, message).help(help));
             }
         }
@@ -256,10 +257,10 @@ impl Catalogue {
                 diagnostics.push(
                     Diagnostic::new(
                         &variable.place,
-                        format!("`{name}` is declared by the role `{}` too", other.role),
+                        format!("`{name}` is also declared by the role `{}`", other.role),
                     )
-                    .also(&other.place, "the other is here")
-                    .help("give one of them another name"),
+                    .also(&other.place, "the other declaration is here")
+                    .help("rename one of the variables"),
                 );
             }
         }
@@ -289,8 +290,11 @@ impl Catalogue {
                 PathRef::Var(name) => diagnostics.extend(misused(name, &directory.place, &[VarKind::Path])),
                 // Purging a directory this close to the root would delete the data of several services.
                 PathRef::Path(path) if path.as_str().split('/').count() < 4 => diagnostics.push(
-                    Diagnostic::new(&directory.place, format!("`{path}` is not a service's own folder"))
-                        .help("name the folder below it that the service keeps its data in"),
+                    Diagnostic::new(
+                        &directory.place,
+                        format!("`{path}` is too close to the root to be a service's data directory"),
+                    )
+                    .help("use the subdirectory in which the service stores its data"),
                 ),
                 PathRef::Path(_) => {}
             }
@@ -352,14 +356,15 @@ impl Catalogue {
         for name in role.included_or_needed() {
             if let Some(start) = path.iter().position(|on_path| **on_path == name.value) {
                 let message = match &path[start..] {
-                    [one] => format!("the role `{one}` needs itself"),
+                    [one] => format!("the role `{one}` depends on itself"),
                     circle => {
                         let names = list(circle.iter().map(|role| role.as_str()));
-                        format!("the roles {names} need one another in a circle")
+                        format!("the roles {names} form a dependency cycle")
                     }
                 };
                 diagnostics.push(
-                    Diagnostic::new(&name.place, message).help("remove one of the `includes` or `needs`"),
+                    Diagnostic::new(&name.place, message)
+                        .help("remove one of the `includes` or `needs` entries"),
                 );
             } else if let Some(next) = self.get(name.as_str()) {
                 self.walk(next, path, done, diagnostics);

@@ -24,7 +24,7 @@ pub(crate) struct ConflictSection {
     #[schemars(extend("examples" = ["[% if vars.web_flags.key and not vars.web_flags.certificate %]`key` needs `certificate`[% endif %]"]))]
     pub(crate) says: Spanned<String>,
     /// The help text, which explains the fix.
-    #[schemars(extend("examples" = ["write both, or none"]))]
+    #[schemars(extend("examples" = ["set both, or neither"]))]
     pub(crate) remedy: String,
 }
 

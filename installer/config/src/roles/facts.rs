@@ -22,6 +22,6 @@ pub struct RoleFact {
     #[serde(rename = "type")]
     pub kind: FactKind,
     /// A description, in a sentence.
-    #[schemars(extend("examples" = ["The version that the web server itself says"]))]
+    #[schemars(extend("examples" = ["The version that the web server reports"]))]
     pub description: String,
 }

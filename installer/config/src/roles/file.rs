@@ -206,25 +206,26 @@ impl RoleFile {
                 ("only_with", self.only_with.is_some()),
             ];
             for (key, _) in given.into_iter().filter(|(_, given)| *given) {
-                let message = format!("`block` and `{key}` do not go together");
-                let help = "remove one: a block is a part of a file that belongs to others";
+                let message = format!("`block` and `{key}` cannot be used together");
+                let help = "remove one of them: a block is only part of a file that this tool does not own";
                 document.push(Diagnostic::new(&block.place, message).help(help));
             }
         }
         let (path, key) = (&self.path, PathPattern::KEY);
         if self.restarts_nothing && (path.has_key() || path.fixed().is_none()) {
             let diagnostic = Diagnostic::new(&path.place, "`restarts_nothing` needs a fixed path");
-            document.push(diagnostic.help("remove it, and move the file to a role without units"));
+            document.push(diagnostic.help("remove the key, and move the file to a role without units"));
         }
         match (path.has_key(), &self.each) {
             (true, None) if !document.is_incomplete() => document.push(
-                Diagnostic::new(&path.place, format!("`{key}` stands for nothing")).help(
-                    "say which map the file is written for: `each = \"vars.NAME\"` or `each = \"host.attributes\"`",
-                ),
+                Diagnostic::new(&path.place, format!("the path contains `{key}`, but `each` is not set"))
+                    .help(
+                        "set the map to iterate over: `each = \"vars.NAME\"` or `each = \"host.attributes\"`",
+                    ),
             ),
             (false, Some(_)) => document.push(
-                Diagnostic::new(&path.place, "all entries of the map would be written to one path")
-                    .help(format!("put `{key}` into the path")),
+                Diagnostic::new(&path.place, "all entries of the map would be written to the same path")
+                    .help(format!("add `{key}` to the path")),
             ),
             _ => {}
         }

@@ -87,9 +87,10 @@ impl TryFrom<NumberOrText> for PortRef {
         match value {
             NumberOrText::Number(number) => match u16::try_from(number) {
                 Ok(number) if number > 0 => Ok(Self::Number(number)),
-                _ => {
-                    Err(InvalidValue::new(format!("{number} is not a port"), "use a number from 1 to 65535"))
-                }
+                _ => Err(InvalidValue::new(
+                    format!("{number} is not a valid port"),
+                    "use a number from 1 to 65535",
+                )),
             },
             NumberOrText::Text(text) if text.starts_with(|c: char| c.is_ascii_digit()) => {
                 text.parse().map(Self::Range)

@@ -18,10 +18,11 @@ pub(super) fn check(roles: &BTreeMap<RoleName, Role>, role: &Role) -> Diagnostic
         let twice =
             |other: &&Role| other.name != role.name && other.facts.iter().any(|it| *it.name == *fact.name);
         if let Some(other) = roles.values().find(twice) {
-            let message = format!("the fact `{}` is one of the role `{}` too", fact.name.value, other.name);
+            let message =
+                format!("the fact `{}` is also defined by the role `{}`", fact.name.value, other.name);
             check
                 .diagnostics
-                .push(Diagnostic::new(&fact.name.place, message).help("give one of them another name"));
+                .push(Diagnostic::new(&fact.name.place, message).help("rename one of the facts"));
         }
     }
     let member = role.ensemble.as_ref().and_then(|ensemble| ensemble.member.as_ref());
@@ -52,10 +53,10 @@ struct Check<'a> {
 impl Check<'_> {
     fn requirement(&mut self, requirement: &Requirement) {
         if requirement.subjects().len() != 1 {
-            let message = "a requirement is about exactly one thing";
+            let message = "a requirement must have exactly one condition";
             self.diagnostics.push(Diagnostic::new(&requirement.about.place, message).help(
-                "give one of `version`, `value`, `built_for`, `majority`, `network`, `named_files` and \
-                 `lasting_file`",
+                "set exactly one of `version`, `value`, `built_for`, `majority`, `network`, `named_files` \
+                 and `lasting_file`",
             ));
         }
         requirement.facts().for_each(|fact| self.fact(fact));
@@ -67,9 +68,9 @@ impl Check<'_> {
                 self.diagnostics.push(
                     Diagnostic::new(
                         &requirement.about.place,
-                        "bounds of a version need a version and a bound",
+                        "a version condition needs both a version source and a bound",
                     )
-                    .help("give `packages` or `fact`, and `min`, `below` or `matches`"),
+                    .help("set `packages` or `fact`, and `min`, `below` or `matches`"),
                 );
             }
         }
@@ -88,7 +89,7 @@ impl Check<'_> {
             match name.parse() {
                 Ok(name) => self.var(&name, &min.place, kind),
                 Err(error) => {
-                    let message = format!("`{name}` is not a variable name");
+                    let message = format!("`{name}` is not a valid variable name");
                     self.diagnostics
                         .push(Diagnostic::new(&min.place, message).help(model::NameError::allowed(&error)));
                 }
@@ -98,10 +99,10 @@ impl Check<'_> {
 
     fn rule(&mut self, rule: &VerifyRule) {
         if rule.expect.is_empty() || rule.expect.iter().any(|expected| expected.count() != 1) {
-            let message = "each entry of `expect` expects exactly one thing, and there is at least one";
+            let message = "`expect` must have at least one entry, each with exactly one condition";
             self.diagnostics.push(Diagnostic::new(&rule.about.place, message).help(
-                "give one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, \
-                 `line_for_each` and `address_of` in each",
+                "in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, \
+                 `holds`, `holds_own`, `installed`, `line_for_each` and `address_of`",
             ));
         }
         if let Some(port) = rule.port()
@@ -151,8 +152,12 @@ impl Check<'_> {
         let rules =
             || self.roles.values().flat_map(|role| &role.verify).filter(|rule| rule.on_one_host().is_some());
         if rules().all(|rule| rule.name != name.value) {
-            let help = suggestion(name.as_str(), "such checks", rules().map(|rule| rule.name.as_str()));
-            let message = format!("no check `{}` finds exactly one host", name.value);
+            let help = suggestion(
+                name.as_str(),
+                "checks that select one host",
+                rules().map(|rule| rule.name.as_str()),
+            );
+            let message = format!("`{}` is not a check that selects exactly one host", name.value);
             self.diagnostics.push(Diagnostic::new(&name.place, message).help(help));
         }
     }
@@ -175,13 +180,13 @@ pub(super) fn misused<'a>(
     let Some((_, variable)) = known.iter().find(|(known, _)| *known == name) else {
         let fitting = known.iter().filter(|(_, variable)| kinds.contains(&variable.kind));
         let help =
-            suggestion(name.as_str(), "variables that fit here", fitting.map(|(name, _)| name.as_str()));
+            suggestion(name.as_str(), "variables of a suitable type", fitting.map(|(name, _)| name.as_str()));
         return Some(Diagnostic::new(place, format!("unknown variable `{name}`")).help(help));
     };
     (!kinds.contains(&variable.kind)).then(|| {
         let word = kinds.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(" or ");
-        Diagnostic::new(place, format!("`{name}` is not of the type {word}"))
-            .also(&variable.place, "it is declared here")
-            .help(format!("use a variable of the type {word}"))
+        Diagnostic::new(place, format!("`{name}` is not of type {word}"))
+            .also(&variable.place, "the variable is declared here")
+            .help(format!("use a variable of type {word}"))
     })
 }

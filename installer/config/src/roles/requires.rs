@@ -20,10 +20,10 @@ pub struct Requirement {
     /// The check that it belongs to; `versions` by default.
     pub check: Option<CheckName>,
     /// What it checks, in a line.
-    #[schemars(extend("examples" = ["the web server knows HTTP/2"]))]
+    #[schemars(extend("examples" = ["the web server supports HTTP/2"]))]
     pub about: Spanned<String>,
     /// The reason, as a clause.
-    #[schemars(extend("examples" = ["pages are served by HTTP/2"]))]
+    #[schemars(extend("examples" = ["pages are served over HTTP/2"]))]
     pub reason: String,
     /// How to fix a violation, in a sentence.
     #[schemars(extend("examples" = ["Update the web server."]))]
@@ -231,7 +231,7 @@ impl Requirement {
             match (packages.is_empty(), fact) {
                 (true, fact) => fact.unwrap_or_default(),
                 (false, None) => format!("the version of {packages}"),
-                (false, Some(fact)) => format!("the version of {packages}, else {fact}"),
+                (false, Some(fact)) => format!("the version of {packages}, or else {fact}"),
             }
         };
         let looks_at = self.subjects().into_iter().map(|subject| match subject {
@@ -240,7 +240,7 @@ impl Requirement {
             Subject::BuiltFor(built) => format!("the versions of `{}` and `{}`", built.package, built.with),
             Subject::Majority(majority) => format!("the fact `{}`", majority.fact.value),
             Subject::Network(network) => format!("the host's networks and `{}`", network.var.value),
-            Subject::NamedFiles(named) => format!("what `{}` names", named.file),
+            Subject::NamedFiles(named) => format!("the files listed in `{}`", named.file),
             Subject::LastingFile(file) => format!("`{}` and {}", file.path, file.unit),
         });
         commas(looks_at)

@@ -65,7 +65,7 @@ pub struct RoleProtocol {
     #[schemars(extend("examples" = [4]))]
     pub number: u8,
     /// The purpose, in a few words.
-    #[schemars(extend("examples" = ["packets within packets"]))]
+    #[schemars(extend("examples" = ["IP-in-IP tunnels"]))]
     pub description: String,
     /// A variable of type bool that enables it; always enabled by default.
     pub when: Option<Spanned<VarName>>,

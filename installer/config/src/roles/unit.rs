@@ -254,15 +254,20 @@ impl RoleUnit {
 
     pub(super) fn check(&self, document: &mut Document) {
         for script in self.health.iter().filter_map(RoleHealth::script).filter(|_| self.quorum) {
-            let diagnostic =
-                Diagnostic::new(&script.place, "the other members of a quorum cannot run this script");
-            document.push(diagnostic.help("ask a port, or name the script in `rejoined`"));
+            let diagnostic = Diagnostic::new(
+                &script.place,
+                "a quorum member cannot have a script health check, because the other members cannot \
+                     run it",
+            );
+            document.push(diagnostic.help("check a port instead, or use the script as `rejoined`"));
         }
         for port in self.health.iter().filter_map(RoleHealth::port) {
             if let PortRef::Range(range) = &port.value {
-                let diagnostic =
-                    Diagnostic::new(&port.place, format!("`{range}` are many ports, and one is asked"));
-                document.push(diagnostic.help("name the port that answers"));
+                let diagnostic = Diagnostic::new(
+                    &port.place,
+                    format!("a health check needs a single port, not the range `{range}`"),
+                );
+                document.push(diagnostic.help("write the port that the health check connects to"));
             }
         }
     }

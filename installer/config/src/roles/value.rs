@@ -19,7 +19,7 @@ impl Variable {
             let (_, expected, example) = self.kind.words();
             let is_quoted = matches!(value.kind, Kind::String(_))
                 && matches!(self.kind, VarKind::Bool | VarKind::Integer | VarKind::Port);
-            let text = if is_quoted { "the text " } else { "" };
+            let text = if is_quoted { "the string " } else { "" };
             let message = format!("`{name}` must be {expected}, not {text}{}", describe(value));
             let default = match self.declaration.default.as_ref().map(|default| &default.kind) {
                 Some(Kind::String(text)) if self.kind == VarKind::Duration => Some(format!("\"{text}\"")),
@@ -29,7 +29,7 @@ impl Variable {
             let help = match self.unquoted(name, value).or_else(|| self.with_unit(name, value)) {
                 Some(help) => help,
                 None if !self.choices.is_empty() => self.one_of(),
-                None => format!("write for example `{name} = {}`", default.as_deref().unwrap_or(example)),
+                None => format!("for example, write `{name} = {}`", default.as_deref().unwrap_or(example)),
             };
             Diagnostics::from(Diagnostic::new(&value.place, message).help(help))
         };
@@ -39,7 +39,7 @@ impl Variable {
                     &value.place,
                     format!("`{name}` is a secret and does not belong in this file"),
                 );
-                Err(diagnostic.help("write it to the file of `[access] secrets`").into())
+                Err(diagnostic.help("move it to the secrets file (`[access] secrets`)").into())
             }
             (VarKind::String, Kind::String(text)) => {
                 let text = line(text, value)?;
@@ -60,7 +60,8 @@ impl Variable {
             (VarKind::Duration, Kind::String(text)) => {
                 let duration = parse_duration(text).map_err(|_| wrong())?;
                 if duration.subsec_nanos() != 0 {
-                    let diagnostic = Diagnostic::new(&value.place, format!("`{name}` counts in seconds"));
+                    let diagnostic =
+                        Diagnostic::new(&value.place, format!("`{name}` must be a whole number of seconds"));
                     return Err(diagnostic.help("write whole seconds, for example \"1s\"").into());
                 }
                 let seconds = i64::try_from(duration.as_secs()).map_err(|_| wrong())?;
@@ -70,17 +71,19 @@ impl Variable {
             (VarKind::Cidr, Kind::String(text)) => {
                 let network: ipnet::IpNet = text.parse().map_err(|_| wrong())?;
                 if network.addr().is_ipv6() {
-                    let diagnostic = Diagnostic::new(&value.place, format!("`{text}` is a network of IPv6"));
-                    return Err(diagnostic.help("write one of IPv4, for example \"192.168.0.0/16\"").into());
+                    let diagnostic = Diagnostic::new(&value.place, format!("`{text}` is an IPv6 network"));
+                    return Err(diagnostic
+                        .help("write an IPv4 network, for example \"192.168.0.0/16\"")
+                        .into());
                 }
                 if network.addr() != network.network() {
-                    let message = format!("`{text}` is an address in a network, not a network");
+                    let message = format!("`{text}` is not a network address: it has host bits set");
                     let help = format!("write `{name} = \"{}\"`", network.trunc());
                     return Err(Diagnostic::new(&value.place, message).help(help).into());
                 }
                 let longest = self.max.unwrap_or(i64::MAX);
                 if i64::from(network.prefix_len()) > longest {
-                    let message = format!("`{name}` is too small: `{text}`");
+                    let message = format!("the network `{text}` is too small for `{name}`");
                     let help = format!("write a network with a prefix length of {longest} or less");
                     return Err(Diagnostic::new(&value.place, message).help(help).into());
                 }
@@ -98,7 +101,8 @@ impl Variable {
                 let path: HostPath = text.trim_end_matches('/').parse().map_err(|_| wrong())?;
                 if !self.kind.fits(path.as_str()) {
                     let message = format!(
-                        "`{name}` cannot be `{text}`, which units and shells would not read as one path"
+                        "`{name}` cannot be `{text}`: systemd units and shell scripts would not read it \
+                         as a single path"
                     );
                     let help = "use letters, digits and `/._+@=-`";
                     return Err(Diagnostic::new(&value.place, message).help(help).into());
@@ -146,13 +150,13 @@ impl Variable {
         let (mut all, mut diagnostics) = (Vec::<Json>::new(), Diagnostics::new());
         if let Some(min) = self.min.filter(|min| i64::try_from(items.len()).is_ok_and(|count| count < *min)) {
             let diagnostic = Diagnostic::new(place, format!("`{name}` has too few entries"));
-            diagnostics.push(diagnostic.help(format!("write {min} or more")));
+            diagnostics.push(diagnostic.help(format!("list at least {min}")));
         }
         if self.kind == VarKind::Options
             && let Some(Value { kind: Kind::String(text), place }) = items.first()
             && !text.starts_with('-')
         {
-            let help = "write the hyphens in front of its name: \"--name=value\"";
+            let help = "start the option with hyphens: \"--name=value\"";
             diagnostics.push(Diagnostic::new(place, format!("`{text}` is not an option")).help(help));
         }
         // Reject duplicates, because a program would use an isolator or a server twice.
@@ -169,7 +173,7 @@ impl Variable {
                 if is_set && all.contains(&word) {
                     let diagnostic = Diagnostic::new(
                         &item.place,
-                        format!("`{name}` has `{}` twice", word.as_str().unwrap_or_default()),
+                        format!("`{name}` contains `{}` twice", word.as_str().unwrap_or_default()),
                     );
                     diagnostics.push(diagnostic.help("remove one of them"));
                 }
@@ -183,15 +187,13 @@ impl Variable {
     fn item(&self, name: &str, item: &Value) -> Result<Vec<String>, Diagnostics> {
         let Kind::String(text) = &item.kind else {
             let message = format!("expected a string, found {}", item.describe());
-            return Err(Diagnostic::new(&item.place, message)
-                .help("put the text between double quotes")
-                .into());
+            return Err(Diagnostic::new(&item.place, message).help("put the value in double quotes").into());
         };
         let text = line(text, item)?;
         if !self.kind.fits(&text) {
             let (_, expected, example) = self.kind.words();
-            let message = format!("`{name}` must be {expected}, and `{text}` is none");
-            let help = format!("write for example `{name} = {example}`");
+            let message = format!("`{name}` must be {expected}, but contains `{text}`");
+            let help = format!("for example, write `{name} = {example}`");
             return Err(Diagnostic::new(&item.place, message).help(help).into());
         }
         self.check_choice(name, &text, item)?;
@@ -202,8 +204,8 @@ impl Variable {
         let words = shlex::split(&text).filter(|words| !words.is_empty());
         words.map(|words| words.iter().flat_map(|word| self.accepts.in_full(word)).collect()).ok_or_else(
             || {
-                Diagnostic::new(&item.place, format!("a quote is missing in `{text}`"))
-                    .help("write an option as in a shell: \"-e NAME='a value'\"")
+                Diagnostic::new(&item.place, format!("unbalanced quotes in `{text}`"))
+                    .help("write the option in shell syntax: \"-e NAME='a value'\"")
                     .into()
             },
         )
@@ -212,7 +214,7 @@ impl Variable {
     fn check_form(&self, name: &str, text: &str, value: &Value) -> Result<(), Diagnostics> {
         match &self.form {
             Some(form) if !form.matches.is_match(text) => {
-                let message = format!("`{name}` cannot have `{text}`");
+                let message = format!("`{text}` is not a valid value for `{name}`");
                 Err(Diagnostic::new(&value.place, message).help(format!("write {}", form.says)).into())
             }
             _ => Ok(()),
@@ -271,7 +273,7 @@ impl Variable {
             && number % 1000 == 0
             && default.is_some_and(|default| number / default > 30)
         {
-            return Some(format!("write for example `{name} = \"{}s\"`", number / 1000));
+            return Some(format!("for example, write `{name} = \"{}s\"`", number / 1000));
         }
         let unit = match self.kind {
             VarKind::Duration => "s",
@@ -279,7 +281,7 @@ impl Variable {
             VarKind::Size => "m",
             _ => return None,
         };
-        Some(format!("write for example `{name} = \"{number}{unit}\"`"))
+        Some(format!("for example, write `{name} = \"{number}{unit}\"`"))
     }
 
     /// Converts a table entry. An empty string removes the entry. The value of a JSON setting may be a table or a list.
@@ -295,28 +297,30 @@ impl Variable {
         };
         let name = match self.kind {
             VarKind::Environment if !self.kind.fits(&entry.key) => {
-                let message = format!("`{}` is not the name of a variable", entry.key.value);
+                let message = format!("`{}` is not a valid environment variable name", entry.key.value);
                 return Err(wrong(
                     &entry.key.place,
                     message,
-                    "use letters, digits and `_`, and no digit in front",
+                    "use letters, digits and `_`, and do not start with a digit",
                 ));
             }
             VarKind::Environment if text.contains(['"', '\'', '$', '`', '\\']) || text.trim() != text => {
                 let message = format!(
-                    "`{}` has a quote, `$`, `\\` or a blank at an end, which not all programs read alike",
+                    "the value of `{}` contains a quote, `$`, `\\`, or leading or trailing whitespace, \
+                     which programs parse differently",
                     entry.key.value
                 );
                 return Err(wrong(
                     &entry.value.place,
                     message,
-                    "write a value without them, or put it into a file on the hosts that a drop-in of the unit names as `EnvironmentFile=`",
+                    "remove these characters, or put the value in a file on the hosts and load it with \
+                     `EnvironmentFile=` in a drop-in for the unit",
                 ));
             }
             VarKind::Environment => entry.key.value.clone(),
             VarKind::Resources => {
                 let Some((resource, role)) = resource(&entry.key) else {
-                    let message = format!("`{}` cannot be the name of a resource", entry.key.value);
+                    let message = format!("`{}` is not a valid resource name", entry.key.value);
                     let help = "write a name, or a name and a role as in \"cpus(prod)\"";
                     return Err(wrong(&entry.key.place, message, help));
                 };
@@ -335,9 +339,9 @@ impl Variable {
                         ("mem" | "disk", None) => ("8192".to_owned(), ", in MiB"),
                         _ => ("4".to_owned(), ""),
                     };
-                    let message = format!("`{text}` is no amount of `{resource}`: {why}");
+                    let message = format!("`{text}` is not a valid amount of `{resource}`: {why}");
                     let help =
-                        format!("write for example `{quote}{}{quote} = {example}`{unit}", entry.key.value);
+                        format!("for example, write `{quote}{}{quote} = {example}`{unit}", entry.key.value);
                     return Err(wrong(&entry.value.place, message, &help));
                 }
                 entry.key.value.clone()
@@ -386,7 +390,7 @@ impl Variable {
 fn json(value: &Value) -> Result<Json, Diagnostics> {
     let unfit = || -> Diagnostics {
         let message = format!("{} cannot be written as JSON", value.describe());
-        Diagnostic::new(&value.place, message).help("put the value between double quotes").into()
+        Diagnostic::new(&value.place, message).help("put the value in double quotes").into()
     };
     Ok(match &value.kind {
         Kind::String(text) => Json::from(text.as_str()),
@@ -422,13 +426,13 @@ fn resource_problem(resource: &str, text: &str) -> Option<&'static str> {
     let is_scalar = matches!(resource, "cpus" | "mem" | "disk");
     match text.parse::<Offer>() {
         _ if text.is_empty() => None,
-        _ if text.contains([':', ';']) => Some("it has a `:` or `;`"),
-        Ok(Offer::Text(_)) => Some("it is neither a number nor ranges nor a set"),
-        Ok(Offer::Number(number)) if number < 0.0 => Some("it is less than nothing"),
-        Ok(Offer::Ranges(_) | Offer::Set(_)) if is_scalar => Some("it is not a number"),
-        Ok(Offer::Number(_) | Offer::Set(_)) if resource == "ports" => Some("it is not a list of ranges"),
+        _ if text.contains([':', ';']) => Some("it must not contain `:` or `;`"),
+        Ok(Offer::Text(_)) => Some("it must be a number, a list of ranges or a set"),
+        Ok(Offer::Number(number)) if number < 0.0 => Some("it must not be negative"),
+        Ok(Offer::Ranges(_) | Offer::Set(_)) if is_scalar => Some("it must be a number"),
+        Ok(Offer::Number(_) | Offer::Set(_)) if resource == "ports" => Some("it must be a list of ranges"),
         Ok(Offer::Ranges(ranges)) if resource == "ports" && ranges.iter().any(|(_, last)| *last > 65535) => {
-            Some("no port is above 65535")
+            Some("ports must not exceed 65535")
         }
         Ok(_) => None,
         Err(why) => Some(why),
@@ -446,8 +450,8 @@ fn describe(value: &Value) -> String {
 fn line(text: &str, value: &Value) -> Result<String, Diagnostics> {
     if text.contains(char::is_control) {
         let diagnostic =
-            Diagnostic::new(&value.place, "there is a line break or a control character in the text");
-        return Err(diagnostic.help("write the text on one line").into());
+            Diagnostic::new(&value.place, "the string contains a line break or a control character");
+        return Err(diagnostic.help("write the string on one line").into());
     }
     Ok(text.to_owned())
 }
@@ -458,7 +462,7 @@ fn key(key: &Spanned<String>) -> Result<String, Diagnostics> {
     if key.starts_with(|c: char| c.is_ascii_alphanumeric()) && key.chars().all(allowed) {
         return Ok(key.value.clone());
     }
-    let diagnostic = Diagnostic::new(&key.place, format!("`{}` cannot be a key here", key.value));
+    let diagnostic = Diagnostic::new(&key.place, format!("`{}` is not a valid key here", key.value));
     // In flag directories, a file named `?name` stands for a boolean flag. Suggest the TOML equivalent.
     if let Some(switch) = key.strip_prefix('?').filter(|switch| switch.chars().all(allowed)) {
         let (name, value) = switch.strip_prefix("no-").map_or((switch, true), |name| (name, false));
@@ -467,7 +471,7 @@ fn key(key: &Spanned<String>) -> Result<String, Diagnostics> {
     let bare = key.trim_start_matches('-');
     Err(diagnostic
         .help(match bare.len() < key.len() && !bare.is_empty() && bare.chars().all(allowed) {
-            true => format!("write `{bare}`, without `-` in front"),
+            true => format!("write `{bare}`, without the leading `-`"),
             false => "use letters, digits and `-_.`, beginning with a letter or digit".to_owned(),
         })
         .into())
@@ -488,8 +492,8 @@ fn scalar(value: &Value) -> Result<Json, Diagnostics> {
         _ => {
             let message = format!("expected a string, a number, true or false, found {}", value.describe());
             let help = match &value.kind {
-                Kind::Table(_) => "put a key with dots between double quotes as a whole: \"a.b\" = 1",
-                _ => "put the value between double quotes",
+                Kind::Table(_) => "put a key that contains dots in double quotes: \"a.b\" = 1",
+                _ => "put the value in double quotes",
             };
             Err(Diagnostic::new(&value.place, message).help(help).into())
         }

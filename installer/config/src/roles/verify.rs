@@ -17,7 +17,7 @@ pub struct VerifyRule {
     #[schemars(extend("examples" = ["web-leader"]))]
     pub name: CheckName,
     /// What it verifies, in a line.
-    #[schemars(extend("examples" = ["exactly one server leads"]))]
+    #[schemars(extend("examples" = ["exactly one server is the leader"]))]
     pub about: Spanned<String>,
     /// Only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,

@@ -46,7 +46,8 @@ pub(super) fn parse(path: &Utf8Path, text: &str) -> Result<Vec<Line>, SecretsErr
     let invalid = |number: usize| SecretsError::Diagnostics {
         path: path.to_owned(),
         diagnostics: vec![format!(
-            "line {number} is invalid: write `name = \"secret\"` or `name = {{ env = \"VARIABLE\" }}`, each name once"
+            "line {number} is invalid: write `name = \"secret\"` or `name = {{ env = \"VARIABLE\" }}`, \
+             and use each name only once"
         )],
     };
     FORMAT.of_toml(text).map_err(|later| SecretsError::Later(path.to_owned(), later))?;
@@ -120,14 +121,15 @@ impl Line {
                 let value = value.map(|value| value.to_string_lossy().into_owned());
                 if let Some(help) = value.as_ref().and_then(|value| env_secret_problem(value, declared)) {
                     return Err(format!(
-                        "`{name}` cannot be the value of the environment variable {variable}: {help}"
+                        "the environment variable {variable} has an invalid value for `{name}`: {help}"
                     ));
                 }
                 // Use a placeholder offline, because `render` writes its output to disk.
                 let value = if access == Access::Offline { Some(format!("(env:{variable})")) } else { value };
                 let missing = || {
                     format!(
-                        "`{name}` comes from the environment variable {variable}, which is not set or empty: export it"
+                        "`{name}` comes from the environment variable {variable}, which is unset or \
+                         empty: export it"
                     )
                 };
                 return Ok(Some((name.clone(), value.ok_or_else(missing)?)));
@@ -135,9 +137,10 @@ impl Line {
         };
         match (secret_problem(&secret, declared), declared) {
             (Some(_), _) if placeholder::is_in_secret(&secret) => Err(format!(
-                "`{name}` is a placeholder, which is not expanded: write `{name} = {{ env = \"VARIABLE\" }}`"
+                "`{name}` looks like a placeholder, but is not expanded: write `{name} = {{ env = \
+                 \"VARIABLE\" }}`"
             )),
-            (Some(help), Some(_)) => Err(format!("`{name}` cannot be such a text: {help}")),
+            (Some(help), Some(_)) => Err(format!("`{name}` has an invalid value: {help}")),
             (Some(help), None) => Err(format!("`{name}` is empty: {help}")),
             (None, _) => Ok(Some((name, secret))),
         }
@@ -165,7 +168,7 @@ impl Line {
 /// The help for an environment variable value that is not a valid secret; `None` if it is valid.
 fn env_secret_problem(value: &str, declared: Option<&Variable>) -> Option<String> {
     match value.contains(['\n', '\r', '\u{fffd}']) {
-        true => Some("it has a line break, or is not in UTF-8".to_owned()),
+        true => Some("it contains a line break, or is not valid UTF-8".to_owned()),
         false => secret_problem(value, declared),
     }
 }
@@ -177,8 +180,6 @@ fn secret_problem(secret: &str, declared: Option<&Variable>) -> Option<String> {
     match declared.map(|variable| &variable.form) {
         None => secret.is_empty().then(|| "write the registry's password".to_owned()),
         Some(Some(form)) => (!form.matches.is_match(secret)).then(|| format!("write {}", form.says)),
-        Some(None) => {
-            (!is_word).then(|| format!("use at least {SHORTEST} characters of ASCII, without blanks"))
-        }
+        Some(None) => (!is_word).then(|| format!("use at least {SHORTEST} ASCII characters, without spaces")),
     }
 }

@@ -9,7 +9,9 @@ use openssl::error::ErrorStack;
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A CA file cannot be read or written.
-    #[error("{what}\nMake sure that the folder of `[tls] dir` is yours to read and write.")]
+    #[error(
+        "{what}\nMake sure that you have read and write access to the certificate directory (`[tls] dir`)."
+    )]
     File {
         /// The operation.
         what: String,
@@ -21,7 +23,7 @@ pub enum TlsError {
     #[error("{0} {1}")]
     Later(Utf8PathBuf, model::LaterFormat),
     /// A file is encrypted as a whole.
-    #[error("{path} cannot be used; {remedy}")]
+    #[error("cannot use {path}; {remedy}")]
     Locked {
         /// The file.
         path: Utf8PathBuf,
@@ -30,9 +32,9 @@ pub enum TlsError {
     },
     /// A file is damaged.
     #[error(
-        "{path} is damaged: it holds no {what}\n\
-         Take it from a backup. If there is none, delete it: a host's certificate and key are issued again, and where the \
-         authority's are lost all hosts get new ones."
+        "{path} is damaged: it contains no {what}\nRestore it from a backup. If there is no backup, \
+         delete it: a host's certificate and key are reissued, and if the CA's files are lost, all hosts \
+         get new certificates."
     )]
     Damaged {
         /// The file.
@@ -45,9 +47,10 @@ pub enum TlsError {
     Exposed(local::Exposed),
     /// A private key is encrypted.
     #[error(
-        "{path} is encrypted with a passphrase, and certificates are issued without a terminal\n\
-         Write it without one, readable by you only: `openssl pkey -in {path} -out new.key && chmod 600 new.key && mv new.key \
-         {path}`; or issue the hosts' certificates yourself, with `[tls] mode = \"files\"`."
+        "{path} is encrypted with a passphrase, and the tool cannot prompt for it when issuing \
+         certificates\nRemove the passphrase, and keep the key readable only by you: `openssl pkey -in \
+         {path} -out new.key && chmod 600 new.key && mv new.key {path}`; or issue the host certificates \
+         yourself, with `[tls] mode = \"files\"`."
     )]
     Encrypted {
         /// The file.
@@ -55,8 +58,9 @@ pub enum TlsError {
     },
     /// The CA's key or certificate is missing, or the two do not match.
     #[error(
-        "{dir} holds no whole authority: {name}.key and {name}.pem must both be there and belong together\n\
-         Take the missing one from a backup. If there is none, move the folder away: all hosts then get new certificates."
+        "the CA in {dir} is incomplete: {name}.key and {name}.pem must both exist and match\nRestore the \
+         missing file from a backup. If there is no backup, move the directory away: all hosts then get \
+         new certificates."
     )]
     HalfAnAuthority {
         /// The CA directory.
@@ -66,8 +70,8 @@ pub enum TlsError {
     },
     /// A certificate must be issued, but the CA key is not on this machine.
     #[error(
-        "{host} needs a new certificate, and {key} is missing\n\
-         Run `plan` where the key is, or get it from a backup. If it is lost, see docs/tls.md."
+        "{host} needs a new certificate, but {key} is missing\nRun `plan` on the machine that has the \
+         key, or restore the key from a backup. If it is lost, see docs/tls.md."
     )]
     NoKey {
         /// The path of the CA key.
@@ -76,7 +80,7 @@ pub enum TlsError {
         host: model::HostName,
     },
     /// The cryptographic library reported an error.
-    #[error("{what}\nPlease report that.")]
+    #[error("{what}\nPlease report this bug.")]
     Library {
         /// The operation.
         what: String,

@@ -39,7 +39,7 @@ pub(super) fn load(
     let lock = dir.join("lock");
     let _held = match lock.exists().then(|| Lock::wait(&lock)).transpose() {
         Err(error) if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem) => None,
-        held => held.map_err(TlsError::file(format!("waiting for another run in {dir}")))?,
+        held => held.map_err(TlsError::file(format!("cannot lock the certificate directory {dir}")))?,
     };
     let mut records = Vec::from_iter(claim(dir, cluster)?);
 
@@ -179,7 +179,7 @@ impl Directory<'_> {
         let (key_path, pem) = (self.path(&format!("{name}.key")), self.path(&format!("{name}.pem")));
         let (TlsGenerate { validity, dir, authorities, .. }, now) = (self.settings, self.now);
         let owner = prefix_of(name) + &cluster.name;
-        let failed = || TlsError::library("making the cluster's authority");
+        let failed = || TlsError::library("cannot create the cluster's CA");
         let certificate = read_certificate(&pem)?;
         let key = match read_key(&key_path) {
             Err(TlsError::Locked { .. } | TlsError::Encrypted { .. }) if certificate.is_some() => None,
@@ -256,7 +256,7 @@ impl Directory<'_> {
                     self.used.push(old.certificate);
                 }
                 let issued = authority::issue(&signer, &subject, self.settings.validity, self.now)
-                    .map_err(TlsError::library(format!("issuing the certificate of {}", host.name)))?;
+                    .map_err(TlsError::library(format!("cannot issue the certificate for {}", host.name)))?;
                 // The key is written first; a certificate without its key is issued again.
                 self.drafts.push(Draft::over(&key, Some(key_to_pem(&issued.key)?)));
                 self.drafts.push(Draft::over(&pem, Some(to_pem(&issued.certificate)?)));
@@ -271,7 +271,7 @@ impl Directory<'_> {
 
     /// Whether a certificate is close enough to expiry to be renewed.
     fn is_due(&self, certificate: &X509) -> Result<bool, TlsError> {
-        let end = certificate::end(certificate).map_err(TlsError::library("reading a certificate"))?;
+        let end = certificate::end(certificate).map_err(TlsError::library("cannot read a certificate"))?;
         Ok(end <= self.later(self.settings.renew_before))
     }
 
@@ -300,9 +300,9 @@ impl Directory<'_> {
 /// Whether the CA issued the certificate.
 fn is_of(pair: &Pair, authority: &Authority) -> Result<bool, TlsError> {
     let [chain, authority] = [&pair.certificate, &authority.certificate].map(std::slice::from_ref);
-    certificate::is_issued_by(chain, authority, None).map_err(TlsError::library("reading a certificate"))
+    certificate::is_issued_by(chain, authority, None).map_err(TlsError::library("cannot read a certificate"))
 }
 
 fn described(what: &str, pem: String, certificate: &X509) -> Result<Certificate, TlsError> {
-    certificate::described(what, pem, certificate).map_err(TlsError::library("reading a certificate"))
+    certificate::described(what, pem, certificate).map_err(TlsError::library("cannot read a certificate"))
 }

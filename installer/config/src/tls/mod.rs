@@ -51,7 +51,7 @@ pub fn load(
         Tls::Off => {}
         Tls::Generate(settings) => match issued::load(settings, cluster, access, now) {
             Err(TlsError::Locked { path, remedy }) if access == Access::Offline => {
-                let message = format!("certificates are left out, since {path} cannot be used");
+                let message = format!("certificates are skipped because {path} cannot be used");
                 cluster.notes.push(Diagnostic::new(&settings.place, message).help(remedy));
             }
             loaded => loaded?,

@@ -10,12 +10,12 @@ use openssl::x509::X509;
 use super::TlsError;
 
 pub(super) fn to_pem(certificate: &X509) -> Result<String, TlsError> {
-    let pem = certificate.to_pem().map_err(TlsError::library("writing a certificate"))?;
+    let pem = certificate.to_pem().map_err(TlsError::library("cannot encode a certificate"))?;
     Ok(String::from_utf8_lossy(&pem).into_owned())
 }
 
 pub(super) fn key_to_pem(key: &PKey<Private>) -> Result<String, TlsError> {
-    let pem = key.private_key_to_pem_pkcs8().map_err(TlsError::library("writing a key"))?;
+    let pem = key.private_key_to_pem_pkcs8().map_err(TlsError::library("cannot encode a key"))?;
     Ok(String::from_utf8_lossy(&pem).into_owned())
 }
 
@@ -55,7 +55,7 @@ fn read_as<T>(
             }),
         },
         Err(Exposed::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(Exposed::Io(error)) => Err(TlsError::file(format!("reading {path}"))(error)),
+        Err(Exposed::Io(error)) => Err(TlsError::file(format!("cannot read {path}"))(error)),
         // Git checks out an encrypted file with ordinary permissions, so report the encryption rather than the mode.
         Err(error) => {
             Err(match local::read_limited(path).ok().and_then(|it| model::text::if_encrypted(&it)) {

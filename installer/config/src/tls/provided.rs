@@ -48,8 +48,8 @@ fn is_left_out(key: &Utf8Path, access: Access) -> bool {
 }
 
 fn left_out(at: &Spanned<Utf8PathBuf>, key: &Utf8Path) -> Diagnostic {
-    Diagnostic::new(&at.place, format!("{key} is missing or encrypted, so its certificate is left out"))
-        .help("commands that contact hosts need it")
+    Diagnostic::new(&at.place, format!("{key} is missing or encrypted, so its certificate is skipped"))
+        .help("commands that contact hosts need this key")
 }
 
 /// Reads the certificates for external services, and returns the errors in their files.
@@ -73,16 +73,18 @@ pub(super) fn external(inventory: &Inventory, cluster: &mut Cluster, access: Acc
                 return None;
             }
             if !chain.0.first().is_some_and(|first| certificate::belongs(&private, first)) {
-                let message = format!("{} is not the key of {}", key.value, cert.value);
-                let help = "name the key that the certificate was made for";
+                let message = format!("the key {} does not match the certificate {}", key.value, cert.value);
+                let help = "use the key that the certificate was issued for";
                 diagnostics.push(Diagnostic::new(&key.place, message).help(help));
             }
             if !certificate::is_for(chain.0.first()?, X509PurposeId::SSL_CLIENT).unwrap_or(false) {
                 let help = format!(
-                    "have a certificate made with the extended key usage `clientAuth`: the hosts are clients of `{role}`"
+                    "get a certificate with the extended key usage `clientAuth`: the hosts are clients of \
+                     `{role}`"
                 );
                 diagnostics.push(
-                    Diagnostic::new(&cert.place, format!("{} is not for clients", cert.value)).help(help),
+                    Diagnostic::new(&cert.place, format!("{} is not valid for clients", cert.value))
+                        .help(help),
                 );
             }
             Some((described(format!("the hosts' certificate for {role}"), &chain)?, Arc::new(text)))
@@ -136,8 +138,8 @@ impl Check<'_> {
         self.check_issuer(&cert, &chain);
         let (key, text) = key?;
         if !certificate::belongs(&key, first) {
-            let message = format!("the key of {} is not that of its certificate {cert}", self.host.name);
-            self.diagnostic(&files.key, message, "name the key that the certificate was made for");
+            let message = format!("the key for {} does not match the certificate {cert}", self.host.name);
+            self.diagnostic(&files.key, message, "use the key that the certificate was issued for");
         }
         let (authorities, ca) = self.authorities?;
         let described = |what: &str, pem: &str, certificate: &X509| {
@@ -160,16 +162,17 @@ impl Check<'_> {
         let subject = Subject { names: vec![self.host.name.to_string()], addresses: addresses(self.host) };
         let missing = subject.missing(certificate);
         if !missing.is_empty() {
-            let message = format!("{path} is not for {}", list(missing));
-            let help =
-                "have a certificate made with that as subjectAltName: services call the host by all of them";
+            let message = format!("{path} is not valid for {}", list(missing));
+            let help = "get a certificate whose subjectAltName includes the host's name and addresses: services \
+                 connect to the host by all of them";
             self.diagnostic(&self.files.cert, message, help);
         }
         let (name, host) = (certificate::common_name(certificate), self.host.name.as_str());
         if self.files.host_rights && name != host {
-            let message = format!("{path} has the common name `{name}`, and not `{host}`");
-            let help = "have a certificate made with the host's name as common name, by which services know what the host may \
-                        do, or write `host_rights = false` in [tls]: then every certificate allows everything";
+            let message = format!("{path} has the common name `{name}` instead of `{host}`");
+            let help = "get a certificate with the host name as its common name, which services use to determine \
+                 the host's permissions; or set `host_rights = false` in [tls], which gives every \
+                 certificate full access";
             self.diagnostic(&self.files.cert, message, help);
         }
     }
@@ -177,14 +180,14 @@ impl Check<'_> {
     fn check_validity(&mut self, path: &Utf8Path, certificate: &X509) {
         let (Ok(begins), Ok(ends)) = (certificate::beginning(certificate), certificate::end(certificate))
         else {
-            let message = format!("{path} does not say when it is valid");
-            return self.diagnostic(&self.files.cert, message, "have another one made");
+            let message = format!("cannot read the validity period of {path}");
+            return self.diagnostic(&self.files.cert, message, "get a new certificate");
         };
         if ends <= self.now {
-            self.diagnostic(&self.files.cert, format!("{path} has ended: {ends}"), "have a new one made");
+            self.diagnostic(&self.files.cert, format!("{path} expired at {ends}"), "get a new certificate");
         } else if begins > self.now {
-            let help = "wait for that time, or see whether the clock of this machine is right";
-            self.diagnostic(&self.files.cert, format!("{path} is only valid from {begins}"), help);
+            let help = "wait until then, or check this machine's clock";
+            self.diagnostic(&self.files.cert, format!("{path} is not valid until {begins}"), help);
         }
     }
 
@@ -193,17 +196,17 @@ impl Check<'_> {
         let is_issued = |purpose| certificate::is_issued_by(chain, authorities, purpose).unwrap_or(false);
         if !is_issued(None) {
             let message = format!("{path} was not issued by {}", self.files.ca.value);
-            let help = "name the certificate of the authority that issued it; what lies between the two goes behind the \
-                        host's own, into the same file";
+            let help = "set `ca` to the certificate of the issuing CA; append any intermediate certificates to \
+                 the host's certificate file";
             return self.diagnostic(&self.files.cert, message, help);
         }
         let uses = [("servers", X509PurposeId::SSL_SERVER), ("clients", X509PurposeId::SSL_CLIENT)];
         let refused: Vec<&str> =
             uses.into_iter().filter(|(_, purpose)| !is_issued(Some(*purpose))).map(|(who, _)| who).collect();
         if !refused.is_empty() {
-            let message = format!("{path} is not for {}", refused.join(" and "));
-            let help = "have a certificate made with the extended key usage `serverAuth, clientAuth`: members of an \
-                        ensemble are servers and clients of each other";
+            let message = format!("{path} is not valid for {}", refused.join(" and "));
+            let help = "get a certificate with the extended key usage `serverAuth, clientAuth`: ensemble members \
+                 are both servers and clients of each other";
             self.diagnostic(&self.files.cert, message, help);
         }
     }
@@ -219,8 +222,8 @@ fn misplaced(
     let position =
         chain.iter().position(|one| certificate::belongs(key, one)).filter(|position| *position > 0)?;
     let message =
-        format!("the host's own certificate is number {} in {path}, and must be the first", position + 1);
-    let help = "put it at the beginning of the file, and those of the authorities behind it";
+        format!("the host's own certificate is at position {} in {path}, but must be first", position + 1);
+    let help = "move it to the start of the file, followed by the CA certificates";
     Some(Diagnostic::new(&at.place, message).help(help))
 }
 
@@ -238,15 +241,15 @@ const KEY: &[u8] = b"PRIVATE KEY-----";
 
 /// Reads CA certificates and requires a root among them, because not all programs trust an intermediate CA on its own.
 fn authorities(at: &Spanned<Utf8PathBuf>, diagnostics: &mut Diagnostics) -> Option<Read> {
-    let found = certificates(at, &at.value, "authority's certificate", diagnostics)?;
+    let found = certificates(at, &at.value, "CA certificate", diagnostics)?;
     let is_root =
         |one: &X509| certificate::is_issued_by(std::slice::from_ref(one), &found.0, None).unwrap_or(false);
     if found.0.iter().any(is_root) {
         return Some(found);
     }
-    let message = format!("{} holds no certificate of a root authority", at.value);
-    let help = "write that of the root into `ca`; an authority between the root and a certificate goes behind that \
-                certificate, into the same file";
+    let message = format!("{} contains no root CA certificate", at.value);
+    let help = "set `ca` to the root certificate; append any intermediate CA certificates to the file of the \
+         certificate that they issued";
     diagnostics.push(Diagnostic::new(&at.place, message).help(help));
     None
 }
@@ -261,9 +264,10 @@ fn certificates(
         decode_armoured(read(at, path, what, local::read_limited(path).map_err(Exposed::from), diagnostics)?);
     if bytes.windows(KEY.len()).any(|part| part == KEY) {
         let message =
-            format!("{path} has a private key in it, and all users of the hosts could read it there");
+            format!("{path} contains a private key, which would be readable by all users on the hosts");
         diagnostics.push(
-            Diagnostic::new(&at.place, message).help("put the certificate alone into a file of its own"),
+            Diagnostic::new(&at.place, message)
+                .help("put the certificate in a separate file, without the key"),
         );
         return None;
     }
@@ -275,8 +279,8 @@ fn certificates(
         }),
     };
     if found.is_none() {
-        let message = format!("{path} holds no certificate");
-        diagnostics.push(Diagnostic::new(&at.place, message).help("name a file in the form PEM or DER"));
+        let message = format!("{path} contains no certificate");
+        diagnostics.push(Diagnostic::new(&at.place, message).help("use a file in PEM or DER format"));
     }
     found
 }
@@ -296,9 +300,9 @@ fn private_key(
         PKey::private_key_from_pem_callback(bytes, |_| Ok(0)).or_else(|_| PKey::private_key_from_der(bytes));
     let Ok(key) = key else {
         diagnostic(
-            format!("{path} holds no key without a password"),
-            "name a file in the form PEM or DER, not encrypted; from a PKCS #12 file (`.p12`, `.pfx`) \
-             `openssl pkcs12 -nodes` takes it out",
+            format!("{path} contains no unencrypted private key"),
+            "use an unencrypted key in PEM or DER format; to extract one from a PKCS #12 file (`.p12`, \
+             `.pfx`), run `openssl pkcs12 -nodes`",
         );
         return None;
     };
@@ -307,7 +311,10 @@ fn private_key(
     match key.private_key_to_pem_pkcs8().map(String::from_utf8) {
         Ok(Ok(pem)) if is_read => Some((key, SecretString::from(pem))),
         _ => {
-            diagnostic(format!("{path} holds a key that not all services can read"), "use an RSA or EC key");
+            diagnostic(
+                format!("{path} contains a type of key that not all services support"),
+                "use an RSA or EC key",
+            );
             None
         }
     }
@@ -330,19 +337,21 @@ fn read(
             None
         }
         Err(Exposed::Planted { path }) => {
-            let message =
-                format!("{path} belongs to another user, and all can write to the folder that it is in");
-            diagnostics.push(Diagnostic::new(&at.place, message).help("move it to a folder of your own"));
+            let message = format!("{path} is owned by another user and is in a world-writable directory");
+            diagnostics.push(Diagnostic::new(&at.place, message).help("move it to a directory that you own"));
             None
         }
         Err(Exposed::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => {
-            let message = format!("there is no {what} {path}");
-            diagnostics.push(Diagnostic::new(&at.place, message).help("put it there, or name another"));
+            let message = format!("{what} {path} does not exist");
+            diagnostics
+                .push(Diagnostic::new(&at.place, message).help("create the file, or correct the path"));
             None
         }
         Err(Exposed::Io(error)) => {
-            let message = format!("the {what} {path} cannot be read: {}", error.kind());
-            diagnostics.push(Diagnostic::new(&at.place, message).help("make it a file that you may read"));
+            let message = format!("cannot read the {what} {path}: {}", error.kind());
+            diagnostics.push(
+                Diagnostic::new(&at.place, message).help("make sure that it is a file and readable by you"),
+            );
             None
         }
     }

@@ -76,7 +76,7 @@ impl Copies {
         used: &[X509],
         now: Timestamp,
     ) -> Result<(), TlsError> {
-        let failed = || TlsError::library("making the list of revoked certificates");
+        let failed = || TlsError::library("cannot create the certificate revocation list");
         let used = used.iter().map(|used| serial(used)).collect::<Result<BTreeSet<String>, _>>()?;
         let mut revoked = Vec::new();
         for certificate in self.all()? {
@@ -112,7 +112,7 @@ impl Copies {
         if !self.0.is_dir() {
             return Ok(Vec::new());
         }
-        let failed = || TlsError::file(format!("reading the folder {}", self.0));
+        let failed = || TlsError::file(format!("cannot read the directory {}", self.0));
         let mut all = Vec::new();
         for entry in self.0.read_dir_utf8().map_err(failed())? {
             let path = entry.map_err(failed())?.into_path();
@@ -134,7 +134,7 @@ pub(super) fn serials(file: &[u8]) -> Option<BTreeSet<String>> {
 
 pub(super) fn serial(certificate: &X509Ref) -> Result<String, TlsError> {
     let text = certificate.serial_number().to_bn().and_then(|number| number.to_hex_str());
-    Ok(text.map_err(TlsError::library("reading a certificate"))?.to_string())
+    Ok(text.map_err(TlsError::library("cannot read a certificate"))?.to_string())
 }
 
 fn list(authority: &Pair, revoked: &[X509]) -> Result<X509Crl, ErrorStack> {

@@ -132,7 +132,7 @@ impl<'a> Work<'_, 'a> {
                 self.diagnostics.push(
                     Diagnostic::new(
                         &file.path.place,
-                        format!("{path} has a key or a secret in it and is no secret"),
+                        format!("{path} contains a private key or a secret, but is not marked as secret"),
                     )
                     .help("add `secret = true` and a mode such as \"0600\""),
                 );
@@ -164,15 +164,23 @@ impl<'a> Work<'_, 'a> {
                 // The inventory must not redefine a role's file, so report the error at the inventory entry.
                 (Origin::Entry(place), Origin::Role(_)) | (Origin::Role(_), Origin::Entry(place)) => {
                     let by = if matches!(origin, Origin::Entry(_)) { names[0] } else { names[1] };
-                    Diagnostic::new(place, format!("the role `{by}` writes {path} already"))
-                        .help("remove this entry: a variable of that role says it, or it follows from the inventory")
+                    Diagnostic::new(place, format!("the role `{by}` already writes {path}")).help(
+                        "remove this entry: the value is set by a variable of that role, or derived \
+                             from the inventory",
+                    )
                 }
                 (origin, other) => Diagnostic::new(
                     origin.place(),
-                    format!("{path} is written twice, and differently, by `{}` and `{}`", names[0], names[1]),
+                    format!(
+                        "{path} is written by both `{}` and `{}`, with different content or settings",
+                        names[0], names[1]
+                    ),
                 )
-                .also(other.place(), "the other is here")
-                .help("write it in one role and name that role in `includes` or `needs` of the other"),
+                .also(other.place(), "the other file is defined here")
+                .help(
+                    "write the file in only one role, and list that role in the other role's `includes` \
+                     or `needs`",
+                ),
             };
             self.diagnostics.push(diagnostic);
         }
@@ -186,14 +194,14 @@ impl<'a> Work<'_, 'a> {
             if !path.as_str().strip_prefix(directory.as_str()).is_some_and(|rest| rest.starts_with('/')) {
                 continue;
             }
-            let message = format!("{directory} would be a file, and the folder of {path}");
+            let message = format!("{directory} would be both a file and the parent directory of {path}");
             let is_directory = |name: &VarName| {
                 self.host.vars.get(name).and_then(serde_json::Value::as_str) == Some(directory.as_str())
             };
             let mut named = self.cluster.roles.variables().filter(|(name, _)| is_directory(name));
             if let Some(value) = named.find_map(|(name, _)| self.host.written(self.cluster, name)) {
                 self.diagnostics
-                    .push(Diagnostic::new(&value.place, message).help("write the path of a folder"));
+                    .push(Diagnostic::new(&value.place, message).help("write the path of a directory"));
                 continue;
             }
             let (at, also) = match (origin, other) {
@@ -202,8 +210,8 @@ impl<'a> Work<'_, 'a> {
             };
             self.diagnostics.push(
                 Diagnostic::new(at.place(), message)
-                    .also(also.place(), "the other is here")
-                    .help("remove one of both"),
+                    .also(also.place(), "the other file is defined here")
+                    .help("remove one of the two files"),
             );
         }
     }
@@ -258,6 +266,9 @@ fn not_json(template: &Template, host: &ClusterHost, content: &str, error: &serd
     let place_in_file = format!("line {}, column {}", error.line(), error.column());
     let why = error.to_string();
     let why = why.split(" at line ").next().unwrap_or(&why);
-    Diagnostic::new(&place, format!("for {} this is not JSON: {why} ({place_in_file}: `{line}`)", host.name))
-        .help("write values with the filter `json`: {{ name | json }}")
+    Diagnostic::new(
+        &place,
+        format!("the output for {} is not valid JSON: {why} ({place_in_file}: `{line}`)", host.name),
+    )
+    .help("quote values with the `json` filter: {{ name | json }}")
 }

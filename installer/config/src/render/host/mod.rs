@@ -350,8 +350,10 @@ impl<'a> Work<'_, 'a> {
             // Scripts appear in plans, and other users of the host can see them.
             Ok(text) if self.has_secret(&template.reads, &text) => {
                 self.diagnostics.push(
-                    Diagnostic::new(&role.place, format!("the script `{name}` has a secret in it"))
-                        .help("have it read a file of the role that is a secret"),
+                    Diagnostic::new(&role.place, format!("the script `{name}` contains a secret")).help(
+                        "make the script read the secret from a file of the role that has `secret = \
+                             true`",
+                    ),
                 );
                 None
             }

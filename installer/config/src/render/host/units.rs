@@ -116,8 +116,8 @@ impl<'a> Work<'_, 'a> {
                     &unit.name.place,
                     format!("`{}` and `{}` both run {}", other.role, role.name, other.name),
                 )
-                .also(place, "the other is here")
-                .help("run it in one role and name that role in `needs` of the other"),
+                .also(place, "the other unit is defined here")
+                .help("define the unit in only one role, and list that role in the other role's `needs`"),
             );
         }
         self.units.push((done, &unit.name.place));
