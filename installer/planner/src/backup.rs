@@ -90,8 +90,8 @@ impl BackupPlan {
             }
         }
         if self.steps.is_empty() && self.findings.is_empty() {
-            let seen = "no host of the run has a role with `[backup]`";
-            self.note(None, Level::Failed, seen, "There is nothing to save.");
+            let seen = "no host in this run has a role with `[backup]`";
+            self.note(None, Level::Failed, seen, "There is nothing to back up.");
         }
         // Only the operator knows which side of a split ensemble has the right data.
         for conflict in Roster::all(cluster, facts).iter().flat_map(Roster::conflicts) {
@@ -117,12 +117,12 @@ impl BackupPlan {
             copied.insert(&role.name);
         }
         if copied.is_empty() {
-            let seen = "no host of the run has a copy that can be used";
+            let seen = "no host in this run has a usable copy of the data";
             return self.note(
                 None,
                 Level::Failed,
                 seen,
-                "Only a change of members leaves copies, on the members.",
+                "Copies are made only during a membership change, on the ensemble's members.",
             );
         }
         for (role, backup) in saved.iter().filter(|(role, _)| !copied.contains(&role.name)) {
@@ -132,9 +132,9 @@ impl BackupPlan {
                     self.add(cluster, role, source, None, writer);
                 }
             } else {
-                let seen = format!("the data of {}, of which there is no copy that can be used", role.name);
-                let remedy = "A restore leaves that data as it is.";
-                self.note(None, Level::Warned, &format!("the backup lacks {seen}"), remedy);
+                let seen = format!("the {} data, which has no usable copy", role.name);
+                let remedy = "A restore leaves that data unchanged.";
+                self.note(None, Level::Warned, &format!("the backup is missing {seen}"), remedy);
                 self.manifest.omitted.push(seen);
             }
         }
@@ -153,21 +153,24 @@ impl BackupPlan {
         for candidate in hosts.iter().filter(|candidate| candidate.host.has(role.name.as_str())) {
             match candidate.copies(cluster, declared) {
                 Ok(copies) => found.extend(copies.into_iter().map(|copy| (candidate, copy))),
-                Err(why) => {
-                    self.note(Some(&candidate.host.name), Level::Warned, &why, "It may have newer copies.")
-                }
+                Err(why) => self.note(
+                    Some(&candidate.host.name),
+                    Level::Warned,
+                    &why,
+                    "This host may have newer copies.",
+                ),
             }
         }
         found.retain(|(_, copy)| copy.made < before);
         found.sort_by_key(|(_, copy)| copy.made);
         while let Some((candidate, copy)) = found.pop() {
             let Some(flaw) = &copy.flaw else { return Some((candidate, copy)) };
-            let seen = format!("the copy {} is not used: {flaw}", copy.name);
+            let seen = format!("skipped the copy {}: {flaw}", copy.name);
             self.note(
                 Some(&candidate.host.name),
                 Level::Warned,
                 &seen,
-                "Take a file of `backup` if you have one.",
+                "Use a file written by `backup` instead, if you have one.",
             );
         }
         None
@@ -191,10 +194,10 @@ impl BackupPlan {
         if !left_out.is_empty() && is_per_host {
             self.manifest
                 .omitted
-                .push(format!("the data of {name} on {}, because of `--limit`", few(left_out)));
+                .push(format!("the {name} data on {}, excluded by `--limit`", few(left_out)));
         } else if !left_out.is_empty() && asked().next().is_none() {
-            let seen = format!("`--limit` leaves out all hosts with {name}");
-            self.note(None, Level::Failed, &seen, &format!("Select one of them as well: {}.", few(left_out)));
+            let seen = format!("`--limit` excludes all {name} hosts");
+            self.note(None, Level::Failed, &seen, &format!("Include one of these hosts: {}.", few(left_out)));
         }
 
         let (mut able, mut unable) = (Vec::new(), Vec::new());
@@ -209,12 +212,13 @@ impl BackupPlan {
             }
         }
         let (level, remedy) = match (is_per_host, able.is_empty()) {
-            (true, _) => {
-                (Level::Failed, "Repair the host, or do without its data by leaving it out with `--limit`.")
-            }
+            (true, _) => (
+                Level::Failed,
+                "Repair the host, or exclude it with `--limit` to make a backup without its data.",
+            ),
             (false, true) => (
                 Level::Failed,
-                "One healthy host is enough. See `status`, and repair the cluster with `apply`.",
+                "One healthy host is enough. Check `status`, and repair the cluster with `apply`.",
             ),
             (false, false) => (Level::Warned, "Another host has the same data, so the backup is complete."),
         };
@@ -242,7 +246,7 @@ impl BackupPlan {
         let (contains, save) = match copy {
             None => (backup.contains.value.clone(), text(backup.save.as_ref()).to_owned()),
             Some((declared, DataCopy { name, made, .. })) => (
-                format!("{} (the copy {name} of {made})", backup.contains.value),
+                format!("{} (from the copy {name}, made at {made})", backup.contains.value),
                 format!("COPY={STATE_DIR}/backup/{name}\n{}", text(Some(&declared.convert))),
             ),
         };
@@ -287,13 +291,13 @@ impl Candidate<'_> {
         let question = copies::question(self.desired, declared);
         let answer = self.answers.iter().find(|(asked, _)| Some(asked) == question.as_ref());
         let listed = copies::listed(answer.map_or(&Answer::Nothing, |(_, answer)| answer));
-        listed.map_err(|absence| format!("it does not list its copies: {absence}"))
+        listed.map_err(|absence| format!("cannot list the data copies on the host: {absence}"))
     }
 
     /// Why a role's data may be stale on this host. A replica is usable only while it is healthy.
     fn why_stale(&self, facts: &Facts, role: &Role, is_per_host: bool) -> Option<String> {
         if facts.is_restoring {
-            return Some("a restore is unfinished: run it again".to_owned());
+            return Some("a restore is unfinished: run `restore` again".to_owned());
         }
         let problems = facts::problems(&self.desired.units, facts).into_iter();
         let mut problems = problems.filter(|(unit, _)| unit.role == role.name && !is_per_host);
@@ -330,20 +334,21 @@ pub(crate) fn fingerprints<'a>(
 /// What no backup of this cluster contains.
 fn never_saved(cluster: &Cluster) -> Vec<String> {
     let mut omitted = vec!["the inventory, your own roles and templates, and the packages".to_owned()];
-    omitted.extend(cluster.secrets_file.iter().map(|file| format!("the file of secrets, {file}")));
+    omitted.extend(cluster.secrets_file.iter().map(|file| format!("the secrets file, {file}")));
     omitted.extend(
         cluster.tls.then(|| "the CA, the certificates and their keys, by default in tls/".to_owned()),
     );
     let external = cluster.ensembles.iter().filter(|(_, ensemble)| ensemble.external);
     omitted.extend(
-        external.map(|(role, _)| format!("the data of the external {role}: its operators must save it")),
+        external
+            .map(|(role, _)| format!("the data of the external {role}, which its operators must back up")),
     );
     let in_use =
         || cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some());
     omitted.extend(in_use().filter_map(|role| role.backup.as_ref()?.omits.clone()));
     let unsaved =
         commas(in_use().filter(|role| role.backup.is_none() && !role.data.is_empty()).map(|role| &role.name));
-    omitted.extend((!unsaved.is_empty()).then(|| format!("the data folders of {unsaved}")));
-    omitted.push("the images, sandboxes and volumes of tasks".to_owned());
+    omitted.extend((!unsaved.is_empty()).then(|| format!("the data directories of {unsaved}")));
+    omitted.push("task images, sandboxes and volumes".to_owned());
     omitted
 }

@@ -82,10 +82,10 @@ impl<'a> Explanation<'a> {
             (desired.units.len(), "unit"),
         ];
         format!(
-            "# {} of {} by hand\n\n\
-             What `calico-mesos-install apply` does on this host, as steps for a person: {}. The roles are {}.\n\n\
-             The host must run systemd and have rpm with dnf or yum. Commands are for root on `{}`, in bash, unless a \
-             step says otherwise. A step is done before the next one begins.\n",
+            "# Installing {} of {} by hand\n\nThese manual steps do what `calico-mesos-install apply` \
+             does on this host: {}. The roles are {}.\n\nThe host must run systemd and have rpm with dnf \
+             or yum. Run the commands in bash as root on `{}`, unless a step says otherwise. Finish each \
+             step before you begin the next.\n",
             desired.host,
             self.cluster,
             commas(counts.map(|(count, what)| quantity(count, what))),
@@ -131,7 +131,7 @@ impl Page<'_> {
     /// Writes the step that defines the shell library functions which later steps call.
     fn functions(&mut self, functions: &BTreeMap<&str, &str>) {
         self.heading("Define the functions that later steps call");
-        self.line("Stay in this shell from here on.\n");
+        self.line("Use this shell for all remaining steps.\n");
         let names: Vec<&str> = functions.keys().copied().collect();
         self.block(&format!(
             "{}export -f {}",
@@ -158,15 +158,16 @@ impl Page<'_> {
                 Opens::Role { role, at_least, hosts } => {
                     self.heading(&format!("Wait for `{role}`"));
                     self.line(format_args!(
-                        "The next steps need `{role}` to be healthy on {at_least} of {}: {names}. Continue once their own \
-                         pages are done up to this point.",
+                        "The next steps need `{role}` to be healthy on {at_least} of {}: {names}. \
+                         Continue once you have completed the steps for those hosts up to this point.",
                         quantity(*hosts, "host"),
                     ));
                 }
                 Opens::Over if nodes.len() > 1 && !relies_on_others => {
-                    self.heading("Wait for the others of the ensemble");
+                    self.heading("Wait for the other ensemble members");
                     self.line(format_args!(
-                        "They become healthy only together. Go on once they are started on all of {names}."
+                        "The members become healthy only together. Continue once they are started on all \
+                         of {names}."
                     ));
                 }
                 // A bare host restarts and stops nothing, so these gates need no step.

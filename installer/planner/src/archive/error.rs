@@ -10,17 +10,20 @@ use model::LaterFormat;
 pub enum ArchiveError {
     /// The file cannot be opened.
     #[error(
-        "the backup cannot be opened: {0}\nName a file that `calico-mesos-install backup` has written, or `-` for a pipe."
+        "cannot open the backup: {0}\nPass a file written by `calico-mesos-install backup`, or `-` to \
+         read from a pipe."
     )]
     Open(io::Error),
     /// The file cannot be written.
     #[error(
-        "{0} cannot be written: {1}\nName a file in an existing folder that you can write to, with room for the data. For a pipe, write `--out -`."
+        "cannot write {0}: {1}\nChoose a file in an existing, writable directory with enough free space. \
+         To write to a pipe, pass `--out -`."
     )]
     Write(Utf8PathBuf, io::Error),
     /// The temporary copy of a stream cannot be made.
     #[error(
-        "the backup cannot be copied to a temporary file, where it is verified: {0}\nSet TMPDIR to a folder with room for the data."
+        "cannot copy the backup to a temporary file for verification: {0}\nSet TMPDIR to a directory with \
+         enough free space."
     )]
     Scratch(io::Error),
     /// The file must not be restored.
@@ -33,28 +36,29 @@ pub enum ArchiveError {
 pub enum Flaw {
     /// The file is empty.
     #[error(
-        "is empty\nIf it comes from another program, read the error of that one. Otherwise use another backup."
+        "is empty\nIf another program produced it, check that program's errors. Otherwise use another \
+         backup."
     )]
     Empty,
     /// The file is not a backup.
     #[error(
-        "is no backup of calico-mesos-install, or its beginning is damaged\n\
-         Name a file that `backup` has written. If you have compressed or encrypted it, undo that first."
+        "is not a calico-mesos-install backup, or its header is damaged\nPass a file written by `backup`. \
+         If it is compressed or encrypted, decompress or decrypt it first."
     )]
     NoBackup,
     /// The file is truncated.
-    #[error("is cut off: its end is missing\nCopy it again, or use another backup.")]
+    #[error("is truncated\nCopy it again, or use another backup.")]
     Cut,
     /// The file was damaged or modified after it was written.
-    #[error("is damaged or was altered: {0}\nCopy it again, or use another backup.")]
+    #[error("is damaged or was modified: {0}\nCopy it again, or use another backup.")]
     Altered(String),
     /// The file was written in a newer format.
     #[error(transparent)]
     Later(#[from] LaterFormat),
     /// A part cannot be unpacked safely.
     #[error(
-        "is refused because of its part {part}: {cause}\n\
-         A role can save only folders, ordinary files, and relative links without `..`."
+        "is rejected because its part {part} is unsafe: {cause}\nA role can save only directories, \
+         regular files, and relative symlinks without `..`."
     )]
     Unsafe {
         /// The name of the part.

@@ -29,7 +29,7 @@ pub(super) fn check(part: impl BufRead) -> io::Result<()> {
         // Python treats these bytes as a path prefix, as in the ustar format.
         stays_inside(&header.as_bytes()[PREFIX])?;
         match header.entry_type() {
-            _ if header.as_gnu().is_none() => return Err(refusal(&path, "is not in the format of GNU tar")),
+            _ if header.as_gnu().is_none() => return Err(refusal(&path, "is not in GNU tar format")),
             EntryType::Regular if header.mode()? & SET_ID == 0 && !path.ends_with(b"/") => {}
             EntryType::Directory if size == 0 => {}
             EntryType::Symlink if size == 0 => stays_inside(&header.link_name_bytes().unwrap_or_default())?,
@@ -38,7 +38,7 @@ pub(super) fn check(part: impl BufRead) -> io::Result<()> {
                 entry.read_to_end(&mut long)?;
                 stays_inside(&long)?;
             }
-            _ => return Err(refusal(&path, "is a special file, a hard link or a set-id program")),
+            _ => return Err(refusal(&path, "is a special file, a hard link or a setuid or setgid program")),
         }
     }
     Ok(())
@@ -46,7 +46,7 @@ pub(super) fn check(part: impl BufRead) -> io::Result<()> {
 
 fn stays_inside(path: &[u8]) -> io::Result<()> {
     let climbs = path.split(|byte| matches!(byte, b'/' | 0)).any(|name| name == b"..");
-    if climbs || path.starts_with(b"/") { Err(refusal(path, "leads outside its folder")) } else { Ok(()) }
+    if climbs || path.starts_with(b"/") { Err(refusal(path, "points outside its directory")) } else { Ok(()) }
 }
 
 fn refusal(path: &[u8], why: &str) -> io::Error {

@@ -82,7 +82,7 @@ impl Archive {
             let digest = content.digest()?;
             match digests.contains(digest_line(digest, name).as_bytes()) {
                 true => Ok((content, digest)),
-                false => Err(Flaw::Altered(format!("{name} does not have its digest"))),
+                false => Err(Flaw::Altered(format!("{name} does not match its checksum"))),
             }
         };
         take_verified(MANIFEST)?;
@@ -95,7 +95,7 @@ impl Archive {
             contents.push((content, digest));
         }
         match entries.into_keys().next() {
-            Some(name) => Err(Flaw::Altered(format!("`{name}` does not belong to it"))),
+            Some(name) => Err(Flaw::Altered(format!("unexpected entry `{name}`"))),
             None => Ok(Self { manifest, size, whole, contents }),
         }
     }
@@ -127,7 +127,7 @@ fn entries(mut rest: Section) -> Result<BTreeMap<String, Section>, Flaw> {
         return Err(Flaw::Cut);
     }
     if rest.size() > BLOCK && !rest.size().is_multiple_of(BLOCK) {
-        return Err(altered("there are bytes behind its end"));
+        return Err(altered("unexpected data after the end of the archive"));
     }
     check_padding(&rest)?;
     Ok(entries)
@@ -145,13 +145,13 @@ fn name_and_size(header: &Header) -> Option<(String, u64)> {
 fn check_padding(padding: &Section) -> Result<(), Flaw> {
     match small(padding)?.iter().all(|byte| *byte == 0) {
         true => Ok(()),
-        false => Err(altered("there are bytes outside of its entries")),
+        false => Err(altered("unexpected data outside the archive's entries")),
     }
 }
 
 fn small(section: &Section) -> Result<Vec<u8>, Flaw> {
     if section.size() > SMALL {
-        return Err(altered("it has more data than its parts"));
+        return Err(altered("the archive has too much data outside its parts"));
     }
     Ok(section.buffered().bytes().collect::<io::Result<_>>()?)
 }

@@ -11,14 +11,15 @@ const BYTES: (u64, u64) = (128 << 20, 5 << 30);
 /// The corresponding bounds for free inodes.
 const INODES: (u64, u64) = (1000, 100_000);
 
-const REMEDY: &str = "Delete what is not needed on its file system, or enlarge that: a service stops when it cannot write its data.";
+const REMEDY: &str =
+    "Free some space on that file system, or enlarge it: a service stops when it cannot write its data.";
 
 pub(super) fn nearly_full(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {
         for (directory, space) in &subject.facts.data_space {
             let seen =
-                shortage(*space).map(|left| format!("the data folder {directory} is nearly full: {left}"));
+                shortage(*space).map(|left| format!("the data directory {directory} is nearly full: {left}"));
             problems.extend(seen.map(|seen| subject.warn(seen, REMEDY)));
         }
     }

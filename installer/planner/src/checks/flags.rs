@@ -18,19 +18,29 @@ fn strays<'a>(subject: &'a Subject<'_>) -> impl Iterator<Item = Problem> + 'a {
         files.iter().filter(move |path| directory.contains(path) && !is_known(path)).map(move |path| {
             let FlagDirectory { program, given_by, .. } = directory;
             let name = path.rsplit('/').next().unwrap_or_default();
-            let is_flag = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-?".contains(c));
+            let is_flag =
+                name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-?".contains(c));
             let (seen, remedy) = match (given_by.strip_prefix("vars."), is_flag) {
                 (Some(var), true) => (
-                    format!("{path} is not from the inventory, and sets the option `--{name}` of {program}"),
-                    format!("Set the option in `[vars] {var}`, or delete the file. To keep the file, add `--skip-check stray-flags`."),
+                    format!(
+                        "{path} is not managed by the inventory, and sets the {program} option `--{name}`"
+                    ),
+                    format!(
+                        "Set the option in `[vars] {var}`, or delete the file. To keep the file, pass \
+                         `--skip-check stray-flags`."
+                    ),
                 ),
                 (None, true) => (
-                    format!("{path} is not from the inventory, and {program} reads it"),
-                    "Set the host's `attributes`, or delete the file. To keep the file, add `--skip-check stray-flags`.".to_owned(),
+                    format!("{path} is not managed by the inventory, but {program} reads it"),
+                    "Set the host's `attributes`, or delete the file. To keep the file, pass \
+                     `--skip-check stray-flags`."
+                        .to_owned(),
                 ),
                 (_, false) => (
-                    format!("{path} sets the option `--{name}`, which {program} does not know and therefore refuses to start"),
-                    "Delete the file, or move it out of the folder.".to_owned(),
+                    format!(
+                        "{path} sets the unknown option `--{name}`, which prevents {program} from starting"
+                    ),
+                    "Delete the file, or move it out of the directory.".to_owned(),
                 ),
             };
             subject.exclude(seen, remedy)

@@ -46,8 +46,10 @@ pub(super) fn package_manager(input: &Input<'_>) -> Vec<Problem> {
         let Some(rpm) = subject.facts.rpm_version() else { continue };
         problems.extend(subject.desired.keys.iter().filter_map(|key| {
             let why = key.kind.unusable_by(&rpm)?;
-            let seen =
-                format!("its rpm {rpm} cannot use the key {} of `[packages] keys`: {why}", key.fingerprint);
+            let seen = format!(
+                "rpm {rpm} on the host cannot use the key {} in `[packages] keys`: {why}",
+                key.fingerprint
+            );
             Some(subject.exclude(seen, KeyKind::REMEDY))
         }));
     }
@@ -76,9 +78,10 @@ fn unwritable(subject: &Subject<'_>) -> Option<Problem> {
             || free.contains_key(*path) && !["/usr", STATE_DIR, CACHE_DIR].contains(path)
     };
     let stuck: BTreeSet<&str> = changed.chain([STATE_DIR]).filter(is_stuck).collect();
-    let remedy = "Look with `findmnt -T PATH` for a read-only file system or a mounted file, and with `lsattr` for the attribute `i` \
-                  of the file or its folder. With `name_resolution = \"dns\"`, /etc/hosts stays as it is.";
-    (!stuck.is_empty()).then(|| subject.exclude(format!("root cannot change {}", few(&stuck)), remedy))
+    let remedy = "Check for a read-only file system or a bind-mounted file with `findmnt -T PATH`, and for the \
+         immutable attribute (`i`) on the file or its directory with `lsattr`. To leave /etc/hosts \
+         unchanged, set `name_resolution = \"dns\"`.";
+    (!stuck.is_empty()).then(|| subject.exclude(format!("root cannot write to {}", few(&stuck)), remedy))
 }
 
 pub(super) fn disk_space(input: &Input<'_>) -> Vec<Problem> {
@@ -104,13 +107,13 @@ fn space_problems(subject: &Subject<'_>) -> Vec<Problem> {
     let short = |(mount, (needed, paths)): (&str, (u64, Vec<&str>))| {
         let free = subject.facts.free.get(mount).copied().filter(|free| *free < needed)?;
         let seen = format!(
-            "{} are needed for {} on the file system {mount} and {} are free",
+            "{} are needed for {} on the file system {mount}, but only {} are free",
             ByteSize(needed).display().iec(),
             paths.join(", "),
             ByteSize(free).display().iec()
         );
         let uploads = if paths.contains(&CACHE_DIR) {
-            format!(" Uploads of earlier runs can be deleted from {CACHE_DIR}.")
+            format!(" You can delete the uploads of earlier runs from {CACHE_DIR}.")
         } else {
             String::new()
         };
@@ -147,11 +150,12 @@ pub(super) fn memory(input: &Input<'_>) -> Vec<Problem> {
         let (least, enough) = MEMORY;
         let larger = "Use a host with more memory.";
         if memory < least {
-            let seen = format!("it has {has} of memory; the minimum is {}", ByteSize(least).display().iec());
+            let seen =
+                format!("the host has {has} of memory; the minimum is {}", ByteSize(least).display().iec());
             problems.push(subject.exclude(seen, larger));
         } else if memory < enough {
             let seen = format!(
-                "it has {has} of memory; at least {} is recommended",
+                "the host has {has} of memory; at least {} is recommended",
                 ByteSize(enough).display().iec()
             );
             problems.push(subject.warn(seen, larger));
@@ -160,12 +164,12 @@ pub(super) fn memory(input: &Input<'_>) -> Vec<Problem> {
         let has_member = subject.desired.units.iter().any(|unit| unit.quorum);
         if has_member && subject.facts.swapped > memory / 8 {
             let seen = format!(
-                "{} of its memory are swapped out, and members of a quorum that wait for theirs lose their leader",
+                "{} of the host's memory are swapped out, which can stall quorum members until they lose \
+                 their leader",
                 ByteSize(subject.facts.swapped).display().iec()
             );
-            problems.push(
-                subject.warn(seen, "Use a host with more memory, or switch swapping off with `swapoff -a`."),
-            );
+            problems
+                .push(subject.warn(seen, "Use a host with more memory, or disable swap with `swapoff -a`."));
         }
     }
     problems
@@ -185,20 +189,23 @@ pub(super) fn kernel_modules(input: &Input<'_>) -> Vec<Problem> {
         let [missing, forbidden, unknown] =
             [ModuleState::Missing, ModuleState::Forbidden, ModuleState::Unknown].map(with);
         if !missing.is_empty() {
-            let seen = format!("its kernel {} has no module {missing}", subject.facts.kernel);
-            let remedy = "Install the package with the kernel's modules (on EL `kernel-modules-extra`).";
+            let seen = format!("kernel {} is missing these modules: {missing}", subject.facts.kernel);
+            let remedy =
+                "Install the package that contains the kernel modules (`kernel-modules-extra` on EL).";
             problems.push(subject.exclude(seen, remedy));
         }
         if !forbidden.is_empty() {
-            let seen = format!("its settings prevent that these kernel modules are loaded: {forbidden}");
-            let remedy = "Remove their lines `install …` from /etc/modprobe.d. If `kernel.modules_disabled` or SELinux's \
-                          `secure_mode_insmod` is 1, load them at boot, in /etc/modules-load.d, and reboot.";
+            let seen = format!("the host's configuration blocks loading these kernel modules: {forbidden}");
+            let remedy = "Remove their `install …` lines from /etc/modprobe.d. If `kernel.modules_disabled` or \
+                 SELinux's `secure_mode_insmod` is 1, list the modules in /etc/modules-load.d to load them \
+                 at boot, and reboot.";
             problems.push(subject.exclude(seen, remedy));
         }
         if !unknown.is_empty() {
-            let seen = format!("it does not report whether these kernel modules are available: {unknown}");
-            problems
-                .push(subject.warn(seen, "Load them with `modprobe` on the machine that runs its kernel."));
+            let seen = format!("cannot check whether these kernel modules are available: {unknown}");
+            problems.push(
+                subject.warn(seen, "Load them with `modprobe` on the machine whose kernel this host uses."),
+            );
         }
     }
     problems

@@ -21,8 +21,8 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
             let own = subject.host.name.as_str();
             // The host that has this name in the inventory keeps it.
             (own != name).then(|| {
-                let remedy = format!("Run `hostnamectl set-hostname {own}` on it.");
-                let seen = format!("its host name `{name}` is also that of {others}");
+                let remedy = format!("Run `hostnamectl set-hostname {own}` on the host.");
+                let seen = format!("the host name `{name}` is also used by {others}");
                 // Any host can claim another's name, so exclude only hosts whose data would be mixed up.
                 subject.problem(level(input.cluster.needs_unique_name(subject.host)), seen, remedy)
             })
@@ -33,20 +33,23 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
         let (is, name) = (&subject.facts.hostname, &subject.host.name);
         if !shared.contains(name) && is != name.as_str() {
             let seen = format!(
-                "its host name is `{is}`, which services register under, but its name in the inventory is `{name}`"
+                "services register under the host name `{is}`, but the host's name in the inventory is \
+                 `{name}`"
             );
-            let remedy =
-                format!("Run `hostnamectl set-hostname {name}` on it, or name it `{is}` in the inventory.");
+            let remedy = format!(
+                "Run `hostnamectl set-hostname {name}` on the host, or rename it to `{is}` in the \
+                     inventory."
+            );
             // Some of the host's programs would store data under one name while others look for it under the other.
             let level = level(input.cluster.needs_unique_name(subject.host));
             problems.push(subject.problem(level, seen, remedy));
         }
         let later = &subject.facts.boot_name;
         if !shared.contains(name) && is == name.as_str() && !later.is_empty() && later != is {
-            let seen = format!("its host name is `{is}` now, and `{later}` after its next boot");
+            let seen = format!("the host name is `{is}` now, but will be `{later}` after the next reboot");
             let remedy = format!(
-                "Run `hostnamectl set-hostname {name}` on it. Where cloud-init sets the name, also write `preserve_hostname: true` \
-                 into /etc/cloud/cloud.cfg."
+                "Run `hostnamectl set-hostname {name}` on the host. If cloud-init sets the name, also add \
+                 `preserve_hostname: true` to /etc/cloud/cloud.cfg."
             );
             problems.push(subject.warn(seen, remedy));
         }
@@ -65,8 +68,8 @@ pub(super) fn time_zone(input: &Input<'_>) -> Vec<Problem> {
     let Some((usual, _)) = usual else { return Vec::new() };
     let problem = |subject: &Subject<'_>| {
         let own = &subject.facts.zone;
-        let seen = format!("its local time is UTC{own}, and that of the others UTC{usual}");
-        let remedy = "Set the same time zone everywhere, for example `timedatectl set-timezone UTC`.";
+        let seen = format!("the host's time zone is UTC{own}, but the other hosts use UTC{usual}");
+        let remedy = "Set the same time zone on all hosts, for example with `timedatectl set-timezone UTC`.";
         (!own.is_empty() && own != usual).then(|| subject.warn(seen, remedy))
     };
     input.hosts.iter().filter_map(problem).collect()
@@ -82,10 +85,10 @@ pub(super) fn address(input: &Input<'_>) -> Vec<Problem> {
             let is_reserved = net.prefix_len() + 1 < net.max_prefix_len()
                 && [net.network(), net.broadcast()].contains(&own);
             let seen = format!(
-                "{own} is the first or last address of its network {net}, which others cannot connect to"
+                "{own} is the network or broadcast address of {net}, so other hosts cannot connect to it"
             );
-            let remedy =
-                "Give the host another address, or its interface the prefix length of the whole network.";
+            let remedy = "Give the host another address, or configure its interface with the prefix length of the \
+                 whole network.";
             return is_reserved.then(|| subject.exclude(seen, remedy));
         }
         if networks.is_empty() {
@@ -93,10 +96,11 @@ pub(super) fn address(input: &Input<'_>) -> Vec<Problem> {
         }
         let all =
             networks.iter().map(|network| format!("{} ({})", network.address.addr(), network.interface));
-        let seen = format!("none of its interfaces has the address {own}: they have {}", commas(all));
+        let seen = format!("no interface on the host has the address {own}: found {}", commas(all));
         let remedy = format!(
-            "Write the one that the other hosts reach as `address`, and `ssh = {{ address = \"{own}\" }}` if SSH needs that. Behind a \
-             router that translates addresses, add `listen = \"…\"` with the interface's."
+            "Set `address` to the address at which the other hosts reach this one, and `ssh = {{ address \
+             = \"{own}\" }}` if SSH needs it. Behind NAT, also set `listen = \"…\"` to the interface's \
+             address."
         );
         Some(subject.exclude(seen, remedy))
     };
@@ -113,13 +117,17 @@ pub(super) fn machine_id(input: &Input<'_>) -> Vec<Problem> {
             let recorded = subject.facts.receipt.as_ref().and_then(|receipt| receipt.machine);
             if recorded.is_some_and(|recorded| recorded != Digest::of(id)) {
                 return Some(subject.exclude(
-                    format!("its machine id has changed since the last run, to that of {others}"),
-                    "Find out what changed it. Then run `rm /etc/machine-id && systemd-machine-id-setup` on it, and reboot.",
+                    format!(
+                        "the machine ID has changed since the last run, and is now also used by {others}"
+                    ),
+                    "Find out what changed the ID. Then run `rm /etc/machine-id && \
+                     systemd-machine-id-setup` on the host, and reboot.",
                 ));
             }
             Some(subject.warn(
-                format!("its machine id {id} is also that of {others}"),
-                "Run `rm /etc/machine-id && systemd-machine-id-setup` on all but one of them and reboot those.",
+                format!("the machine ID {id} is also used by {others}"),
+                "Run `rm /etc/machine-id && systemd-machine-id-setup` on all but one of these hosts, and \
+                 reboot them.",
             ))
         },
     )
@@ -153,8 +161,8 @@ pub(super) fn clock(input: &Input<'_>) -> Vec<Problem> {
     let off = |subject: &Subject<'_>| {
         let skew = subject.facts.offset? - median;
         let which = if skew.is_negative() { "behind" } else { "ahead of" };
-        let seen = || format!("its clock is {} {which} the clocks of the others", in_words(skew.abs()));
-        let remedy = "Set its clock, and synchronise it with chronyd or ntpd.";
+        let seen = || format!("the host's clock is {} {which} the other hosts' clocks", in_words(skew.abs()));
+        let remedy = "Set the clock, and synchronise it with chronyd or ntpd.";
         (skew.abs() > SKEW).then(|| subject.exclude(seen(), remedy))
     };
     input.hosts.iter().filter_map(off).collect()

@@ -23,8 +23,8 @@ pub(super) fn images(input: &Input<'_>) -> Vec<Problem> {
         let Some((most, others)) = digests.iter().max_by_key(|(_, hosts)| hosts.len()) else { continue };
         let others = few(others.iter().map(|subject| &subject.host.name));
         for (digest, hosts) in digests.iter().filter(|(digest, _)| *digest != most) {
-            let seen = format!("its image {name} is {digest}, and that of {others} is {most}");
-            let remedy = format!("Write the image with its digest in `[vars]`: `{name}@{most}`.");
+            let seen = format!("the image {name} is {digest} on this host, but {most} on {others}");
+            let remedy = format!("Pin the image to a digest in `[vars]`: `{name}@{most}`.");
             problems.extend(hosts.iter().map(|subject| subject.warn(seen.clone(), &remedy)));
         }
     }

@@ -27,10 +27,11 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
             // Without a majority there is nothing to preserve.
             if !absent.is_empty() && count - absent.len() == majority(count) {
                 let (unit, absent) = (&unit.name, few(&absent));
-                let seen =
-                    format!("while it restarts {unit}, the others would be no majority without {absent}");
+                let seen = format!(
+                    "restarting {unit} would break the quorum, because it is unavailable on {absent}"
+                );
                 problems.push(
-                    subject.exclude(seen, "Repair what does not serve first, or run without `--limit`."),
+                    subject.exclude(seen, "Repair the unavailable members first, or run without `--limit`."),
                 );
             }
         }

@@ -64,19 +64,23 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     if unasked.iter().any(is_left_out) || !unasked.is_empty() && input.hosts.iter().any(is_installed) {
         let names = unasked.join(", ");
         let seen = format!(
-            "it would start a new {role} ensemble, while {names} was not asked and may have the data"
+            "the run would start a new {role} ensemble, but {names} was not queried and may have the data"
         );
         let remedy = format!(
-            "Repair {names}, and run without `--limit`. If it has never run {role}, add `--skip-check membership`."
+            "Repair {names}, and run without `--limit`. If {role} has never run there, pass `--skip-check \
+             membership`."
         );
         let asked = ensemble.wanted.members.iter().filter(|member| !unasked.contains(&member.name.as_str()));
         let asked = asked.filter_map(|member| input.subject(&member.name));
         return asked.map(|subject| subject.problem(Level::Failed, &seen, &remedy)).collect();
     }
-    let seen =
-        format!("it had the role {role} and may have the data, and the members would start a new ensemble");
-    let remedy = "Restore the data on a member, from there or from a backup (docs/emergencies.md#erased-masters). To begin without it, `reset` this \
-                  host with `--limit`, or add `--skip-check membership`.";
+    let seen = format!(
+        "the host had the role {role} and may still have the data, but the members would start a new \
+             ensemble"
+    );
+    let remedy = "Restore the data on a member, from this host or from a backup \
+         (docs/emergencies.md#erased-masters). To start without the data, `reset` this host with \
+         `--limit`, or pass `--skip-check membership`.";
     let former = input.hosts.iter().filter(|subject| subject.leaves(role.as_str()));
     let former = former.map(|subject| subject.problem(Level::Failed, seen.clone(), remedy));
     let was_member = |subject: &&Subject<'_>| {
@@ -86,12 +90,13 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
             && in_receipt(subject.facts, ensemble.role).next().is_some()
     };
     let emptied = input.hosts.iter().find(was_member).map(|subject| {
-        let seen = format!("no member of {role} has its data any more, so the ensemble would begin anew, empty");
+        let seen = format!("all {role} members have lost their data, so the ensemble would start empty");
         if ensemble.role.backup.as_ref().is_some_and(|backup| backup.omits.is_none()) {
-            let remedy = "Run `restore` with a backup (docs/emergencies.md#erased-masters). To begin without the data, add `--skip-check membership`.";
+            let remedy = "Run `restore` with a backup (docs/emergencies.md#erased-masters). To start without the \
+                 data, pass `--skip-check membership`.";
             subject.problem(Level::Failed, seen, remedy)
         } else {
-            subject.warn(seen, "If that data is still somewhere, put it back before the run.")
+            subject.warn(seen, "If you have a copy of the data, put it back before the run.")
         }
     });
     former.chain(emptied).collect()
@@ -114,9 +119,11 @@ fn wrong_data_directory(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem
         PathRef::Var(name) => format!("`{name}`"),
     };
     let directories = commas(role.data.iter().map(name));
-    let seen = format!("{} runs with another data folder than {directories} of the inventory", role.name);
+    let seen =
+        format!("{} is running with a data directory other than the inventory's {directories}", role.name);
     let remedy = format!(
-        "Write the folder that it uses as {directories}. To move the data, stop the service, move the folder, and run again."
+        "Set {directories} to the directory that the service uses. To move the data, stop the service, \
+         move the directory, and run the command again."
     );
     let empty = ensemble.empty().into_iter().filter_map(|member| input.subject(&member.name));
     empty.filter(|subject| has_data(subject)).map(|subject| subject.exclude(&seen, &remedy)).collect()
@@ -172,10 +179,12 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
         let running = roster.must_stop().into_iter().filter(runs).filter(stays);
         let running = commas(running.map(|known| &known.address));
         let units = roster.role.units.iter().map(|unit| unit.name.as_str()).collect::<Vec<_>>().join(" ");
-        let seen = format!("the inventory no longer has {role} on {running}, and it runs there");
+        let seen =
+            format!("{role} is still running on {running}, but the inventory no longer assigns it there");
         let remedy = format!(
-            "Keep these hosts in the inventory for one more run, with `roles = []`: it stops them in the right order. Or \
-             stop it there, on one host after another: `systemctl disable --now {units}`. Then run again."
+            "Keep these hosts in the inventory with `roles = []` for one more run, which stops them in \
+             the right order. Or stop the service on one host at a time with `systemctl disable --now \
+             {units}`. Then run the command again."
         );
         (!running.is_empty()).then(|| asked.problem(Level::Failed, seen, remedy))
     };

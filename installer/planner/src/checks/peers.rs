@@ -124,17 +124,21 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
                 unknown.push(name.as_str());
             } else if !is_replaced() && !addresses.contains(&host.address) {
                 let (there, wanted) = (commas(&addresses), host.address);
-                let seen = format!("`{name}` resolves to {there} there, but the inventory has {wanted}");
-                let remedy = "Correct its /etc/hosts or the DNS, or the address in the inventory.";
+                let seen =
+                    format!("`{name}` resolves to {there} on this host, but the inventory has {wanted}");
+                let remedy =
+                    "Correct the host's /etc/hosts, the DNS record, or the address in the inventory.";
                 problems.push(subject.exclude(seen, remedy));
             } else if let Some(other) = shadowing(subject, name, &addresses) {
-                let seen = format!("`{name}` also resolves to {other} there, which services may use");
-                problems.push(subject.warn(seen, "Remove that line from its /etc/hosts."));
+                let seen = format!(
+                    "`{name}` also resolves to {other} on this host, and services may use that address"
+                );
+                problems.push(subject.warn(seen, "Remove that entry from the host's /etc/hosts."));
             }
         }
         if !unknown.is_empty() && !brought {
-            let seen = format!("it cannot resolve {}", few(&unknown));
-            problems.push(subject.warn(seen, "Add the names to DNS or to its /etc/hosts."));
+            let seen = format!("the host cannot resolve {}", few(&unknown));
+            problems.push(subject.warn(seen, "Add the names to DNS or to the host's /etc/hosts."));
         }
     }
     problems
@@ -201,11 +205,10 @@ pub(super) fn reachability(input: &Input<'_>) -> Vec<Problem> {
                 Reached::Unknown(why) => drop(unknown.insert(why)),
                 Reached::Not(why) => {
                     if let Some(role) = external_role_at(input, address, *port) {
-                        let seen = format!(
-                            "from there {address}:{port} cannot be reached, which serves {role}: {why}"
-                        );
+                        let seen =
+                            format!("the host cannot reach the external {role} at {address}:{port}: {why}");
                         let remedy = format!(
-                            "Correct `[external.{role}]` in the inventory, or open the way there in firewalls and DNS."
+                            "Correct `[external.{role}]` in the inventory, or check the firewalls and DNS."
                         );
                         problems.push(subject.exclude(seen, remedy));
                     } else if let Some(target) = target.filter(|target| !will_open(target, *port)) {
@@ -217,7 +220,7 @@ pub(super) fn reachability(input: &Input<'_>) -> Vec<Problem> {
         }
         if !unknown.is_empty() {
             let why: Vec<String> = unknown.into_iter().collect();
-            let seen = format!("its connections to other hosts could not be tested: {}", why.join("; "));
+            let seen = format!("cannot test the connections to other hosts: {}", why.join("; "));
             problems.push(subject.warn(seen, "Install bash on the host, or test the connections by hand."));
         }
     }
@@ -246,7 +249,7 @@ fn unreached(
     if let Some(target) = targets.get(own).filter(|target| target.is_at_fault()) {
         let (by, how) = (few(target.failed.keys()), Unreached::in_words(target.failed.values().flatten()));
         let remedy = format!("Open the ports of {own} in firewalls and security groups.");
-        return vec![subject.exclude(format!("{by} cannot reach it {how}"), remedy)];
+        return vec![subject.exclude(format!("{by} cannot reach this host {how}"), remedy)];
     }
     let is_needed = |target: &HostName| {
         let target = cluster.host(target.as_str());
@@ -264,7 +267,7 @@ fn unreached(
     let problem = |((level, failed), targets): ((Level, String), Vec<&str>)| {
         let targets = few(&targets);
         let remedy = format!("Open the ports between {own} and {targets} in firewalls and security groups.");
-        subject.problem(level, format!("it cannot reach {targets} {failed}"), remedy)
+        subject.problem(level, format!("the host cannot reach {targets} {failed}"), remedy)
     };
     alike.into_iter().map(problem).collect()
 }

@@ -33,9 +33,10 @@ pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
     let (seen, remedy) = match input.hosts.iter().find(|subject| subject.desired.policy.is_some()) {
         None if declared.policy.is_empty() => return Vec::new(),
         None => (
-            "the network policy is neither compared nor applied, since no agent that can do so takes part"
+            "the network policy is neither checked nor applied, because the run includes no agent that \
+             can apply it"
                 .to_owned(),
-            format!("If rules have changed, run again with an agent such as {first}."),
+            format!("If the rules have changed, run the command again and include an agent such as {first}."),
         ),
         Some(subject) => {
             let stored = subject.facts.stored_policy().into_iter().flat_map(|it| it.policy.profiles.keys());
@@ -46,8 +47,14 @@ pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
                 return Vec::new();
             }
             (
-                format!("it takes no part, and only it may know whether these had a table: {groups}"),
-                format!("They stay as they are. If you have deleted such a table, run again with {first}."),
+                format!(
+                    "the host is not part of the run, and may be the only one that records whether the \
+                     inventory used to declare these groups: {groups}"
+                ),
+                format!(
+                    "These groups are left unchanged. If you have removed one from the inventory, run the \
+                     command again and include {first}."
+                ),
             )
         }
     };

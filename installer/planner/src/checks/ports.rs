@@ -52,15 +52,18 @@ fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &
                 Some(of) => format!("`systemctl disable --now {of}`"),
                 None => format!("`kill {}`", process.id),
             };
-            let of = of.map(|of| format!(" of {of}")).unwrap_or_default();
-            (format!("the process `{}` ({}{of})", process.name, process.id), format!("Stop it with {stop}"))
+            let of = of.map(|of| format!(" in {of}")).unwrap_or_default();
+            (
+                format!("the process `{}` (PID {}{of})", process.name, process.id),
+                format!("Stop it with {stop}"),
+            )
         }
         None => ("an unknown process".to_owned(), "Identify it with `ss -lntup`, stop it".to_owned()),
     };
-    let of = if ports.only().is_some() { String::new() } else { format!(" with {ports}") };
+    let of = if ports.only().is_some() { String::new() } else { format!(" for its port range {ports}") };
     subject.exclude(
         format!(
-            "{holder} uses port {}/{protocol} at {}, which {} needs{of}",
+            "{holder} is listening on port {}/{protocol} at {}, which {} needs{of}",
             listener.port, listener.address, unit.name
         ),
         format!("{remedy}, or give `{}` another port in `[vars]`.", unit.role),

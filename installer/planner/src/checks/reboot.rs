@@ -17,10 +17,14 @@ pub fn before_reboots(input: &Input<'_>, own_boot: Option<&str>) -> Vec<Finding>
         findings.extend(lost.map(|problem| problem.finding("quorum")));
         findings.extend(unapplied(subject).map(|problem| problem.finding("applied")));
         if own_boot == Some(facts.boot_id.as_str()) {
-            let remedy = format!("Run the tool on another machine, or add `--limit '!{}'`.", host.name);
+            let remedy = format!("Run the tool on another machine, or pass `--limit '!{}'`.", host.name);
             findings.push(
                 subject
-                    .problem(Level::Failed, "the tool runs on it, and would end with its reboot", remedy)
+                    .problem(
+                        Level::Failed,
+                        "the tool is running on this host, and the reboot would kill it",
+                        remedy,
+                    )
                     .finding("own-host"),
             );
         }
@@ -49,8 +53,8 @@ fn lost_quorum(input: &Input<'_>, subject: &Subject<'_>, unit: &ManagedUnit) -> 
         subject.problem(
             Level::Failed,
             format!("{} would have no quorum during the reboot, because it is unhealthy or unreachable on {absent}", unit.role),
-            "Repair that first: `status` shows the cause, and `apply` starts what is stopped. With `--limit`, a single unhealthy member \
-             can be rebooted alone.",
+            "Repair those members first: `status` shows the cause, and `apply` starts stopped services. \
+             To reboot only a single unhealthy member, pass `--limit`.",
         )
     })
 }
@@ -64,7 +68,7 @@ fn unapplied(subject: &Subject<'_>) -> Option<Problem> {
     let left = commas(desired.left.iter().map(|unit| &unit.name).filter(|unit| facts.is_running(unit)));
     let seen = match (disabled.is_empty(), left.is_empty()) {
         (false, _) => format!("{disabled} would not start at boot"),
-        (true, false) => format!("it still runs {left}, which the inventory has taken from it"),
+        (true, false) => format!("the host still runs {left}, which the inventory no longer assigns to it"),
         (true, true) => return None,
     };
     Some(subject.problem(Level::Failed, seen, "Run `apply` first."))

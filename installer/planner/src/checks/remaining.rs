@@ -22,9 +22,9 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
     let hosts = input.hosts.len() + input.missing.len();
     let mut problems = Vec::new();
     if excluded.len() == hosts && hosts > 0 {
-        return vec![problem("no host of the run remains", "Correct the problems of the hosts.")];
+        return vec![problem("all hosts in the run are excluded", "Fix the problems on the excluded hosts.")];
     }
-    let go_on = "To continue with the remaining hosts, add `--skip-check remaining-hosts`.";
+    let go_on = "To continue with the remaining hosts, pass `--skip-check remaining-hosts`.";
     if excluded.len() * 2 > hosts {
         problems.push(problem(
             format!("{} of {hosts} hosts are excluded: {}", excluded.len(), few(&excluded)),
@@ -51,8 +51,11 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
     if !roles.is_empty() {
         let (names, roles) = (few(names), commas(roles));
         problems.push(problem(
-            format!("without {names} no majority remains of the hosts with {roles}, which others need"),
-            format!("Correct the problems of {names} first. {go_on}"),
+            format!(
+                "excluding {names} leaves no majority of the hosts with {roles}, which other hosts depend \
+                 on"
+            ),
+            format!("Fix the problems on {names} first. {go_on}"),
         ));
     }
     problems

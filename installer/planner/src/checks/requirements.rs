@@ -66,10 +66,16 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
                 let file = &named.file;
                 for (name, is_certain) in named_files::missing(subject, named) {
                     problems.push(match is_certain {
-                        true => problem(format!("{file} names {name}, which is in no package and no file of the host")),
+                        true => problem(format!(
+                            "{file} refers to {name}, which is neither in a package nor on the host"
+                        )),
                         false => subject.warn(
-                            format!("{file} names {name}, and not all of the host's packages say which files they have"),
-                            "Build the packages again, so that build.json says it, or look on the host.",
+                            format!(
+                                "{file} refers to {name}, which cannot be checked because some of the \
+                                 host's packages have no file list"
+                            ),
+                            "Rebuild the packages so that build.json lists their files, or check for the \
+                             file on the host.",
                         ),
                     });
                 }
@@ -87,7 +93,8 @@ fn unanswered(subject: &Subject<'_>, requirement: &Requirement) -> Option<Proble
     let refuses = requirement.level == Severity::Refuse
         && subject.plan.is_ok_and(|plan| plan.changes() > 0 && plan.unhealthy.is_empty());
     let level = if refuses { Severity::Refuse } else { Severity::Warn };
-    let remedy = "`status` shows whether its services are healthy; if they are, the host may be overloaded. Then run again.";
+    let remedy = "Check with `status` whether the host's services are healthy; if they are, the host may be \
+         overloaded. Then run the command again.";
     Some(subject.problem(level.into(), unknown, remedy))
 }
 
@@ -101,16 +108,16 @@ fn violation(bounds: &VersionBounds, version: &str) -> Option<String> {
         return Some(format!("must be at least {min}"));
     }
     if let Some(below) = below.as_ref().filter(late) {
-        return Some(format!("must be before {below}"));
+        return Some(format!("must be older than {below}"));
     }
     let pattern = matches.as_ref().filter(|pattern| !pattern.is_match(version))?;
-    Some(format!("must be written as `{}`", pattern.as_str()))
+    Some(format!("must match `{}`", pattern.as_str()))
 }
 
 fn version(subject: &Subject<'_>, bounds: &VersionBounds) -> Option<String> {
     let (name, version) = subject.version_of(bounds)?;
     let must = violation(bounds, &version)?;
-    Some(format!("its {name} is {version} and {must}"))
+    Some(format!("the host's {name} is {version}, but {must}"))
 }
 
 fn value(subject: &Subject<'_>, bounds: &FactBounds) -> Option<String> {
@@ -118,13 +125,13 @@ fn value(subject: &Subject<'_>, bounds: &FactBounds) -> Option<String> {
     let fact = &fact.value;
     let value = subject.fact(fact.as_str())?;
     if let Some(wanted) = is.as_ref().filter(|wanted| **wanted != value) {
-        let default = || format!("`{fact}` is `{value}` there, and not `{wanted}`");
+        let default = || format!("`{fact}` is `{value}` on this host, expected `{wanted}`");
         return Some(says.as_ref().map_or_else(default, |says| says.replace("{}", &value)));
     }
     let least = number(subject.host, min.as_ref()?)?;
     let has: u64 = value.parse().ok()?;
     let min = min.as_ref()?;
-    (has < least).then(|| format!("`{fact}` is {has} there, and `{}` is {least}", min.value))
+    (has < least).then(|| format!("`{fact}` is {has} on this host, but `{}` is {least}", min.value))
 }
 
 /// The number in a variable, or in an entry of a map: `NAME` or `NAME.KEY`.
@@ -152,12 +159,13 @@ fn built_for(subject: &Subject<'_>, BuiltFor { package, with }: &BuiltFor) -> Ve
     if let Some(set) = subject.packages.filter(|_| ours(package)) {
         match set.built_with(package.as_str(), with.as_str()) {
             Some(Ok(built)) if to_be.is_some_and(|version| version != built) => wrong.push(format!(
-                "the repository's {package} was built for {with} {built}, and the host's {with} would be {}",
+                "the repository's {package} was built for {with} {built}, but the host's {with} would be \
+                 {}",
                 to_be.unwrap_or_default()
             )),
             Some(Err(())) => wrong.push(format!(
-                "the repository's {package} was built with another {with} than the repository's; build both again with \
-                 `calico-mesos-install build {with} {package}`"
+                "the repository's {package} was not built against the repository's {with}; rebuild both \
+                 with `calico-mesos-install build {with} {package}`"
             )),
             _ => {}
         }
@@ -168,8 +176,8 @@ fn built_for(subject: &Subject<'_>, BuiltFor { package, with }: &BuiltFor) -> Ve
         && version_in(built) != beside
     {
         wrong.push(format!(
-            "the installed {package} was built for {with} {built}, and the host's {with} is {beside}; remove it with \
-             `rpm -e {package}` and run again, and the one that fits is installed"
+            "the installed {package} was built for {with} {built}, but the host's {with} is {beside}; \
+             remove it with `rpm -e {package}` and run the command again to install the matching build"
         ));
     }
     wrong
@@ -213,7 +221,7 @@ fn overlap(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNetwork) -> Op
     if let Some(other) = networks.find(overlaps) {
         let (interface, net) = (&other.interface, other.address.trunc());
         return Some(format!(
-            "its interface {interface} is in {net}, which overlaps with `{}` {own}",
+            "the interface {interface} is in {net}, which overlaps with `{}` {own}",
             network.var.value
         ));
     }
@@ -240,14 +248,16 @@ fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &Lasting
         let now = String::from_utf8_lossy(there?.content.as_ref()?);
         let next = wanted?.content.to_string();
         let (is, to_be) = (value.group(&now)?, value.group(&next)?);
-        return (is != to_be).then(|| format!("{unit} runs with {means} {is} and is to run with {to_be}"));
+        return (is != to_be).then(|| {
+            format!("{unit} is running with {means} {is}, and the run would change that to {to_be}")
+        });
     }
     let (wanted, there) = (wanted.is_some(), there.is_some());
     if wanted == there {
         return None;
     }
     let (is, to_be) = if there { ("with", "without") } else { ("without", "with") };
-    Some(format!("{unit} runs {is} {means} between its members and is to run {to_be} it"))
+    Some(format!("{unit} is running {is} {means} between its members, and would be restarted {to_be} it"))
 }
 
 impl Subject<'_> {

@@ -21,24 +21,34 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
         input.hosts.iter().map(|subject| (subject, compare(input.cluster, subject))).collect();
     let is_theirs = compared.iter().any(|(_, (shares, _))| *shares);
     let restore = format!(
-        "Get the cluster's {file} from its backup or from another operator. With `--limit`, include a host that has other secrets, \
-         too. To replace all secrets on purpose, add `--skip-check secrets`."
+        "Get the cluster's {file} from a backup or from another operator. With `--limit`, also include a \
+         host that has other secrets. To replace all secrets deliberately, pass `--skip-check secrets`."
     );
     for (subject, (_, others)) in compared.into_iter().filter(|(_, (_, others))| !others.is_empty()) {
         problems.push(if drafts.begun.contains(file) && is_theirs {
-            let seen = format!("it has {}, and {file} has only secrets from the environment", few(&others));
+            let seen = format!(
+                "the host has {}, but {file} contains only secrets from the environment",
+                few(&others)
+            );
             subject.problem(Level::Failed, seen, &restore)
         } else if drafts.begun.contains(file) {
-            subject.problem(Level::Failed, format!("it has secrets, and {file} is missing or empty"), &restore)
+            subject.problem(
+                Level::Failed,
+                format!("the host has secrets, but {file} is missing or empty"),
+                &restore,
+            )
         } else if !is_theirs {
-            let seen = format!("the hosts of the run have none of the secrets in {file}, which may be another cluster's");
+            let seen = format!(
+                "no host in the run has any of the secrets in {file}, which may belong to another cluster"
+            );
             subject.problem(Level::Failed, seen, &restore)
         } else {
             subject.warn(
-                format!("the run replaces its {}", few(&others)),
+                format!("the run replaces these secrets on the host: {}", few(&others)),
                 format!(
-                    "If you have not asked for that, {file} is an old or incomplete copy: get the current one. Hosts that take no \
-                     part in the run keep the old value, and can be refused until `apply` reaches them."
+                    "If you did not intend that, {file} is an outdated or incomplete copy: get the \
+                     current one. Hosts outside this run keep the old value, and may be denied access \
+                     until `apply` updates them."
                 ),
             )
         });
@@ -129,8 +139,14 @@ fn unasked(input: &Input<'_>) -> Vec<Problem> {
         let role = needs.find(|role| !asked.contains(role) && input.cluster.has(role.as_str()))?;
         Some(subject.problem(
             Level::Failed,
-            format!("{begun} is missing or empty, and it needs the hosts with {role}, which `--limit` leaves out"),
-            format!("Get the cluster's {begun} from its backup or from another operator, or run without `--limit`."),
+            format!(
+                "{begun} is missing or empty, and this host depends on the {role} hosts, which `--limit` \
+                 excludes"
+            ),
+            format!(
+                "Get the cluster's {begun} from a backup or from another operator, or run without \
+                 `--limit`."
+            ),
         ))
     };
     input.hosts.iter().filter_map(problem).collect()

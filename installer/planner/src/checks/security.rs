@@ -15,21 +15,23 @@ pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
         let unknown = subject.desired.system.iter().filter_map(|setting| match setting {
             SystemSetting::Label { path, kind } if subject.facts.system.unknown_types.contains(kind) => {
-                Some(format!("{path} cannot be {kind}"))
+                Some(format!("{kind} for {path}"))
             }
             _ => None,
         });
         let unknown: Vec<String> = unknown.collect();
         if unknown.is_empty() {
             return subject.warn(
-                "SELinux is enforcing, and denies containers access to host folders with other types",
-                "If containers are denied something (`ausearch -m avc`), label the folder with `chcon -Rt svirt_sandbox_file_t`.",
+                "SELinux is enforcing, and denies containers access to host directories that are not \
+                 labelled for them",
+                "If a container is denied access (see `ausearch -m avc`), label the directory with `chcon \
+                 -Rt svirt_sandbox_file_t`.",
             );
         }
         subject.warn(
-            format!("SELinux is enforcing, and its policy lacks these types: {}", unknown.join(", ")),
-            "Install a policy for containers (`container-selinux`), or make SELinux permissive: `selinux_permissive = true` in \
-             `[vars]`.",
+            format!("SELinux is enforcing, and its policy is missing these types: {}", unknown.join(", ")),
+            "Install a container policy (`container-selinux`), or make SELinux permissive by setting \
+             `selinux_permissive = true` in `[vars]`.",
         )
     };
     input.hosts.iter().filter(concerned).map(problem).collect()
@@ -77,7 +79,8 @@ pub(super) fn open_ports(input: &Input<'_>) -> Vec<Problem> {
         let open = commas(for_all.filter(|open| is_open(open) && !closes(open)));
         (!open.is_empty()).then(|| {
             subject.warn(
-                format!("firewalld accepts connections from everywhere, by rules that the tool did not make: {open}"),
+                format!("firewalld accepts connections from any address, because of rules that this tool did \
+                     not create: {open}"),
                 "Remove these rules (`firewall-cmd --list-all` shows them), and add the networks of your clients to `[access]`.",
             )
         })

@@ -21,11 +21,11 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
                 tls::trusts(there, old) == Some(true) && tls::trusts(ca, old) == Some(false)
             };
             let seen = if tls::is_other_authority(there, ca) {
-                "holds another authority than the run would bring"
+                "contains a different CA from the one that the run would install"
             } else if tls::trusts(there, certificate) == Some(false) {
-                "lacks the authority that would issue the certificates"
+                "is missing the CA that would issue the certificates"
             } else if replaced(subject, &own.certificate).any(is_dropped) {
-                "would lose the authority of the certificates that are in use, for this one"
+                "would lose the CA that issued the certificates in use, and get this CA instead"
             } else {
                 return None;
             };
@@ -33,9 +33,10 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
         })?;
         Some(subject.exclude(
             format!("{path} {seen}: {}", own.ca.note),
-            "Put the authority's folder, which `[tls]` names, back to where it was when the hosts were installed. To replace \
-             the authority, take the three steps in docs/tls.md. If it is lost, `--skip-check tls-authority` replaces it in one \
-             run, in which services are cut off from one another until all have it.",
+            "Restore the CA directory configured in `[tls]` to where it was when the hosts were \
+             installed. To replace the CA, follow the three steps in docs/tls.md. If the CA is lost, \
+             `--skip-check tls-authority` replaces it in one run, during which services cannot connect to \
+             each other until all have the new CA.",
         ))
     };
     input.hosts.iter().filter_map(problem).collect()
@@ -47,9 +48,12 @@ fn missing_local_certificate(input: &Input<'_>, subject: &Subject<'_>) -> Option
     let path = subject.facts.receipt.as_ref()?.authority()?;
     input.cluster.issues_certificates.then(|| {
         subject.warn(
-            format!("it has {path}, and the folder of `[tls]` lacks its certificate, so services with TLS seem not to answer"),
-            "Get the cluster's folder from its backup or from another operator. If you have deleted a certificate to replace it, \
-             run `apply`.",
+            format!(
+                "the host has {path}, but its certificate is missing from the `[tls]` directory, so \
+                 services that use TLS appear unreachable"
+            ),
+            "Get the cluster's `[tls]` directory from a backup or from another operator. If you deleted a \
+             certificate in order to replace it, run `apply`.",
         )
     })
 }
@@ -58,15 +62,17 @@ fn missing_local_certificate(input: &Input<'_>, subject: &Subject<'_>) -> Option
 pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
         let (now, own) = (subject.facts.clock, subject.host.credentials.as_ref().map(|own| &own.certificate));
-        let replace = "Have a new one issued, put it into the place that the inventory names, and apply.";
+        let replace =
+            "Get a new certificate, save it at the path configured in the inventory, and run `apply`.";
         if let Some(due) = own.filter(|own| own.replace_from.is_some_and(|from| now >= from)) {
-            return Some(subject.warn(format!("it ends soon: {}", due.note), replace));
+            return Some(subject.warn(format!("the host's certificate expires soon: {}", due.note), replace));
         }
         let (path, end) = subject.facts.ends.iter().min_by_key(|(_, end)| **end)?;
         let is_due = now.checked_add(input.cluster.tls_notice).is_ok_and(|soon| *end <= soon);
         let (date, verb) =
             (end.strftime("%Y-%m-%d %H:%M UTC"), if *end <= now { "expired" } else { "expires" });
-        let renew = "`apply` renews it. After its end, the members of a quorum restart together for that.";
+        let renew = "Run `apply` to renew it. Once it has expired, renewing it restarts all quorum members at the \
+             same time.";
         let remedy = if input.cluster.issues_certificates { renew } else { replace };
         is_due.then(|| subject.warn(format!("the certificate {path} {verb} on {date}"), remedy))
     };
@@ -83,8 +89,13 @@ pub(super) fn unsigned_list(input: &Input<'_>) -> Vec<Problem> {
         _ => false,
     };
     let problem = |subject: &Subject<'_>| {
-        let seen = format!("it needs a new list of revoked certificates, and {key} is missing or encrypted");
-        subject.problem(Level::Failed, seen, "Run `plan` where the key is, or get it from a backup.")
+        let seen =
+            format!("the host needs a new certificate revocation list, but {key} is missing or encrypted");
+        subject.problem(
+            Level::Failed,
+            seen,
+            "Run `plan` on a machine that has the key, or restore the key from a backup.",
+        )
     };
     let needs_list = |subject: &&Subject<'_>| subject.plan.is_ok_and(|plan| plan.steps.iter().any(is_stub));
     input.hosts.iter().filter(needs_list).map(problem).collect()
@@ -104,10 +115,12 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
             problems.push(subject.problem(
                 Level::Failed,
                 format!(
-                    "the certificate of {restored} would stay revoked until that of {replaced} is replaced"
+                    "the certificate of {restored} would stay revoked until the certificate of {replaced} \
+                     is replaced"
                 ),
                 format!(
-                    "Delete `HOST.pem` of {restored} in the folder of `[tls]`: the run then issues a new one."
+                    "Delete `HOST.pem` for {restored} from the `[tls]` directory, so that the run issues \
+                     a new certificate."
                 ),
             ));
             continue;
@@ -116,20 +129,24 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
         if !revoked.is_empty() {
             problems.push(subject.warn(
                 format!("the run revokes the certificate of {}", few(&revoked)),
-                "Services that still use it after the run are refused. A host of the inventory gets its new one only if it \
-                 takes part in the run.",
+                "Services that still use the certificate after the run are denied access. A host in the \
+                 inventory gets its new certificate only if it is part of the run.",
             ));
         }
         if change.restored.iter().filter(|host| returns(input, host)).count() < change.dropped {
             problems.push(subject.warn(
-                "the run takes certificates off the list of revoked ones",
-                "That is right if they have expired. Otherwise the folder of `[tls]` is an old or incomplete copy: get the \
-                 current one.",
+                "the run removes certificates from the revocation list",
+                "This is expected if they have expired. Otherwise the `[tls]` directory is an outdated or \
+                 incomplete copy: get the current one.",
             ));
         } else if change.dropped > 0 {
             problems.push(subject.warn(
-                format!("the certificate of {} becomes valid again, with its host", few(&change.restored)),
-                "Nothing, unless the host was compromised: then delete its `HOST.pem` in the folder of `[tls]` first.",
+                format!(
+                    "the certificate of {} becomes valid again, because the host is back in the inventory",
+                    few(&change.restored)
+                ),
+                "No action is needed unless the host was compromised. In that case, first delete its \
+                 `HOST.pem` from the `[tls]` directory.",
             ));
         }
     }

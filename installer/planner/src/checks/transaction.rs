@@ -36,9 +36,13 @@ pub(super) fn repositories(input: &Input<'_>) -> Vec<Problem> {
         for (name, why) in &trial.silent {
             let why = if why.is_empty() { String::new() } else { format!(": {why}") };
             problems.push(subject.exclude(
-                format!("its package repository `{name}` does not answer, so no package can be installed{why}"),
                 format!(
-                    "Correct its address or proxy in /etc/yum.repos.d, or switch it off there: `enabled=0` below `[{name}]`."
+                    "the host's package repository `{name}` does not respond, so no package can be \
+                     installed{why}"
+                ),
+                format!(
+                    "Correct the repository's URL or proxy in /etc/yum.repos.d, or disable it there by \
+                     setting `enabled=0` under `[{name}]`."
                 ),
             ));
         }
@@ -51,7 +55,8 @@ pub(super) fn provided(input: &Input<'_>) -> Vec<Problem> {
     for (subject, trial) in trials(input) {
         for name in &trial.unknown {
             problems.push(subject.exclude(
-                format!("`[packages] provided` names {name}: it is not installed, and no repository of the host has it"),
+                format!("`[packages] provided` lists {name}, which is neither installed nor available from \
+                     the host's repositories"),
                 format!(
                     "Install {name}, add a repository that contains it to the host, or remove it from `[packages] provided`."
                 ),
@@ -70,7 +75,7 @@ pub(super) fn transaction(input: &Input<'_>) -> Vec<Problem> {
         }
         for ((package, other), files) in taken {
             let seen = format!(
-                "{package} cannot be installed: {} belong{} to {other}",
+                "cannot install {package}: {} belong{} to {other}",
                 few(&files),
                 if files.len() == 1 { "s" } else { "" }
             );
@@ -80,7 +85,7 @@ pub(super) fn transaction(input: &Input<'_>) -> Vec<Problem> {
         for kind in kinds {
             let said = trial.refused.iter().filter(|refusal| refusal.kind == kind);
             let said: Vec<&str> = said.map(|refusal| refusal.said.as_str()).collect();
-            let seen = format!("its package manager would refuse the packages: {}", said.join("; "));
+            let seen = format!("the host's package manager would reject the packages: {}", said.join("; "));
             problems.push(match kind {
                 RefusalKind::Conflict => subject.exclude(seen, conflict_help(input, subject)),
                 kind => subject.exclude(seen, remedy(kind)),
@@ -88,11 +93,13 @@ pub(super) fn transaction(input: &Input<'_>) -> Vec<Problem> {
         }
         problems.extend(signatures(subject, &trial));
         if let Some(said) = trial.unclear {
-            let seen =
-                format!("its package manager does not say whether it would install the packages: {said}");
-            problems.push(
-                subject.warn(seen, "Try it on the host, for example `dnf install --assumeno java-headless`."),
+            let seen = format!(
+                "cannot determine whether the host's package manager would install the packages: {said}"
             );
+            problems.push(subject.warn(
+                seen,
+                "Try an installation on the host, for example `dnf install --assumeno java-headless`.",
+            ));
         }
     }
     problems
@@ -108,10 +115,11 @@ fn conflict_help(input: &Input<'_>, subject: &Subject<'_>) -> String {
     match subject.changes().find_map(alternatives) {
         Some(name) => {
             format!(
-                "Keep {name}: `provided = [\"{name}\"]` in `[packages]`. Or remove it: `dnf remove {name}`."
+                "To keep {name}, set `provided = [\"{name}\"]` in `[packages]`. To remove it, run `dnf \
+                 remove {name}`."
             )
         }
-        None => "Remove the other package from the host with `dnf remove`.".to_owned(),
+        None => "Remove the conflicting package from the host with `dnf remove`.".to_owned(),
     }
 }
 
@@ -122,14 +130,17 @@ fn remedy(kind: RefusalKind) -> &'static str {
              from the list that `dnf versionlock` shows."
         }
         RefusalKind::Module => {
-            "Enable the module stream that has the package (`dnf module list`), or write `module_hotfixes=1` for its repository \
-             in /etc/yum.repos.d."
+            "Enable the module stream that contains the package (`dnf module list`), or set \
+             `module_hotfixes=1` for its repository in /etc/yum.repos.d."
         }
-        RefusalKind::Missing => "Add a repository that has it to the host, in /etc/yum.repos.d.",
-        RefusalKind::Conflict => "Remove the other package from the host.",
-        RefusalKind::Space => "Free some space there, or enlarge the file system.",
+        RefusalKind::Missing => {
+            "Add a repository that provides the missing package to /etc/yum.repos.d on the host."
+        }
+        RefusalKind::Conflict => "Remove the conflicting package from the host.",
+        RefusalKind::Space => "Free some space on the file system, or enlarge it.",
         RefusalKind::NoKeys => {
-            "Import the distribution's keys with `rpm --import`, or name them as `gpgkey=` in /etc/yum.repos.d."
+            "Import the distribution's keys with `rpm --import`, or list them in `gpgkey=` in \
+             /etc/yum.repos.d."
         }
     }
 }
@@ -141,17 +152,19 @@ fn signatures(subject: &Subject<'_>, trial: &Trial) -> Option<Problem> {
     subject.changes().find_map(PackageChange::built)?;
     let Some(key) = &set.manifest.signed_by else {
         return Some(subject.exclude(
-            "it installs signed packages only (`localpkg_gpgcheck`), and the repository's are not signed",
-            "Build with `--sign KEY`, and name the exported key in `[packages] keys`.",
+            "the host accepts only signed packages (`localpkg_gpgcheck`), but the repository's packages \
+             are not signed",
+            "Build with `--sign KEY`, and add the exported key to `[packages] keys`.",
         ));
     };
     let is_known = |known: &String| known.len() >= 8 && key.to_lowercase().ends_with(&known.to_lowercase());
     (!trial.keys.iter().any(is_known)).then(|| {
         subject.exclude(
             format!(
-                "it installs signed packages only (`localpkg_gpgcheck`), and does not know their key {key}"
+                "the host accepts only signed packages (`localpkg_gpgcheck`), but does not have the \
+                 signing key {key}"
             ),
-            "Name the exported key in `[packages] keys`: the run imports it.",
+            "Add the exported key to `[packages] keys`, so that the run imports it.",
         )
     })
 }

@@ -10,21 +10,22 @@ use model::diagnostic::{few, list};
 pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
     let Cluster { origin, copies, roles, .. } = input.cluster;
     let mut problems = later_tool(input);
-    problems
-        .iter_mut()
-        .for_each(|problem| problem.remedy += " `--skip-check update` goes back to this version.");
+    problems.iter_mut().for_each(|problem| {
+        problem.remedy += " To revert the host to this version, pass `--skip-check update`."
+    });
     for subject in input.hosts.iter().filter(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0)) {
         let receipt = subject.facts.receipt.as_ref();
         let Some(receipt) = receipt.filter(|receipt| origin.is_later_than(&receipt.origin)) else {
             continue;
         };
-        let mut remedy = "Read the tool's CHANGELOG.md, and build the packages with this version.".to_owned();
+        let mut remedy =
+            "Read the tool's CHANGELOG.md, and rebuild the packages with this version.".to_owned();
         if !copies.is_empty() {
             remedy +=
-                &format!(" Compare your copies with the built-in files that they replace: {}.", few(copies));
+                &format!(" Compare your copies with the built-in files that they override: {}.", few(copies));
         }
         let seen = format!(
-            "its files are from version {} of the tool, and this is {}",
+            "the host's files were written by version {} of the tool, and this is version {}",
             receipt.origin.version, origin.version
         );
         problems.push(subject.warn(seen, remedy));
@@ -40,9 +41,12 @@ pub(super) fn later_tool(input: &Input<'_>) -> Vec<Problem> {
     let own = &input.cluster.origin;
     let problem = |subject: &Subject<'_>| {
         let later = &subject.facts.receipt.as_ref().filter(|it| it.origin.is_later_than(own))?.origin.version;
-        let seen =
-            format!("its files are from version {later} of the tool, and this is the older {}", own.version);
-        Some(subject.problem(Level::Failed, seen, format!("Update the tool to {later} or later.")))
+        let seen = format!(
+            "the host's files were written by version {later} of the tool, but this is the older \
+                 version {}",
+            own.version
+        );
+        Some(subject.problem(Level::Failed, seen, format!("Upgrade the tool to {later} or later.")))
     };
     input.hosts.iter().filter_map(problem).collect()
 }
@@ -67,10 +71,10 @@ fn lost_protection(
     }
     let remedy = match defaults.is_empty() {
         true => "Compare the plan with the tool's CHANGELOG.md.".to_owned(),
-        false => format!("Write {} in `[vars]`: true to keep it, false to switch it off.", list(defaults)),
+        false => format!("Set {} in `[vars]`: true keeps the feature, false disables it.", list(defaults)),
     };
     Some(subject.exclude(
-        format!("this version would remove {path}, and with it a protection of `{}`", role.name),
-        format!("{remedy} `--skip-check update` accepts the change."),
+        format!("this version would remove {path}, which disables a security feature of `{}`", role.name),
+        format!("{remedy} To accept the change, pass `--skip-check update`."),
     ))
 }

@@ -17,8 +17,8 @@ use model::HostPath;
 pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {
     // Unless the existing member is prepared first, it (with data) and the new members (without) would wait for each
     // other forever.
-    let unprepared = "the existing member could not be prepared, so no new one starts";
-    let outdated = "a running member still has the smaller quorum, so no new one starts";
+    let unprepared = "the existing member could not be prepared, so no new member is started";
+    let outdated = "a running member still uses the smaller quorum, so no new member is started";
     let mut stages = vec![
         Stage(Move::STARTS, After::Done(&[Prepare], unprepared)),
         Stage(&[Join], After::Done(&[Start, RestartAtOnce, Heal, Restart], outdated)),
@@ -35,7 +35,8 @@ pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     // An empty master can only recover its log from a quorum of other masters.
     let is_raised = roster.reports().any(|(_, it)| it.quorum.is_some_and(|own| usize::from(own) < quorum));
     if is_raised && (2..quorum).contains(&with_log) && roster.unreachable().is_empty() {
-        let remedy = "Repair the emptied master first, with a run without the new ones: the others are too few for the larger quorum.";
+        let remedy = "First repair the master that lost its data, in a run without the new masters: too few \
+             masters have data for the larger quorum.";
         return Some(remedy.to_owned());
     }
     let unhealthy = Some(names(&roster.with(State::Unhealthy))).filter(|names| !names.is_empty())?;
@@ -43,7 +44,10 @@ pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     let serves = roster.with(State::Serving).len() >= majority(with_log);
     let is_repairable = with_log >= quorum && serves && roster.unreachable().is_empty();
     (with_log > 1 && majority(with_log) < quorum && !is_repairable).then(|| {
-        format!("Repair {unhealthy} first: all running masters get the larger quorum before new ones start.")
+        format!(
+            "Repair {unhealthy} first: all running masters must switch to the larger quorum before new \
+             masters start."
+        )
     })
 }
 
@@ -67,9 +71,11 @@ impl<'a> Quorums<'a> {
     pub fn refuses_file(&self, path: &HostPath, content: &str) -> Option<(String, String)> {
         let written = content.trim().parse().ok().filter(|written| !self.expected.contains(written))?;
         let (members, of, wanted) = (self.members, &self.declared.of.value, majority(self.members));
-        let seen =
-            format!("{path} would say {written}, and a majority of {members} hosts with {of} is {wanted}");
-        Some((seen, format!("Correct the template of {path}.")))
+        let seen = format!(
+            "{path} would set the quorum to {written}, but a majority of {members} {of} hosts is \
+                 {wanted}"
+        );
+        Some((seen, format!("Correct the template for {path}.")))
     }
 
     /// Refuses to raise the quorum of a running member by more than one: new members could outvote the old ones before
@@ -88,10 +94,11 @@ impl<'a> Quorums<'a> {
             Some(alone) => alone,
             None if now == wanted - 1 => return None,
             None if now > wanted => too_large,
-            None => "Add two members at a time, and let each pair catch up before the next.",
+            None => "Add two members at a time, and let each pair catch up before adding the next.",
         };
         let seen = format!(
-            "a running member has a quorum of {now}, and a majority of the inventory's {members} hosts with {of} is {wanted}"
+            "a running member has a quorum of {now}, but a majority of the inventory's {members} {of} \
+             hosts is {wanted}"
         );
         Some((seen, remedy.to_owned()))
     }

@@ -34,7 +34,7 @@ impl Voters<'_> {
     /// The order of a unit's moves across its hosts. `count` returns the number of hosts that make a move.
     pub fn stages(&self, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
         // Repair unhealthy members first, because the quorum may need every healthy one.
-        let otherwise = "another member is not healthy and did not recover, so this one is left running";
+        let otherwise = "another member is unhealthy and did not recover, so this one is left running";
         let healed = Stage(&[Move::Restart], After::Done(&[Move::Heal], otherwise));
         let is_fixed = matches!(self.unit.protocol, Protocol::FixedQuorum { .. });
         let growth = if is_fixed { fixed_quorum::stages(self) } else { Vec::new() };

@@ -22,7 +22,7 @@ use model::diagnostic::commas;
 
 /// The order for shrinking the ensemble. Without a tie-breaker, all leaving servers stop in the first stage.
 pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
-    let still_runs = "a member that leaves could not be stopped, so this one keeps its list of members";
+    let still_runs = "a leaving member could not be stopped, so this member keeps its old member list";
     let others_have_left = || match voters.last {
         // An unreachable leaving server could form a second majority with the tie-breaker and a server that has not
         // restarted.
@@ -30,7 +30,8 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
         _ => After::Done(&[Leave], still_runs),
     };
     let not_started = "a remaining member could not be started, so this one keeps running";
-    let not_ready = "the leaving member that keeps its vote is not ready, so this one is left running";
+    let not_ready =
+        "the tie-breaker (the leaving member that stops last) is not ready, so this member is left running";
     vec![
         // 1. The leaving servers stop, except for the tie-breaker.
         Stage(&[Leave], remaining_are_ready()),
@@ -49,17 +50,17 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
 /// which ensures that the others have all its data.
 pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Move, &'static str)] {
     const STOP: (Move, &str) = (Leave, "no role of this host requires it any more");
-    const VOTE: (Move, &str) = (AwaitHealthy, "it has a vote while the remaining members restart");
-    const LAST: (Move, &str) = (LeaveLast, "the remaining members have their new list then");
+    const VOTE: (Move, &str) = (AwaitHealthy, "its vote is needed while the remaining members restart");
+    const LAST: (Move, &str) = (LeaveLast, "the remaining members have the new member list by then");
     let Some(unit) = unit.filter(|unit| unit.protocol.leaves_stopped()) else { return &[STOP] };
     match (unit.leaves_last.map(|tie_breaker| tie_breaker.preparation), is_running) {
-        (None, true) => &[(AwaitHealthy, "the other members have its data then"), STOP],
+        (None, true) => &[(AwaitHealthy, "this ensures that the other members have its data"), STOP],
         (None, false) => &[STOP],
         (Some(None), _) => &[LAST],
         (Some(Some(_)), false) => &[(Start, "an interrupted run did not complete its restart"), VOTE, LAST],
         (Some(Some(Preparation::Follow)), true) => &[VOTE, LAST],
         (Some(Some(Preparation::StepDown)), true) => {
-            &[(HandOver, "a leaving member leads, and a remaining one is to be elected"), VOTE, LAST]
+            &[(HandOver, "the leader is leaving, so a remaining member must be elected"), VOTE, LAST]
         }
     }
 }
@@ -136,14 +137,15 @@ pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
     {
         let lost = commas(lost.iter().map(|known| &known.address));
         return Some(format!(
-            "Start {service} on {lost}: the latest writes may be only there. To go on without them, add `--skip-check membership`."
+            "Start {service} on {lost}, which may have the only copy of the latest writes. To continue \
+             without those writes, pass `--skip-check membership`."
         ));
     }
     let remedy = match (old, new, leaving.len()) {
         // Removed servers were stopped one at a time (see the `left-members` check), so the others have all the data.
         (_, 0, _) | (1, 2, 0) | (2.., 1, 1) | (2.., _, 0) => return None,
-        (1, _, 0) => "Grow to three servers first, and from there by two at a time.",
-        _ => "Replace one server at a time, and neither add nor take out others in the same run.",
+        (1, _, 0) => "Grow to three servers first, then add two at a time.",
+        _ => "Replace one server at a time, and do not add or remove other servers in the same run.",
     };
     Some(remedy.to_owned())
 }

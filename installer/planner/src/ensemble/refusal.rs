@@ -30,8 +30,10 @@ impl Roster<'_> {
         let renumbered = |seat: &Seat<'_>| {
             let (role, has) = (&self.role.name, self.own_number(seat)?);
             let given = self.given(seat.host).filter(|given| *given != has)?;
-            let seen = format!("it is number {has} of {role}, and the inventory would make it {given}");
-            let remedy = format!("Give it the number {has}: a member keeps its number as long as it lives.");
+            let seen = format!(
+                "the host is {role} member number {has}, but the inventory would make it number {given}"
+            );
+            let remedy = format!("Give the host the number {has}: an existing member cannot be renumbered.");
             Some(refusal(seat.member, seen, remedy))
         };
         split(self).into_iter().chain(self.seats.iter().filter_map(renumbered)).collect()
@@ -46,8 +48,13 @@ impl Roster<'_> {
                 || report.knows.iter().any(|known| leaving.contains(&known))
         });
         let about = new.chain(self.moved.clone()).chain(witnesses.map(|(member, _)| member)).next()?;
-        let remedy = "Run `apply`, which changes members one after another: with earlier files the ensemble could split.";
-        Some(refusal(about, format!("{} has other members than the inventory", self.role.name), remedy))
+        let remedy = "Run `apply`, which changes members one at a time: restoring earlier files could split the \
+             ensemble.";
+        Some(refusal(
+            about,
+            format!("the current {} members differ from the inventory", self.role.name),
+            remedy,
+        ))
     }
 
     /// The refusal to stop the running members on the `leaving` hosts, if the remaining members still need them.
@@ -66,20 +73,20 @@ impl Roster<'_> {
         let too_few = old.len() + 1 < majority(before) || (2..majority(before)).contains(&self.seats.len());
         let (why, remedy) = if !missing.is_empty() {
             let remedy = format!(
-                "Repair {missing}, and run without `--limit`. If it waits for members that were stopped, give their hosts the role \
-                 back for one run."
+                "Repair {missing}, and run without `--limit`. If it is waiting for members that were \
+                 stopped, give their hosts the role back for one run."
             );
-            (format!("{missing} does not serve or was not asked"), remedy)
+            (format!("{missing} is not serving or was not queried"), remedy)
         } else if is_last {
             return None;
         } else if old.is_empty() {
-            let remedy =
-                "Give the leaving hosts their roles back for one run, which copies the data to the others.";
+            let remedy = "Give the leaving hosts their roles back for one run, which copies the data to the other \
+                 members.";
             ("no remaining member has the data".to_owned(), remedy.to_owned())
         } else if has_lists && too_few {
             // The last leaving member must be healthy when it stops, which takes a majority of the old members.
-            let remedy = "Take at most two hosts away at a time, and only after new members have joined: give the others the role \
-                          back for now.";
+            let remedy = "Remove at most two hosts at a time, and only after new members have joined. Give the \
+                 other hosts the role back for now.";
             (format!("only {} of {before} members would remain", old.len()), remedy.to_owned())
         } else {
             // A repair round cannot run first, and the members with data are not a majority of those that they list.
@@ -89,7 +96,7 @@ impl Roster<'_> {
                 format!("Give the leaving hosts their roles back for one run, which repairs {emptied}.");
             (format!("{emptied} has lost its data"), remedy)
         };
-        let seen = format!("{role} would be stopped on {}, and {why}", commas(leaving));
+        let seen = format!("{role} would be stopped on {}, but {why}", commas(leaving));
         Some(Refusal { host, seen, remedy })
     }
 }
@@ -97,9 +104,9 @@ impl Roster<'_> {
 pub(super) fn several_moved(roster: &Roster<'_>) -> Option<Refusal> {
     let [first, _, ..] = roster.moved[..] else { return None };
     let (moved, role) = (names(&roster.moved), &roster.role.name);
-    let seen = format!("{moved} have other addresses in the inventory than in the running {role} ensemble");
-    let remedy = "Change the address of one member, run `apply`, and then change the next one: with new addresses on \
-                  several of them, the members could not find one another.";
+    let seen = format!("the inventory addresses of {moved} differ from those in the running {role} ensemble");
+    let remedy = "Change the address of one member, run `apply`, and then change the next: if several addresses \
+         change at once, the members cannot find each other.";
     (roster.protocol.leaves_stopped() && !roster.with(State::Serving).is_empty())
         .then(|| refusal(first, seen, remedy))
 }
@@ -110,7 +117,8 @@ pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
     let (role, unreachable) = (&roster.role.name, names(&roster.unreachable()));
     let [Member { name, .. }] = roster.old()[..] else { return None };
     let seen = format!(
-        "{role} runs on {name} alone and pauses until the new members serve with it, and there is no report from {unreachable}"
+        "{role} runs only on {name} and is unavailable until the new members have joined, but no status \
+         was received from {unreachable}"
     );
     let remedy = format!("Repair {unreachable}, and run without `--limit`.");
     (roster.protocol.leaves_stopped() && !unreachable.is_empty()).then(|| refusal(about, seen, remedy))
@@ -119,13 +127,18 @@ pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
 /// Builds the refusal around the help that a protocol returned.
 pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: String) -> Refusal {
     if roster.with(State::Serving).len() > 1 {
-        remedy += " If several members are lost for good, go on with the others first: take the lost ones out of the inventory, \
-                   run `apply` with `--skip-check quorum`, and add new members afterwards.";
+        remedy += " If several members are permanently lost, first continue with the others: remove the lost \
+             members from the inventory, run `apply` with `--skip-check quorum`, and add new members \
+             afterwards.";
     }
     let known = Some(commas(roster.known().iter().map(|known| &known.address))).filter(|it| !it.is_empty());
     let (role, known) = (&roster.role.name, known.as_deref().unwrap_or("none"));
     let wanted = commas(roster.wanted.members.iter().map(|member| &member.address));
-    refusal(about, format!("{role} runs with the members {known}, and the inventory has {wanted}"), remedy)
+    refusal(
+        about,
+        format!("{role} is running with the members {known}, but the inventory has {wanted}"),
+        remedy,
+    )
 }
 
 /// Finds a leader and a follower of a different leader: neither is in the other's active member list.
@@ -150,14 +163,17 @@ fn split(roster: &Roster<'_>) -> Option<Refusal> {
     let leaders = roster.those(|seat| seat.report.as_ref().is_some_and(|it| it.is_member && it.leads));
     let seen = if parts.len() > 1 {
         let parts: Vec<_> = parts.iter().map(|(id, part)| format!("{} in {id}", names(part))).collect();
-        format!("{role} is split into clusters that do not know one another: {}", parts.join("; "))
+        format!("{role} is split into separate clusters: {}", parts.join("; "))
     } else if leaders.len() > 1 {
-        format!("{role} is split: {} lead at once", names(&leaders))
+        format!("{role} is split: {} are leaders at the same time", names(&leaders))
     } else {
         let [leader, other] = disjoint_pair(roster)?;
-        format!("{role} is split: {other} serves, and it and the leader {leader} do not know each other")
+        format!(
+            "{role} is split: {other} is serving, but it and the leader {leader} are missing from each \
+             other's member lists"
+        )
     };
-    let remedy = "Find out which part has the data that clients need, stop the service on the others, move their data away, and \
-                  run again: they join as new members.";
+    let remedy = "Find out which side has the data that clients need. On the other hosts, stop the service and \
+         move its data away. Then run the command again: they join as new members.";
     Some(refusal(roster.reports().next()?.0, seen, remedy))
 }

@@ -116,7 +116,10 @@ impl Round {
         }
         let reason = match self.repair.as_ref().map(|it| (commas(&it.emptied), commas(&it.deferred))) {
             Some((emptied, hosts)) => {
-                format!("the members on {hosts} leave after this plan, which gives {emptied} its lost data")
+                format!(
+                    "the members on {hosts} are removed after this plan, which restores the lost data on \
+                     {emptied}"
+                )
             }
             None if joins.is_empty() => return None,
             None => format!("{} after this plan, since members join one at a time", joins.join(" and ")),

@@ -113,7 +113,7 @@ impl Voters<'_> {
             Stage(&[Move::AwaitHealthy], After::Ended(&[Move::Start, Move::RestartAtOnce, Move::HandOver])),
         ];
         if *quorum {
-            let otherwise = "another member is down and did not come back, so this one is left running";
+            let otherwise = "another member is down and did not recover, so this one is left running";
             stages.push(Stage(Move::ROLLING, After::Done(&[Move::AwaitHealthy], otherwise)));
         }
         // New members have no vote until the existing ones have the larger quorum.
@@ -121,8 +121,8 @@ impl Voters<'_> {
         let lacks_votes = is_raised && unreachable > 0 && self.healthy < majority(members);
         if *quorum && (members > 1 && members - unreachable <= majority(members) || lacks_votes) {
             let why = format!(
-                "{unreachable} of the {members} {role} hosts cannot be used, and while another one restarts the rest would be \
-                 no majority: bring back what is missing first"
+                "{unreachable} of the {members} {role} hosts cannot be used, so restarting another one \
+                 would break the quorum: bring the missing hosts back first"
             );
             stages.push(Stage(Move::ROLLING, After::Never(why)));
         }
@@ -147,5 +147,5 @@ impl Voters<'_> {
 pub(super) fn remaining_are_ready() -> After {
     use Move::{AwaitHealthy, Configure, Heal, Join, Prepare, Restart, RestartAtOnce, Start};
     let all = &[Prepare, Start, RestartAtOnce, AwaitHealthy, Heal, Restart, Join, Configure];
-    After::Ready(all, "a remaining member is not ready to do without this one, which keeps running")
+    After::Ready(all, "a remaining member is not ready, so this leaving member keeps running")
 }

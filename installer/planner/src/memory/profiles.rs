@@ -48,7 +48,7 @@ impl MemoryProfiles {
         }
         replace_names(&mut request);
         for profile in request["write"].as_array().into_iter().flatten() {
-            let id = profile["id"].as_str().ok_or("a profile has no id")?;
+            let id = profile["id"].as_str().ok_or("a profile has no ID")?;
             for (key, value) in [("rules", profile), ("tags", &profile["tags"])] {
                 self.count_write()?;
                 self.keys.entry(id.to_owned()).or_default().insert(key, value.to_string());

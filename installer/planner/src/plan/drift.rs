@@ -36,11 +36,15 @@ fn difference(was: &[&Action], now: &[&Action]) -> Option<String> {
     let parts = [
         ("now also needs", &after - &before),
         ("no longer needs", &before - &after),
-        ("needs other content for", &before & &after),
+        ("needs different content for", &before & &after),
     ];
     let said = parts.into_iter().filter(|(_, actions)| !actions.is_empty());
     let said: Vec<String> = said.map(|(verb, actions)| format!("{verb}: {}", commas(actions))).collect();
-    Some(if said.is_empty() { "needs its changes in another order".to_owned() } else { said.join("; ") })
+    Some(if said.is_empty() {
+        "needs the same changes in a different order".to_owned()
+    } else {
+        said.join("; ")
+    })
 }
 
 /// A key that is equal for changes with the same effect on the host. A unit that has stopped meanwhile is started instead of restarted.

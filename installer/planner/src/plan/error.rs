@@ -73,49 +73,51 @@ impl PlanError {
     pub fn explanation(&self) -> Explanation {
         match self {
             Self::NotSystemd { init } => Explanation::new(
-                format!("the host is not run by systemd (process 1 is `{init}`)"),
-                "Take a host whose init system is systemd, or take this one out of the inventory.",
+                format!("the host does not run systemd (PID 1 is `{init}`)"),
+                "Use a host whose init system is systemd, or remove this host from the inventory.",
             ),
             Self::BrokenDatabase { fault } => Explanation::new(
                 format!("rpm cannot read the host's package database: {fault}"),
-                "Run `rpm --rebuilddb` on the host and run again.",
+                "Run `rpm --rebuilddb` on the host, then run the command again.",
             ),
             Self::ForeignHost { cluster, host } => Explanation::new(
-                format!("it was installed as host `{host}` of cluster `{cluster}`"),
-                "Check its address in the inventory. If it is to change its name or its cluster, add `--adopt`.",
+                format!("the host was installed as `{host}` in cluster `{cluster}`"),
+                "Check the host's address in the inventory. To rename the host or move it to this \
+                 cluster, pass `--adopt`.",
             ),
             Self::DamagedReceipt => Explanation::new(
                 format!(
                     "the receipt {STATE_DIR}/receipt.json is damaged, so the changes of earlier runs are unknown"
                 ),
-                "Restore it from a backup of the host. Without a backup, delete it and run `apply`, which creates a new one: a later \
-                 `reset` then keeps what `apply` found already installed.\n\
-                 More: docs/troubleshooting.md#the-receipt-is-damaged",
+                "Restore the receipt from a backup of the host. Without a backup, delete it and run \
+                 `apply` to create a new one: a later `reset` then keeps whatever `apply` found already \
+                 installed.\nMore: docs/troubleshooting.md#the-receipt-is-damaged",
             ),
             Self::LaterReceipt(later) => format!("the receipt {STATE_DIR}/receipt.json {later}").into(),
             Self::NoPackageManager { os } => Explanation::new(
                 format!(
                     "the host ({os}) has no usable package manager: neither dnf nor yum with rpm was found"
                 ),
-                "Install dnf and rpm there, or take the host out of the inventory.",
+                "Install dnf and rpm on the host, or remove the host from the inventory.",
             ),
             Self::NoPackage { package, required_by, repository } => Explanation::new(
                 format!("package `{package}`, which {required_by} needs, is not in {repository}"),
-                "Build the release that the inventory names (`calico-mesos-install build --release …`) and point `[packages] repo` \
-                 at the outcome, or name the package in `[packages] provided` if the hosts' own repositories have it.",
+                "Build the inventory's release (`calico-mesos-install build --release …`) and point \
+                 `[packages] repo` at the output, or add the package to `[packages] provided` if the \
+                 hosts' own repositories have it.",
             ),
             Self::NotAFile { path, kind } => Explanation::new(
-                format!("{path} is a {kind}, and a file must be put there"),
-                "Move it away and run again.",
+                format!("cannot write the file {path}: it is a {kind}"),
+                "Move it elsewhere, then run the command again.",
             ),
             Self::Unknown(cause) => {
-                Explanation::new(cause, "Look at the load and the disks of the host, and run again.")
+                Explanation::new(cause, "Check the host's load and disks, then run the command again.")
             }
             Self::Masked { unit } => Explanation::new(
                 format!("{unit} is masked, so it cannot be started"),
-                format!("Run `systemctl unmask {unit}` on the host and run again."),
+                format!("Run `systemctl unmask {unit}` on the host, then run the command again."),
             ),
-            Self::Record { run, error } => format!("it cannot return to run {run}: {error}").into(),
+            Self::Record { run, error } => format!("cannot roll back to run {run}: {error}").into(),
         }
     }
 }

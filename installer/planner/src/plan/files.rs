@@ -71,11 +71,13 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
             (FileChange::Create, false, "it was deleted since the last run".to_owned())
         }
         None => (FileChange::Create, false, format!("required by {}", commas(&file.roles))),
-        Some(now) if now.kind == "symbolic link" => {
-            (FileChange::Replace, true, "it is a link, whose target may belong to others".to_owned())
-        }
+        Some(now) if now.kind == "symbolic link" => (
+            FileChange::Replace,
+            true,
+            "it is a symlink, whose target may not belong to this tool".to_owned(),
+        ),
         Some(now) if now.kind == "directory" && receipt.is_some() => {
-            (FileChange::Replace, true, "a folder has taken the place of the file".to_owned())
+            (FileChange::Replace, true, "the file was replaced by a directory".to_owned())
         }
         Some(now) if now.digest.is_none() => {
             return Err(PlanError::NotAFile { path: path.clone(), kind: now.kind.clone() });
@@ -88,7 +90,7 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
                 }
                 _ if ours => CHANGED.to_owned(),
                 Some(_) if facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed) => {
-                    "it was changed by hand, or by a run that was not completed".to_owned()
+                    "it was changed by hand, or by a run that did not finish".to_owned()
                 }
                 Some(_) => "it was changed by hand since the last run".to_owned(),
                 None => "it was not written by this tool".to_owned(),

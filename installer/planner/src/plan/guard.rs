@@ -67,8 +67,8 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     kept.sort();
     kept.dedup();
     let arm = Action::Arm(Arm { seconds: within.as_secs().max(1), kept: Payload::new(kept) });
-    steps.insert(last + 1, Step::new(Action::Confirm(Confirm {}), "otherwise the host undoes them"));
-    steps.insert(first, Step::new(arm, format!("they could cut it off: {names}")));
+    steps.insert(last + 1, Step::new(Action::Confirm(Confirm {}), "otherwise the host rolls them back"));
+    steps.insert(first, Step::new(arm, format!("they could make the host unreachable: {names}")));
     HostPlan { unhealthy, ..HostPlan::new(host, steps) }
 }
 

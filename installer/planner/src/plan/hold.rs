@@ -19,10 +19,10 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts, set: Option<&PackageSet
     let packages: BTreeSet<PackageName> =
         own.filter(|name| set.is_some_and(|set| set.find(name).is_some())).cloned().collect();
     if packages.is_empty() {
-        return removal(facts, "the host needs no package of the release");
+        return removal(facts, "the host needs no package from the release");
     }
     (facts.held.as_ref() != Some(&packages))
-        .then(|| Step::new(Action::Hold(Hold { packages }), "patching the system must not replace them"))
+        .then(|| Step::new(Action::Hold(Hold { packages }), "system updates must not replace them"))
 }
 
 /// The step that removes the hold, if the host has one.

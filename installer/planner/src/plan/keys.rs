@@ -13,7 +13,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     let missing = desired.keys.iter().filter(|key| !facts.has_key(&key.fingerprint)).map(|key| {
         let (fingerprint, owner) = (key.fingerprint.clone(), key.owner.clone());
         let action = ImportKey { fingerprint, owner, text: Payload::new(&*key.text) };
-        Step::new(Action::ImportKey(action), "missing in rpm's keyring")
+        Step::new(Action::ImportKey(action), "missing from rpm's keyring")
     });
     let wanted = |known: &KeyFingerprint| desired.keys.iter().any(|key| key.fingerprint == *known);
     let replaced = facts.receipt.iter().flat_map(|receipt| &receipt.keys);

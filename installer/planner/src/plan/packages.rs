@@ -56,13 +56,12 @@ pub(super) fn steps(
     let is_missing = |built: &BuiltPackage| !is_uploaded(built, facts) && !installed.contains(&built.sha256);
     let for_others = mirrored.filter(|(_, built)| is_missing(built));
     let mut steps = uploads;
-    steps.extend(
-        for_others
-            .map(|(set, built)| Step::new(upload(set, built, desired), "other hosts take it from here")),
-    );
+    steps.extend(for_others.map(|(set, built)| {
+        Step::new(upload(set, built, desired), "other hosts download it from this mirror")
+    }));
     let publish = packages.filter(|_| !desired.mirrored.is_empty()).map(Publish::of);
     if let Some(publish) = publish.filter(|publish| facts.published() != Some(publish.digest)) {
-        steps.push(Step::new(Action::Publish(publish), "other hosts take packages from here"));
+        steps.push(Step::new(Action::Publish(publish), "other hosts download packages from this mirror"));
     }
     if !changes.is_empty() {
         let signed = !desired.keys.is_empty();
@@ -189,12 +188,12 @@ fn change(installed: Option<&InstalledPackage>, built: &BuiltPackage) -> Option<
         Ordering::Greater => Some((PackageChange::Downgrade { from, to, digest, header_sha1 }, reason)),
         // Package managers reinstall only the same architecture.
         Ordering::Equal if from.arch != to.arch => {
-            let reason = format!("{name} is installed as {}, and was built as {}", from.arch, to.arch);
+            let reason = format!("{name} is installed as {}, but was built as {}", from.arch, to.arch);
             Some((PackageChange::Upgrade { from, to, digest, header_sha1 }, reason))
         }
         Ordering::Equal if installed.header_sha1 != built.header_sha1 => Some((
             PackageChange::Reinstall { to, digest, header_sha1 },
-            format!("{name} is installed from another build"),
+            format!("a different build of {name} is installed"),
         )),
         Ordering::Equal => None,
     }

@@ -17,7 +17,7 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
     }
     let nothing = Stored::default();
     let (stored, reason) = match facts.stored_policy() {
-        Ok(stored) => (stored, "the cluster has another policy".to_owned()),
+        Ok(stored) => (stored, "the cluster's current policy differs".to_owned()),
         Err(cause) => {
             (&nothing, format!("the policy cannot be read yet, so all of it is shown as new: {cause}"))
         }

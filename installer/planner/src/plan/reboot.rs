@@ -32,12 +32,12 @@ pub fn before(cluster: &Cluster, desired: &DesiredHost, facts: &Facts, options: 
             steps.iter().filter_map(|step| step.action.starts_unit().cloned()).collect();
         steps.push(Step::new(
             Action::RunCommand(RunCommand { command, drained: Payload::new(drained) }),
-            "`--run` names it",
+            "requested with `--run`",
         ));
     }
     let turn = match commas(leaders(&desired.units, facts).iter().map(|unit| &unit.role)) {
-        led if led.is_empty() => "in its turn".to_owned(),
-        led => format!("it leads {led}, and leaders come last"),
+        led if led.is_empty() => "rolling reboot".to_owned(),
+        led => format!("it is the leader of {led}, and leaders reboot last"),
     };
     let reasons: Vec<String> = [turn].into_iter().chain(outages(cluster, desired, facts)).collect();
     let reboot = Reboot { seconds: options.within.as_secs(), others: Payload::default() };
@@ -81,14 +81,16 @@ pub(crate) fn outages(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -
     );
     if !down.is_empty() {
         outages
-            .push(format!("an outage of {down} lasts until it is back, because no other host can take over"));
+            .push(format!("{down} will be down until the host is back, because no other host can take over"));
     }
     for unit in installed(desired, facts) {
         if let Some(tasks) = &unit.tasks
             && drain(&ServiceOnHost { cluster, desired, unit }, facts).is_none()
         {
-            outages
-                .push(format!("it is not drained, so this ends tasks: {}", listed(facts, &tasks.listed_by)));
+            outages.push(format!(
+                "the host is not drained, so the reboot kills tasks: {}",
+                listed(facts, &tasks.listed_by)
+            ));
         }
     }
     outages
@@ -106,7 +108,10 @@ fn drain(place: &ServiceOnHost<'_>, facts: &Facts) -> Option<Step> {
     }
     let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str())?;
     let drain = Drain { unit: unit.name.clone(), procedure: Payload::new(component.vacate(place)?) };
-    Some(Step::new(Action::Drain(drain), format!("a reboot ends tasks: {}", listed(facts, &tasks.listed_by))))
+    Some(Step::new(
+        Action::Drain(drain),
+        format!("a reboot kills tasks: {}", listed(facts, &tasks.listed_by)),
+    ))
 }
 
 fn wait(unit: &ManagedUnit, reason: String) -> Step {

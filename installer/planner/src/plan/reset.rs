@@ -53,7 +53,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
             let restart = Restart::new(unit.name.clone());
             Step::new(
                 Action::Restart(restart),
-                "it ran before the first run, and has its earlier files again",
+                "it was running before the tool's first run, and its original files are restored",
             )
         }));
         let found = found_data(facts, data);
@@ -62,7 +62,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
         let mounts = Payload::<str>::new(mounts.map(|point| format!("{point}\n")).collect::<String>());
         steps.extend(ours.map(|directory| {
             let purge = PurgeData { directory: directory.clone(), mounts: mounts.clone() };
-            Step::new(Action::PurgeData(purge), "its data is deleted as well")
+            Step::new(Action::PurgeData(purge), "service data is purged as well")
         }));
         steps.push(Step::new(Action::Forget(Forget {}), "everything else was removed"));
     }
@@ -113,7 +113,7 @@ fn files(receipt: &Receipt, facts: &Facts) -> Vec<Step> {
     let remove = |path: &HostPath| {
         let backup = is_edited(path);
         let reason = if backup {
-            "an earlier run wrote it, and it was changed since"
+            "an earlier run wrote it, and it has been modified since"
         } else {
             "an earlier run wrote it"
         };

@@ -20,7 +20,7 @@ pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> 
             write.is_last = true;
             // The restarts are over by then, and must not be marked as pending again.
             write.restarts = Payload::new([]);
-            step.reason += "; it is written last, when the hosts use their new certificates";
+            step.reason += "; it is written last, once the hosts use their new certificates";
         }
     }
     plan

@@ -27,7 +27,7 @@ pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> V
         let written = files.iter().any(|step| step.file() == Some(path));
         let reason = match (written, facts.pending.contains(unit)) {
             (true, _) => format!("{path} changes"),
-            (false, true) => "an interrupted run did not complete it".to_owned(),
+            (false, true) => "an interrupted run did not complete the reload".to_owned(),
             (false, false) => continue,
         };
         let action = Action::Reload(Reload { unit: unit.clone() });

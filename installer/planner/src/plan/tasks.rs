@@ -92,7 +92,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     let is_stopped = steps.iter().any(|step| stops(step, &unit.name));
     let own = is_stopped || is_restarted(&unit.name, steps);
     let why = match is_stopped {
-        true => Some("the host has lost the role".to_owned()),
+        true => Some("the role was removed from the host".to_owned()),
         false => own.then(|| changed(unit, tasks, facts, steps)).flatten(),
     };
     ended.extend(why.map(|why| Ended { why, by: &unit.name, listed_by: &tasks.listed_by }));
@@ -103,7 +103,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     }
     if ended.is_empty() {
         let own = steps.iter_mut().find(|step| restarts(step, &unit.name));
-        own.into_iter().for_each(|step| step.reason.push_str("; its checkpointed tasks live on"));
+        own.into_iter().for_each(|step| step.reason.push_str("; its checkpointed tasks keep running"));
         return;
     }
     let lists = match always {
@@ -125,7 +125,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     };
     let reasons = ended
         .iter()
-        .map(|ended| format!("{}, which ends tasks: {}", ended.why, listed(facts, ended.listed_by)));
+        .map(|ended| format!("{}, which kills tasks: {}", ended.why, listed(facts, ended.listed_by)));
     let reason = reasons.collect::<Vec<_>>().join("; ");
     let ends = |step: &Step| ended.iter().any(|ended| restarts(step, ended.by) || stops(step, ended.by));
     let first = steps.iter().position(ends);
@@ -136,7 +136,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
             |step: &Step| matches!(&step.action, Action::AwaitHealthy(wait) if wait.unit == unit.name);
         steps.retain(|step| !waits(step));
         let start = Start { unit: unit.name.clone(), first: Payload::new(Some(UNLESS_RUNNING.to_owned())) };
-        steps.push(Step::new(Action::Start(start), "it runs tasks again"));
+        steps.push(Step::new(Action::Start(start), "to run tasks again after the drain"));
         let wait = AwaitHealthy { unit: unit.name.clone(), managed: Payload::new((*unit).clone()) };
         steps.push(Step::new(Action::AwaitHealthy(wait), "it is started"));
     }
@@ -161,7 +161,7 @@ fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut
 }
 
 fn list_killed_tasks(step: &mut Step, facts: &Facts, listed_by: &FactName) {
-    step.reason = format!("{}; this ends tasks: {}", step.reason, listed(facts, listed_by));
+    step.reason = format!("{}; this kills tasks: {}", step.reason, listed(facts, listed_by));
 }
 
 pub(crate) fn restarts(step: &Step, unit: &UnitName) -> bool {
@@ -173,7 +173,7 @@ fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> 
     let mut changed = identity::changed(steps, &tasks.ended_by);
     changed.extend(unit.identity.iter().flat_map(|identity| identity::changes(steps, identity)));
     if !changed.is_empty() {
-        return Some(format!("another {}", few(&changed)));
+        return Some(format!("a change to {}", few(&changed)));
     }
     // An interrupted run has deleted the identity, and the service still runs with it.
     let is_forgotten =
@@ -185,11 +185,11 @@ fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> 
 pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     let mut words = facts.values.get(fact).map_or("", String::as_str).split_whitespace();
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {
-        return "the host does not say which".to_owned();
+        return "the host did not list them".to_owned();
     };
     let names: Vec<&str> = words.take(5).map(short_id).collect();
     match count.saturating_sub(names.len()) {
-        _ if count == 0 => "none at the moment".to_owned(),
+        _ if count == 0 => "none are running".to_owned(),
         0 => names.join(", "),
         more => format!("{} and {more} others", names.join(", ")),
     }

@@ -105,7 +105,7 @@ fn of_unit(
             Some(SettingFacts::Unreadable(_)) => {
                 format!("it cannot be read yet: {}", facts.why_unread(name).unwrap_or_default())
             }
-            None => "it is not known".to_owned(),
+            None => "its current value is unknown".to_owned(),
         };
         let before = facts.receipt.as_ref().and_then(|receipt| receipt.settings.get(name));
         let before = before.filter(|before| *before != wanted).cloned();
@@ -148,7 +148,7 @@ fn of_unit(
             reasons.extend(gone(unit, desired, facts));
             reasons.extend(other_image(unit, facts));
             if reasons.is_empty() && facts.pending.contains(&unit.name) {
-                reasons.push("an interrupted run did not complete it".to_owned());
+                reasons.push("an interrupted run did not complete the restart".to_owned());
             }
             let is_changed = !reasons.is_empty();
             if is_changed {
@@ -230,7 +230,7 @@ fn gone(unit: &ManagedUnit, desired: &DesiredHost, facts: &Facts) -> Vec<String>
     written
         .filter(|path| !desired.files.contains_key(*path) && !facts.files.contains_key(*path))
         .filter(|path| reads(unit, path) || has_read(unit, facts, path))
-        .map(|path| format!("{path} is gone"))
+        .map(|path| format!("{path} no longer exists"))
         .collect()
 }
 
@@ -249,10 +249,10 @@ fn reload(desired: &DesiredHost, facts: &Facts, packages: &[Step], files: &[Step
     let reason = if let Some(path) = unit_file {
         format!("{path} changes")
     } else if packages.iter().any(|step| matches!(step.action, Action::Packages(_))) {
-        "packages contain units".to_owned()
+        "packages contain unit files".to_owned()
     } else {
         let unit = desired.units.iter().find(waiting)?;
-        format!("systemd has not read the current file of {}", unit.name)
+        format!("systemd has not loaded the current unit file for {}", unit.name)
     };
     Some(Step::new(Action::ReloadSystemd(ReloadSystemd {}), reason))
 }

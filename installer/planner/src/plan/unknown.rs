@@ -13,10 +13,10 @@ impl Step {
     pub fn unknown(&self, facts: &Facts) -> Option<String> {
         match &self.action {
             Action::Set(set) => {
-                Some(format!("the setting {} is unknown: {}", set.setting, facts.why_unread(&set.setting)?))
+                Some(format!("cannot read the setting {}: {}", set.setting, facts.why_unread(&set.setting)?))
             }
             Action::SetPolicy(_) => {
-                Some(format!("the network policy is unknown: {}", facts.stored_policy().err()?))
+                Some(format!("cannot read the network policy: {}", facts.stored_policy().err()?))
             }
             _ => None,
         }

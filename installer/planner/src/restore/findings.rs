@@ -46,15 +46,15 @@ impl<'a> Restoration<'a> {
         let (theirs, ours) = (&self.manifest.cluster, &self.cluster.name);
         if theirs != ours {
             return Some(format!(
-                "is the backup of another cluster: of `{theirs:.100}`, and the inventory describes `{ours}`\n\
-                 Use a backup of `{ours}`, or the inventory of the other cluster."
+                "is a backup of the cluster `{theirs:.100}`, but the inventory describes `{ours}`\nUse a \
+                 backup of `{ours}`, or the inventory of the other cluster."
             ));
         }
         let roles = few(self.manifest.parts.iter().map(|part| &part.role));
-        let remedy = "Use the inventory and the `--roles` with which it was made.";
-        self.restored
-            .is_empty()
-            .then(|| format!("has the data of {roles}, which no host of the inventory takes\n{remedy}"))
+        let remedy = "Use the inventory and the `--roles` that the backup was made with.";
+        self.restored.is_empty().then(|| {
+            format!("contains data for {roles}, which no host in the inventory can restore\n{remedy}")
+        })
     }
 
     /// Refuses an installed cluster that has only its name in common with the backup. New hosts are accepted, since
@@ -66,8 +66,10 @@ impl<'a> Restoration<'a> {
         let is_other =
             fingerprints(self.cluster, facts.values().copied()).is_disjoint(&self.manifest.fingerprints);
         (is_installed && is_other).then(|| {
-            let seen = "the backup is of another cluster with the same name: it shares no machine and no CA with this one";
-            refusal(None, seen, "Use a backup of this cluster. If it is meant to take the other one's place, add `--adopt`.")
+            let seen = "the backup is from another cluster with the same name: it has no machine or CA in common \
+                 with this one";
+            refusal(None, seen, "Use a backup of this cluster. If this cluster is meant to replace the other one, pass \
+                 `--adopt`.")
         })
     }
 
@@ -76,12 +78,15 @@ impl<'a> Restoration<'a> {
         let name = &host.name;
         self.roles_on(host).next()?;
         let remedy = match self.is_member(host) {
-            true => "Its data is to be replaced. Bring it back, or change the inventory: put a new host in its place, or go on with \
-                     fewer (docs/emergencies.md#on-new-hosts)."
-                .to_owned(),
+            true => {
+                "The restore must replace this host's data. Bring the host back, or change the inventory: \
+                 replace it with a new host, or continue with fewer hosts \
+                 (docs/emergencies.md#on-new-hosts)."
+                    .to_owned()
+            }
             false => format!(
-                "Its tasks may hold addresses that the backup takes for free. Include it in the run, or switch it off and add \
-                 `--powered-off {name}`."
+                "The host's tasks may use IP addresses that are free in the backup. Include the host in \
+                 the run, or power it off and pass `--powered-off {name}`."
             ),
         };
         Some(refusal(Some(name), format!("the restore needs this host: {why}"), remedy))
@@ -107,10 +112,11 @@ impl<'a> Restoration<'a> {
     /// The refusal for a former member that is still running.
     pub fn still_runs(address: SocketAddr, role: &RoleName) -> Finding {
         let seen = format!(
-            "{role} still runs at {address}, which is not in this run, and its data could spread to the restored members"
+            "{role} is still running at {address}, which is not part of this run, and its data could \
+             replicate to the restored members"
         );
-        let remedy = "Switch that host off, or include it in the run with `roles = []`. If the inventory has none of the backup's \
-                      hosts, as in a rehearsal, add `--skip-check left-members`.";
+        let remedy = "Power off that host, or include it in the run with `roles = []`. If the inventory has none \
+             of the backup's hosts, as in a test restore, pass `--skip-check left-members`.";
         Finding::new("left-members", None, Level::Failed, seen).with_remedy(remedy)
     }
 
@@ -132,17 +138,23 @@ impl<'a> Restoration<'a> {
         let Self { cluster, manifest, .. } = self;
         let (roles, time) = (few(self.restored.keys()), manifest.created.strftime("%Y-%m-%d %H:%M:%S UTC"));
         let mut found = vec![warning(format!(
-            "The data of {roles} returns to its state of {time}. Present data is set aside."
+            "The data of {roles} is restored to its state at {time}. The current data is moved aside."
         ))];
         if manifest.release != cluster.release {
             let (then, now) = (&manifest.release, &cluster.release);
-            found.push(warning(format!("The backup is of release {then:.40}, and the inventory has {now}. Earlier programs may not read the data of later ones.")));
+            found.push(warning(format!(
+                "The backup is from release {then:.40}, but the inventory has {now}. Older versions may \
+                 be unable to read data written by newer ones."
+            )));
         }
         let loaded = self.restored.values().flat_map(BTreeMap::values).flatten();
         let loaded: BTreeSet<String> = loaded.map(|(part, _)| part.name()).collect();
         for part in manifest.parts.iter().filter(|part| !loaded.contains(&part.name())) {
             let (role, host) = (&part.role, &part.host);
-            found.push(warning(format!("The data of {role} from {host} is not restored: the inventory has no such host with that role.")));
+            found.push(warning(format!(
+                "The {role} data from {host} is not restored: the inventory has no such host with that \
+                 role."
+            )));
         }
         let in_use =
             cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some());
@@ -153,7 +165,7 @@ impl<'a> Restoration<'a> {
             let unsaved = few(hosts.filter(|host| !is_restored(host)));
             if role.backup.is_some() && !role.data.is_empty() && !unsaved.is_empty() {
                 found.push(warning(format!(
-                    "The backup has no data of {} for {unsaved}, where it stays as it is.",
+                    "The backup has no {} data for {unsaved}, so the data there is left unchanged.",
                     role.name
                 )));
             }

@@ -40,9 +40,9 @@ impl Phase {
             Self::Install | Self::Send => Opens::Done(
                 "another host could not be prepared, so no data was replaced. Run `restore` again",
             ),
-            Self::Stop | Self::Replace | Self::Seed | Self::Start | Self::Reconcile => Opens::Done(
-                "a step has failed on another host, so services stay stopped. Run `restore` again",
-            ),
+            Self::Stop | Self::Replace | Self::Seed | Self::Start | Self::Reconcile => {
+                Opens::Done("a step failed on another host, so services stay stopped. Run `restore` again")
+            }
             Self::Release | Self::Clients | Self::Last => Opens::Over,
         }
     }

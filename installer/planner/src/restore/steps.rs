@@ -41,18 +41,20 @@ impl Restoration<'_> {
             return Vec::new();
         };
         let mark = |unfinished, reason| Step::new(Action::MarkRestore(MarkRestore { unfinished }), reason);
-        let mut steps = vec![mark(true, "`apply` must not start services meanwhile")];
+        let mut steps = vec![mark(true, "`apply` must not start services during the restore")];
         let may_run = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(UnitFacts::may_run);
         // Stop services before their dependencies.
         for unit in desired.units.iter().rev().filter(|unit| self.stops(unit)).filter(may_run) {
-            steps
-                .push(Step::new(Action::Stop(Stop::new(unit.name.clone())), "data that it uses is replaced"));
+            steps.push(Step::new(
+                Action::Stop(Stop::new(unit.name.clone())),
+                "the restore replaces data that it uses",
+            ));
         }
         for (role, part) in self.restored_on(host) {
             steps.extend(self.replace(host, desired, role, part));
         }
         steps.extend(self.roles_on(host).filter_map(|role| reconcile(desired, role)));
-        steps.push(mark(false, "all hosts agree with it"));
+        steps.push(mark(false, "all hosts are consistent with the restored data"));
         steps
     }
 
@@ -78,7 +80,7 @@ impl Restoration<'_> {
         if !role.data.is_empty() {
             // Each run has its own directory, so a repeated restore overwrites nothing.
             let directory = format!("{STATE_DIR}/backup/before-restore-{}", self.run);
-            let reason = format!("if there is any, it is kept in {directory}");
+            let reason = format!("any existing data is kept in {directory}");
             steps.push(Step::new(
                 Action::SetAside(SetAside { role: name(), directory, data: data.clone() }),
                 reason,
@@ -87,7 +89,7 @@ impl Restoration<'_> {
         if let Some((part, (content, digest))) = part {
             let (size, content) = (content.size(), Payload::new(content.clone()));
             let send = SendData { role: name(), size, digest: *digest, content, data: data.clone() };
-            steps.push(Step::new(Action::SendData(send), format!("it was saved on {}", part.host)));
+            steps.push(Step::new(Action::SendData(send), format!("it was backed up from {}", part.host)));
             let load = LoadData { role: name(), data, script: Payload::new(load) };
             steps.push(Step::new(Action::LoadData(load), &part.contains));
         }
@@ -97,7 +99,7 @@ impl Restoration<'_> {
     /// The facts that the host will have when its services are stopped and the data is replaced.
     fn after_replacement(&self, desired: &DesiredHost, facts: &Facts) -> Facts {
         let mut facts = facts.clone();
-        facts.policy = Some(Arc::new(Err("it is that of the backup".to_owned())));
+        facts.policy = Some(Arc::new(Err("it is restored from the backup".to_owned())));
         facts.files.retain(|path, _| !self.replaces(desired, path));
         for unit in desired.units.iter().filter(|unit| self.concerned.contains(&unit.role)) {
             facts.settings.retain(|name, _| unit.settings.iter().all(|setting| setting.name != *name));
@@ -124,13 +126,13 @@ impl Restoration<'_> {
     fn correct_reason(&self, desired: &DesiredHost, facts: &Facts, step: &mut Step) {
         if let Action::SetPolicy(action) = &mut step.action {
             plan::policy::compare_with_present(action, desired, facts);
-            "the backup may have other rules".clone_into(&mut step.reason);
+            "the backup may have different rules".clone_into(&mut step.reason);
         }
         let unit = desired.units.iter().find(|unit| Some(&unit.name) == step.action.starts_unit());
         let Some(unit) = unit.filter(|unit| self.concerned.contains(&unit.role)) else { return };
         match step.action {
-            Action::Set(_) => "the backup may have another value".clone_into(&mut step.reason),
-            Action::Restart(_) if unit.ends_tasks.is_some() => step.reason += "; this ends its tasks",
+            Action::Set(_) => "the backup may have a different value".clone_into(&mut step.reason),
+            Action::Restart(_) if unit.ends_tasks.is_some() => step.reason += "; this kills its tasks",
             _ => {}
         }
     }

@@ -9,7 +9,7 @@ use config::desired::{ManagedUnit, Rolling};
 use config::resolve::Cluster;
 use model::{HostName, RoleName};
 
-const STOPPED: &str = "the reboot of an agent has failed, so this host is left running";
+const STOPPED: &str = "an agent failed to reboot, so this host is left running";
 
 /// Orders the plans across hosts. Each plan is a single node, so a host is healthy again before the next one starts.
 /// `leads` is the number of ensembles that each host led at the start of the run.

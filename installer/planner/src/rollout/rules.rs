@@ -15,11 +15,11 @@ use model::RoleName;
 /// The moves after which a unit is healthy.
 const SETTLING: &[Move] = &[AwaitHealthy, Join, Heal, Restart];
 
-const NOT_REVOKED: &str = "the replaced certificates are not revoked yet, because a host that was not completed may still use \
-                           its old one. Run again; to revoke them in any case, leave that host out with `--limit`";
+const NOT_REVOKED: &str = "the replaced certificates are not revoked yet, because a host that did not finish may still use its \
+     old certificate. Run the command again; to revoke them anyway, exclude that host with `--limit`";
 
-const NOT_SET: &str =
-    "a setting was not applied, because a service that it waits for has failed. Fix that, and run again";
+const NOT_SET: &str = "a setting was not applied, because a service that it depends on has failed. Fix the service, then \
+     run the command again";
 
 impl Work<'_> {
     /// The last of these nodes on each host.

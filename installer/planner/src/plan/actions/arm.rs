@@ -61,7 +61,7 @@ impl Arm {
 
 impl fmt::Display for Arm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "have the host undo the next changes after {}", write_duration(self.within()))
+        write!(f, "schedule a rollback of the next changes in {}", write_duration(self.within()))
     }
 }
 
@@ -88,7 +88,7 @@ impl ActionKind for Arm {
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         Ok(ManualStep::new("Keep a second session open", "").text(
-            "The next steps can cut off connections. Do not close this session before a new one works.",
+            "The next steps can lock you out of the host. Do not close this session until a new one works.",
         ))
     }
 

@@ -49,8 +49,9 @@ impl ActionKind for AwaitHealthy {
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let (unit, managed) = (&self.unit, self.managed.get()?);
         let timeout = write_duration(managed.timeout);
-        Ok(ManualStep::new(format!("Wait until `{unit}` is healthy"), until_healthy(managed))
-            .text(format!("It may take {timeout}. If it takes longer: `journalctl -u {unit}`.")))
+        Ok(ManualStep::new(format!("Wait until `{unit}` is healthy"), until_healthy(managed)).text(format!(
+            "This can take up to {timeout}. If it takes longer, check `journalctl -u {unit}`."
+        )))
     }
 
     #[cfg(feature = "test-support")]

@@ -16,7 +16,7 @@ pub struct Confirm {}
 
 impl fmt::Display for Confirm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("confirm these changes by a new connection")
+        f.write_str("confirm these changes over a new connection")
     }
 }
 
@@ -34,8 +34,9 @@ impl ActionKind for Confirm {
     }
 
     fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Check that the host can be reached", format!("ssh {host} true")).text(
-            "On another machine, not on the host. If it fails, undo the last steps in the open session.",
+        Ok(ManualStep::new("Check that the host is still reachable", format!("ssh {host} true")).text(
+            "Run this on another machine, not on the host. If it fails, undo the last steps in the open \
+             session.",
         ))
     }
 

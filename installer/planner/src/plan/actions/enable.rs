@@ -41,10 +41,7 @@ impl ActionKind for Enable {
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let unit = &self.unit;
-        Ok(ManualStep::new(
-            format!("Have `{unit}` started at every boot"),
-            format!("systemctl enable {unit}"),
-        ))
+        Ok(ManualStep::new(format!("Enable `{unit}` at boot"), format!("systemctl enable {unit}")))
     }
 
     #[cfg(feature = "test-support")]

@@ -20,7 +20,7 @@ pub struct Forget {}
 
 impl fmt::Display for Forget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("remove the receipt, the records of runs and the uploads")
+        f.write_str("remove the receipt, the run records and the uploads")
     }
 }
 
@@ -39,7 +39,7 @@ impl ActionKind for Forget {
             .map(|name| format!("{STATE_DIR}/{name}"));
         let commands = format!("rm -rf {} {CACHE_DIR}", state.join(" "));
         Ok(ManualStep::new("Remove the tool's own files", commands)
-            .text("Backups stay, since they contain files of others."))
+            .text("Backups are kept, because they contain files that the tool did not write."))
     }
 
     #[cfg(feature = "test-support")]

@@ -60,7 +60,8 @@ impl ActionKind for Hold {
             marked(&self.names().join(" "))
         );
         Ok(ManualStep::new("Hold the packages", command).text(
-            "With yum, the key is `exclude` in /etc/yum.conf. If the file has the key already, add the words to its line.",
+            "With yum, the key is `exclude` in /etc/yum.conf. If the file already has the key, append the \
+             values to that line.",
         ))
     }
 

@@ -31,7 +31,7 @@ impl LoadData {
 
 impl fmt::Display for LoadData {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "load the data of {}", self.role)
+        write!(f, "load the {} data", self.role)
     }
 }
 

@@ -28,7 +28,7 @@ impl MarkRestore {
 
 impl fmt::Display for MarkRestore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "note that the data is {}", if self.unfinished { "being restored" } else { "restored" })
+        write!(f, "mark the data as {}", if self.unfinished { "being restored" } else { "restored" })
     }
 }
 

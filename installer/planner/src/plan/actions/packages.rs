@@ -314,7 +314,7 @@ impl ActionKind for Packages {
         }
         let remove = if remove.is_empty() { remove } else { format!("rpm -e{remove}\n") };
         let commands = format!("{check}dnf -y{signed} install{install}\n{remove}rpm -q {}", names.join(" "));
-        Ok(ManualStep::new("Install the packages", commands).text("With yum where there is no dnf."))
+        Ok(ManualStep::new("Install the packages", commands).text("Use yum if dnf is not installed."))
     }
 
     #[cfg(feature = "test-support")]

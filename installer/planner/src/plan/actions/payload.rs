@@ -12,7 +12,8 @@ pub struct Payload<T: ?Sized>(Option<Arc<T>>);
 /// The step was read from a file, which does not contain the payload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a step of a saved plan cannot be executed, because the file does not contain its payload: make a new plan"
+    "cannot execute a step of a saved plan, because the plan file does not contain the step's data: \
+     create a new plan"
 )]
 pub struct NoPayload;
 

@@ -75,7 +75,7 @@ impl ActionKind for Publish {
             quoted(repodata.as_str()),
         );
         Ok(ManualStep::new("Publish the packages for the other hosts", commands)
-            .text("On the machine where they were built."))
+            .text("Run this on the machine where the packages were built."))
     }
 
     #[cfg(feature = "test-support")]

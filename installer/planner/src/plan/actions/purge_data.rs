@@ -25,7 +25,7 @@ pub struct PurgeData {
 
 impl fmt::Display for PurgeData {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "delete {} with all that is in it", self.directory)
+        write!(f, "delete {} and all its contents", self.directory)
     }
 }
 
@@ -41,7 +41,7 @@ impl ActionKind for PurgeData {
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let directory = &self.directory;
         let commands = format!("rm -rf --one-file-system {}", quoted(directory.as_str()));
-        Ok(ManualStep::new(format!("Delete `{directory}` with all that is in it"), commands))
+        Ok(ManualStep::new(format!("Delete `{directory}` and all its contents"), commands))
     }
 
     #[cfg(feature = "test-support")]

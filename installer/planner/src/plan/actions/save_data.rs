@@ -35,7 +35,7 @@ impl SaveData {
 
 impl fmt::Display for SaveData {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "save the data of {}", self.role)
+        write!(f, "save the {} data", self.role)
     }
 }
 
@@ -50,7 +50,7 @@ impl ActionKind for SaveData {
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
         let data = self.data.get()?;
-        let remove = data.call("remove the copy of the data", "remove", "");
+        let remove = data.call("remove the temporary copy of the data", "remove", "");
         Ok(Remote::Download {
             make: self.invocation()?,
             path: data.archive(),

@@ -37,7 +37,7 @@ impl SendData {
 
 impl fmt::Display for SendData {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "send the backup of {}, {}", self.role, ByteSize(self.size))
+        write!(f, "upload the {} backup, {}", self.role, ByteSize(self.size))
     }
 }
 
@@ -55,8 +55,11 @@ impl ActionKind for SendData {
     }
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let title =
-            format!("Copy the part of `{}` to `{}`, and unpack it", self.role, self.data.get()?.archive());
+        let title = format!(
+            "Copy the `{}` part of the backup to `{}`, and unpack it",
+            self.role,
+            self.data.get()?.archive()
+        );
         Ok(ManualStep::new(title, self.invocation()?.command.to_shell()))
     }
 

@@ -31,7 +31,7 @@ impl SetAside {
 
 impl fmt::Display for SetAside {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "set the data of {} aside", self.role)
+        write!(f, "move the {} data aside", self.role)
     }
 }
 

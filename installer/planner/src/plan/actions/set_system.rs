@@ -75,7 +75,7 @@ pub(super) fn record<'r>(setting: &SystemSetting, set: bool, address: IpAddr) ->
     };
     let command = Command::script(&format!("{ZONE_SCRIPT}\n{ENTER}\n{SCRIPT}"), [address.to_string()]);
     Remote::Record(ScriptRecord {
-        what: "change the settings of the operating system",
+        what: "change operating system settings",
         command,
         record: record.into_bytes(),
     })

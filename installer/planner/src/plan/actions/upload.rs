@@ -69,7 +69,8 @@ impl ActionKind for Upload {
             ManualStep::new("Copy the packages to the host", format!("scp {from} root@{host}:{to}"));
         step.once = format!("ssh root@{host} install -d -m 0755 {CACHE_DIR}");
         Ok(step.text(
-            "On the machine where they were built. The folder belongs to root, and the names are the checksums.",
+            "Run this on the machine where the packages were built. The directory is owned by root, and \
+             each file is named after its checksum.",
         ))
     }
 

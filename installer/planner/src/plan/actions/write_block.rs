@@ -65,8 +65,8 @@ impl ActionKind for WriteBlock {
             "before=$(cat {path} 2>/dev/null || true)\nprintf '%s\\n' {ours} \"$before\" | install -D -o root -g root \
              -m 0644 /dev/stdin {path}"
         );
-        Ok(ManualStep::new(format!("Put the cluster's lines into `{}`", self.path), commands)
-            .text("At the top of the file; the existing lines stay."))
+        Ok(ManualStep::new(format!("Add the cluster's lines to `{}`", self.path), commands)
+            .text("They go at the top of the file; the existing lines are kept."))
     }
 
     #[cfg(feature = "test-support")]

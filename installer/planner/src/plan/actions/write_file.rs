@@ -122,9 +122,9 @@ impl ActionKind for WriteFile {
         }
         let commands = format!("chown {owner}:{group} {path}\nchmod {mode} {path}");
         Ok(ManualStep::new(heading, commands).text(format!(
-            "Its content is a secret, which is not shown here: `calico-mesos-install render` writes it on your own \
-             machine, to `{host}{path}` below the folder that you name. Copy that file to the host. Owner {owner}, group \
-             {group}, mode {mode}."
+            "The content is secret and is not shown here. `calico-mesos-install render` writes it on your \
+             own machine, to `{host}{path}` in the output directory. Copy that file to the host. Owner \
+             {owner}, group {group}, mode {mode}."
         )))
     }
 
