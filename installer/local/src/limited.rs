@@ -31,7 +31,8 @@ fn read_from(input: impl Read, path: &dyn std::fmt::Display) -> io::Result<Vec<u
     let mut bytes = Vec::new();
     if input.take((LARGEST << 20) + 1).read_to_end(&mut bytes)? as u64 > LARGEST << 20 {
         let text = format!(
-            "{path} is larger than the limit of {LARGEST} MiB: name the right file, or see docs/limits.md"
+            "{path} exceeds the size limit of {LARGEST} MiB: check that it is the right file, or see \
+             docs/limits.md"
         );
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
     }

@@ -10,7 +10,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 pub enum Exposed {
     /// Other users can read or replace the file.
     #[error(
-        "{path} can hold secrets, and its mode {mode:04o} lets other users of this machine read or replace them\nRun `chmod {remedy} {path}`."
+        "{path} may contain secrets, but its mode {mode:04o} lets other users read or replace them\nRun \
+         `chmod {remedy} {path}`."
     )]
     Open {
         /// The file, or its directory.
@@ -22,7 +23,8 @@ pub enum Exposed {
     },
     /// Another user may have created the file or its directory.
     #[error(
-        "{path} can hold secrets, belongs to another user and is in a folder that others can write to\nMove it to a folder of your own."
+        "{path} may contain secrets, but is owned by another user and is in a world-writable \
+         directory\nMove it to a directory that you own."
     )]
     Planted {
         /// The file, or its directory.

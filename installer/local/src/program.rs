@@ -15,7 +15,7 @@ use crate::proxy;
 #[derive(Debug, thiserror::Error)]
 pub enum ProgramError {
     /// The program did not start, or its log cannot be written.
-    #[error("starting `{program}` for {doing} failed")]
+    #[error("cannot start `{program}` while {doing}")]
     Start {
         /// The program.
         program: String,

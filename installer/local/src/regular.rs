@@ -17,6 +17,6 @@ pub fn open_regular(path: &Utf8Path) -> io::Result<fs_err::File> {
     let file = options.open(path)?;
     match file.metadata()?.is_file() {
         true => Ok(file),
-        false => Err(io::Error::other(format!("{path} is no regular file"))),
+        false => Err(io::Error::other(format!("{path} is not a regular file"))),
     }
 }

@@ -9,11 +9,12 @@ pub struct NoThread(String);
 
 impl NoThread {
     /// How to fix the error.
-    pub const HELP: &str = "raise the limit of virtual memory (`ulimit -v`) or of processes (`ulimit -u`, or that of the container), or lower --forks";
+    pub const HELP: &str = "raise the virtual memory limit (`ulimit -v`) or the process limit \
+        (`ulimit -u`, or the container's limit), or lower --forks";
 
     /// The message without [`Self::HELP`].
     pub fn cause(&self) -> String {
-        format!("this machine cannot start another thread: {}", self.0)
+        format!("cannot start another thread on this machine: {}", self.0)
     }
 
     /// Creates the error from its cause.

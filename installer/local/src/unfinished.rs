@@ -25,7 +25,7 @@ impl Unfinished {
     /// The directory is not writable, or `path` is something other than a regular file.
     pub fn create(path: &Utf8Path) -> io::Result<Self> {
         if path.as_str().ends_with('/') || fs_err::symlink_metadata(path).is_ok_and(|it| !it.is_file()) {
-            return Err(io::Error::other("it is a folder, a link or a device"));
+            return Err(io::Error::other("the path is a directory, a link or a device"));
         }
         let flags = OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC;
         let (file, temporary) =
