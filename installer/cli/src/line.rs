@@ -28,7 +28,7 @@ pub enum Line<'a> {
     Build(&'a build::BuildEvent),
     /// Sources
     Sources(&'a build::sources::SourceEvent),
-    /// Answers of commands, and what every command ends with
+    /// Command results and the final summary
     Answer(Answer<'a>),
 }
 
@@ -67,7 +67,7 @@ pub enum Answer<'a> {
         version: &'a str,
         /// The packages built from it.
         packages: Vec<&'a str>,
-        /// `git`, `download`, `given`, `deb`, `folder` or `self`.
+        /// `git`, `download`, `image`, `given`, `deb`, `folder` or `self`.
         kind: &'a str,
         /// Its URL, or how to create it.
         from: &'a str,

@@ -84,12 +84,18 @@ impl Args {
 fn show_unfinished(common: &Common, cluster: &str) {
     let Some(run) = journals::unfinished(cluster) else {
         if !common.json {
-            println!("The last run of {cluster} on this machine left nothing undone.\n");
+            println!("The last run on {cluster} from this machine has no unfinished steps.\n");
         }
         return;
     };
     if !common.json {
-        println!("Run {} ({}) by {} was {}:", run.begun.id, run.begun.command, run.begun.by, run.verdict());
+        println!(
+            "Run {} ({}) by {} did not finish (outcome: {}):",
+            run.begun.id,
+            run.begun.command,
+            run.begun.by,
+            run.verdict()
+        );
     }
     for host in &run.hosts {
         let (done, left) = host.steps();
@@ -100,10 +106,12 @@ fn show_unfinished(common: &Common, cluster: &str) {
             true => {
                 json_line(Answer::Unfinished { run: &run.begun.id, host: &host.name, done: done.len(), left })
             }
-            false => println!("  {}: {} done, not {}", host.name, quantity(done.len(), "step"), few(&left)),
+            false => {
+                println!("  {}: {} done; remaining: {}", host.name, quantity(done.len(), "step"), few(&left))
+            }
         }
     }
     if !common.json {
-        println!("This run plans again from the state of the hosts.\n");
+        println!("This run makes a new plan from the current state of the hosts.\n");
     }
 }

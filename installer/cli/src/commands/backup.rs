@@ -68,7 +68,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         prepared.interrupts.interruptible(|| copy_to_output(archive.whole.clone())).map_err(|error| {
             Failure::usage(Explanation::new(
                 format!("{name} is incomplete: {error}"),
-                "Correct the program or the disk that receives it, and run again.",
+                "Fix the problem with the receiving program or disk, and run the command again.",
             ))
         })?;
     }
@@ -91,5 +91,7 @@ fn show(name: &str, archive: &Archive) {
     for omitted in &archive.manifest.omitted {
         println!("  {} {omitted}", "-".yellow());
     }
-    println!("It is not encrypted. Keep it as safe as your secrets, and away from the cluster.\n");
+    println!(
+        "The backup is not encrypted. Protect it like your secrets, and store it outside the cluster.\n"
+    );
 }

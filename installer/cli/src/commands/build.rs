@@ -196,14 +196,14 @@ fn show_summary(summary: &Summary, lint: (usize, usize), started: Instant) {
         parts.push(format!("{different} different"));
     }
     if !missing.is_empty() {
-        parts.push(format!("{} left out", missing.len()));
+        parts.push(format!("{} skipped", missing.len()));
     }
     // Repeat the skipped packages, because the first report may have scrolled by half an hour ago.
     for (package, reason) in missing {
-        eprintln!("{}  {package}: {reason}", "left out".red());
+        eprintln!("{}   {package}: {reason}", "skipped".red());
     }
     if lint.0 > 0 {
-        parts.push(format!("{} errors of rpmlint", lint.0));
+        parts.push(format!("{} rpmlint errors", lint.0));
     }
     eprintln!(
         "release {release} for {distro}: {}, in {:.1} s: {directory}",

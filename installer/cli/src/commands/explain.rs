@@ -23,8 +23,8 @@ Examples:
   calico-mesos-install explain inventory.toml --host agent-1 > agent-1.md
   calico-mesos-install explain inventory.toml --host agent-1 --var ip_pool
 
-The page has every package, file, command and wait of `apply` for a bare host,
-in the same order. Secrets are not in it.")]
+The output lists every package, file, command and wait that `apply` uses for a
+fresh host, in the same order. Secrets are omitted.")]
 pub struct Args {
     /// The inventory file, or `-` for standard input.
     #[arg(value_hint = clap::ValueHint::FilePath)]
@@ -45,7 +45,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let names = || loaded.hosts.iter().map(|host| host.host.as_str());
     let Some(host) = loaded.hosts.iter().find(|host| host.host.as_str() == args.host) else {
         let help = suggestion(&args.host, "hosts", names());
-        return Err(Failure::usage(Explanation::new(format!("no host is called `{}`", args.host), help)));
+        return Err(Failure::usage(Explanation::new(format!("unknown host `{}`", args.host), help)));
     };
     let host = host.host.clone();
     if let Some(var) = &args.var {
@@ -59,7 +59,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let packages = match &repository {
         Ok(repository) => Some(pick(repository.sets(), args.distro.as_deref())?),
         Err(error) => {
-            eprintln!("{error}\nThe page lists packages without versions.");
+            eprintln!("{error}\nThe steps list packages without their versions.");
             None
         }
     };
@@ -84,15 +84,15 @@ fn value(cluster: &Cluster, host: &str, var: &str) -> Result<String, Failure> {
     let (Some((name, variable)), Some(host)) = (known, cluster.host(host)) else {
         let names = cluster.roles.variables().map(|(name, _)| name.as_str());
         let help = suggestion(var, "variables", names);
-        return Err(Failure::usage(Explanation::new(format!("no variable is called `{var}`"), help)));
+        return Err(Failure::usage(Explanation::new(format!("unknown variable `{var}`"), help)));
     };
     let value = host.vars.get(name).map(ToString::to_string).unwrap_or_default();
     let mut text = format!("{name} = {value}\n  {}", variable.description);
     let places: Vec<String> = host.places_of(cluster, name).map(ToString::to_string).collect();
     match places.as_slice() {
-        [] => text.push_str(&format!("\n  the default of the role `{}`", variable.role)),
+        [] => text.push_str(&format!("\n  default value from role `{}`", variable.role)),
         [first] => text.push_str(&format!("\n  from {first}")),
-        [first, others @ ..] => text.push_str(&format!("\n  from {first}, over {}", others.join(", "))),
+        [first, others @ ..] => text.push_str(&format!("\n  from {first}, overriding {}", others.join(", "))),
     }
     Ok(text)
 }

@@ -18,8 +18,8 @@ Examples:
   calico-mesos-install init > inventory.toml
   calico-mesos-install init --masters 3 --agents 10 > inventory.toml
 
-It asks nothing, and what it prints has no mistake. Write your hosts' names and
-addresses over the examples.")]
+The command is not interactive, and prints a valid inventory. Replace the
+example host names and addresses with your own.")]
 pub struct Args {
     /// The number of masters, which must be odd.
     #[arg(long, default_value_t = 1, value_name = "N")]
@@ -109,7 +109,11 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
         args.masters.is_multiple_of(2) && roles.layout(HostKind::Masters).into_iter().any(by_majority);
     if is_even {
         return Err(Failure::usage(Explanation::new(
-            format!("{} masters: an even number tolerates no more failures than one less", args.masters),
+            format!(
+                "{} masters: an even number of masters tolerates no more failures than the next lower odd \
+                 number",
+                args.masters
+            ),
             "use an odd number, for example 1, 3 or 5",
         )));
     }
@@ -128,7 +132,9 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
         return Err(Failure::usage(Explanation::new(format!("unknown containerizer `{unknown}`"), help)));
     }
     if args.schema.contains(char::is_control) {
-        return Err(Failure::usage("the path of the schema must be on one line"));
+        return Err(Failure::usage(
+            "the schema path must not contain line breaks or other control characters",
+        ));
     }
     Ok(())
 }

@@ -114,7 +114,7 @@ struct Up {
 /// Parses `NAME=VALUE`.
 fn variable(text: &str) -> Result<(String, String), &'static str> {
     let (name, value) =
-        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("write NAME=VALUE")?;
+        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("expected NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
@@ -194,14 +194,19 @@ type Counts = (usize, usize);
 
 fn reboot(output: &Output, Host { dir, name }: &Host) -> Result<Counts, lab::Error> {
     let systemd = lab::reboot(&dir.dir, name)?;
-    output.host(name, LabState::Running, true, &format!("is back, {}", describe(&systemd)));
+    output.host(name, LabState::Running, true, &format!("has rebooted, {}", describe(&systemd)));
     Ok((1, 0))
 }
 
 fn power_off(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab::Error> {
     let hosts = lab::power_off(&dir.dir, name.as_deref())?;
     for (name, changed) in &hosts {
-        output.host(name, LabState::Stopped, *changed, if *changed { "is off" } else { "was off already" });
+        output.host(
+            name,
+            LabState::Stopped,
+            *changed,
+            if *changed { "is powered off" } else { "was already powered off" },
+        );
     }
     let changed = hosts.iter().filter(|(_, changed)| *changed).count();
     Ok((changed, hosts.len() - changed))
@@ -209,7 +214,12 @@ fn power_off(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab
 
 fn cut(output: &Output, Host { dir, name }: &Host) -> Result<Counts, lab::Error> {
     let changed = lab::cut(&dir.dir, name)?;
-    output.host(name, LabState::Cut, changed, if changed { "is cut off" } else { "was cut off already" });
+    output.host(
+        name,
+        LabState::Cut,
+        changed,
+        if changed { "is disconnected" } else { "was already disconnected" },
+    );
     Ok((usize::from(changed), usize::from(!changed)))
 }
 
@@ -225,7 +235,7 @@ fn mend(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab::Err
             name,
             LabState::Running,
             changed,
-            if changed { "is connected" } else { "was connected already" },
+            if changed { "is connected" } else { "was already connected" },
         );
         counts = (counts.0 + usize::from(changed), counts.1 + usize::from(!changed));
     }
@@ -263,7 +273,10 @@ fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
         return Ok(contents);
     }
     contents.with_settings_of(&init::default_inventory(&data)?).map_err(|error| {
-        Failure::usage(format!("reading the inventory that `init` prints: {error}correct {}", init::TEMPLATE))
+        Failure::usage(format!(
+            "cannot parse the inventory that `init` prints: {error}fix {}",
+            init::TEMPLATE
+        ))
     })
 }
 
@@ -289,7 +302,7 @@ fn up(output: &Output, args: &Up, contents: Contents) -> Result<Counts, lab::Err
     }
     let (booted, running) = (brought.booted.len(), brought.running.len());
     output.text(&format!(
-        "{booted} booted, {running} were running ({:.1} s); the inventory is {}",
+        "{booted} booted, {running} already running ({:.1} s); the inventory is {}",
         output.start.elapsed().as_secs_f64(),
         brought.inventory
     ));
@@ -310,11 +323,11 @@ fn down(output: &Output, dir: &Utf8Path) -> Result<Counts, lab::Error> {
     let done = lab::down(dir)?;
     done.hosts.iter().for_each(|name| output.json_host(name, LabState::Gone, true));
     match done.hosts.len() {
-        0 => output.text(&format!("there is no lab in {dir}; leftovers were removed")),
+        0 => output.text(&format!("there is no lab in {dir}; any leftovers were removed")),
         hosts => output.text(&format!("{hosts} hosts were deleted")),
     }
     if let Some(kept) = &done.kept_inventory {
-        output.text(&format!("the inventory was edited by hand and is kept as {kept}"));
+        output.text(&format!("the inventory was edited manually and is kept as {kept}"));
     }
     Ok((done.hosts.len(), 0))
 }
@@ -391,11 +404,11 @@ struct Output {
 impl Output {
     fn progress(&self, event: &LabEvent) {
         let line = match event {
-            LabEvent::WaitingForImage => "another run is making the base image; waiting for it".to_owned(),
+            LabEvent::WaitingForImage => "waiting for another run to build the base image".to_owned(),
             LabEvent::BuildingImage { image } => {
-                format!("making the base image {image}, once; that takes about a minute")
+                format!("building the base image {image}; this is needed only once and takes about a minute")
             }
-            LabEvent::BuiltImage { took } => format!("made the base image in {} s", took.as_secs()),
+            LabEvent::BuiltImage { took } => format!("built the base image in {} s", took.as_secs()),
             LabEvent::Up { was_running: true, .. } => return,
             LabEvent::Up { name, address, took, systemd, .. } => {
                 format!("{name} is up at {address} after {:.1} s, {}", took.as_secs_f64(), describe(systemd))

@@ -49,7 +49,7 @@ pub struct Args {
 fn size(text: &str) -> Result<u64, String> {
     let bytes = text.parse::<ByteSize>().ok().map(|size| size.as_u64());
     let bytes = bytes.filter(|bytes| (SMALLEST..=LogsQuery::LARGEST).contains(bytes));
-    bytes.ok_or_else(|| "write a size from 100kB to 40MiB".to_owned())
+    bytes.ok_or_else(|| "expected a size from 100kB to 40MiB".to_owned())
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
@@ -63,7 +63,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let unwritable = |error| {
         Failure::usage(Explanation::new(
             format!("cannot write the logs to {out}: {error}"),
-            "Name a new or empty folder with `--out`.",
+            "Pass a new or empty directory to `--out`.",
         ))
     };
     make_directory(out).map_err(unwritable)?;
@@ -105,8 +105,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 fn require_secrets(cluster: &Cluster) -> Result<(), Failure> {
     match &cluster.secrets_file {
         Some(file) if !file.exists() && cluster.uses_secrets() => Err(Failure::usage(Explanation::new(
-            format!("{file} is missing, so the cluster's secrets cannot be removed from its logs"),
-            "Get the file from its backup or from another operator.",
+            format!("{file} is missing, so the cluster's secrets cannot be redacted from the logs"),
+            "Restore the file from a backup, or get it from another operator.",
         ))),
         _ => Ok(()),
     }
@@ -134,7 +134,7 @@ fn report(cluster: &Cluster, host: &mut HostRun<'_>, args: &Args, cancel: &Cance
             let redactor = Redactor::for_host(cluster, &desired, &connected.facts);
             let saved = connected.host.logs(&query).and_then(|logs| {
                 save(&args.out.join(name.as_str()), &logs, &redactor).map_err(|source| HostError::Local {
-                    what: "its logs cannot be saved".to_owned(),
+                    what: "cannot save the host's logs".to_owned(),
                     source,
                 })
             });

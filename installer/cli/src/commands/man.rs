@@ -18,8 +18,8 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
     fs_err::create_dir_all(&args.out).map_err(Failure::usage)?;
     clap_mangen::generate_to(Cli::command(), &args.out).map_err(|error| {
         Failure::usage(Explanation::new(
-            format!("the man pages cannot be written to {}: {error}", args.out),
-            "Make the folder writable.",
+            format!("cannot write the man pages to {}: {error}", args.out),
+            "Make the directory writable.",
         ))
     })?;
     Ok(Exit::Done)

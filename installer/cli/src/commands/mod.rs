@@ -145,7 +145,7 @@ pub fn main() -> ExitCode {
         dash::check(&command, &matches).and_then(|()| run(&cli)).map_or_else(Failure::show, ExitCode::from);
     let Some(error) = crate::report::lost_output() else { return status };
     let lost =
-        Failure::usage(format!("the command has ended, but its output cannot be written: {error}")).show();
+        Failure::usage(format!("the command finished, but its output could not be written: {error}")).show();
     if status == ExitCode::SUCCESS { lost } else { status }
 }
 

@@ -37,11 +37,13 @@ pub struct Args {
 #[derive(Debug, thiserror::Error)]
 enum Error {
     #[error(
-        "{0} is not empty, and was not written by an earlier `render`\nname another folder, or empty this one yourself"
+        "{0} is not empty, and was not written by an earlier `render`\nchoose another directory, or empty \
+         this one first"
     )]
     Foreign(Utf8PathBuf),
     #[error(
-        "cannot write the rendered files to {directory}\nmake sure that you may write there and that the disk has room"
+        "cannot write the rendered files to {directory}\ncheck that the directory is writable and that \
+         the disk has free space"
     )]
     Io { directory: Utf8PathBuf, source: io::Error },
 }
@@ -57,21 +59,18 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     write(&loaded.hosts, &args.out).map_err(Failure::usage)?;
     if let Some(secrets) = loaded.inventory.access.secrets.as_ref().filter(|secrets| !secrets.exists()) {
         eprintln!(
-            "{} credentials and their settings are left out until `plan` or `apply` creates {secrets}",
+            "{} credentials and their settings are omitted until `plan` or `apply` creates {secrets}",
             "note:".cyan()
         );
     }
     if loaded.cluster.tls && loaded.cluster.hosts.iter().any(|host| host.credentials.is_none()) {
-        eprintln!(
-            "{} certificates and keys are left out until `plan` or `apply` issues them",
-            "note:".cyan()
-        );
+        eprintln!("{} certificates and keys are omitted until `plan` or `apply` issues them", "note:".cyan());
     }
     let (hosts, files) = (loaded.hosts.len(), loaded.hosts.iter().map(|host| host.files.len()).sum());
     if common.json {
         json_line(&Summary { files: Some(files), ..Summary::without_hosts("render", started) });
     } else {
-        println!("{}: {} of {}", args.out, quantity(files, "file"), quantity(hosts, "host"));
+        println!("{}: {} for {}", args.out, quantity(files, "file"), quantity(hosts, "host"));
     }
     Ok(Exit::Done)
 }

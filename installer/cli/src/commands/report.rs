@@ -20,12 +20,15 @@ Examples:
   calico-mesos-install report last --html run.html
   calico-mesos-install report 20260601T120000Z-4711 --html run.html
 
-`plan`, `apply`, `reset`, `rollback`, `verify`, `apps launch` and `apps remove`
-record what happens. The last 50 runs, and ten earlier ones that changed hosts,
-are kept below $XDG_STATE_HOME/calico-mesos-install/runs, else below
-~/.local/state, readable by you only. `status` and `validate --hosts` change
-nothing and may run every minute, which would push these runs out. The page
-needs no network: send it to those who ask what happened.")]
+These commands record their runs: `plan`, `apply`, `reboot`, `reset`,
+`rollback`, `verify`, `backup`, `restore`, `apps launch`, `apps restart`,
+`apps recover` and `apps remove`. `status` and `validate --hosts` do not,
+because frequent monitoring runs would displace the others.
+
+The last 50 runs are kept, plus ten earlier runs of `apply`, `reset` or
+`rollback`. They are stored in calico-mesos-install/runs under $XDG_STATE_HOME
+(default: ~/.local/state), and only you can read them. The HTML page is
+self-contained, so you can share it as a single file.")]
 pub struct Args {
     /// The run to show: its name, `last`, or a file written by `--log-file`. If omitted, all runs are listed.
     #[arg(value_hint = clap::ValueHint::FilePath)]
@@ -60,7 +63,7 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
     let html = page(&run).map_err(Failure::usage)?;
     local::save(out, html.as_bytes()).map_err(Failure::usage)?;
     println!(
-        "{out}: {} of {}, {}, {} in {}",
+        "{out}: {} on {}, {}, {} in {}",
         run.begun.command,
         run.begun.cluster,
         quantity(run.hosts.len(), "host"),

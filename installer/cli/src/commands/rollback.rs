@@ -64,8 +64,8 @@ fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<R
         runs.iter().filter(|run| to.is_none() && !run.counts && run.name.order() > rollback.run.order())
     {
         eprintln!(
-            "run {} is ignored: only {} has a record of it, and this machine did not start it\n\
-             If it was a regular run, choose the run to return to with `--to`.",
+            "ignoring run {}: it is recorded only on {}, and was not started from this machine\nIf the \
+             run is legitimate, choose the rollback target with `--to`.",
             later.name,
             commas(&later.hosts),
         );

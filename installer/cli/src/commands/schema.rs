@@ -13,11 +13,11 @@ Examples:
   calico-mesos-install schema > inventory.schema.json
   calico-mesos-install schema role > role.schema.json
 
-Editors that know TOML complete and check an inventory whose first line is
+Editors with TOML support complete and validate an inventory that starts with
 
   #:schema ./inventory.schema.json
 
-The schema knows the variables of all roles, those below `--data` included.")]
+The schema covers the variables of all roles, including those under `--data`.")]
 pub struct Args {
     /// The format to print the schema for.
     #[arg(value_enum, default_value_t = Subject::Inventory)]

@@ -172,9 +172,13 @@ fn list(common: &Common, which: &Which, started: Instant) -> Result<Exit, Failur
             });
         } else {
             // A table would break the addresses and commands apart.
-            let of = if packages == source.name { String::new() } else { format!(" of {packages}") };
+            let of = if packages == source.name { String::new() } else { format!(" for {packages}") };
             let pinned = pinned.map_or_else(|| "not locked".to_owned(), |pin| format!("pinned to {pin}"));
-            println!("{}{of}: {pinned}; {}", source.name.bold(), if here { "here" } else { "not here" });
+            println!(
+                "{}{of}: {pinned}; {}",
+                source.name.bold(),
+                if here { "available locally" } else { "not available locally" }
+            );
             show_verbatim(&format!("    {kind}: {from}\n"));
         }
     }
@@ -248,10 +252,11 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
             ..Summary::without_hosts("sources fetch", started)
         });
     } else {
-        println!("{} of {} sources are here", results.len() - failed, results.len());
+        println!("{} of {} sources are available locally", results.len() - failed, results.len());
         if !unlocked.is_empty() {
             println!(
-                "Nothing says what these must be: {}. Record what they are: calico-mesos-install sources lock {}",
+                "These sources have no pinned digest: {}. To record their digests, run: \
+                 calico-mesos-install sources lock {}",
                 unlocked.join(", "),
                 args.which.option()
             );
@@ -307,7 +312,7 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
             let ok = problem.is_none();
             json_line(Answer::SourceVerified { name: source.name, ok, error: problem.as_deref() });
         } else {
-            println!("{}", problem.unwrap_or_else(|| format!("{}: as it is pinned", source.name)));
+            println!("{}", problem.unwrap_or_else(|| format!("{}: verified", source.name)));
         }
     }
     if common.json {
@@ -315,7 +320,8 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
         json_line(&Summary { sources: Some(wanted.len()), failed: Some(wrong), ..summary });
     } else if wrong > 0 {
         println!(
-            "{wrong} of {} sources are missing or wrong; fetch them: calico-mesos-install sources fetch {}",
+            "{wrong} of {} sources are missing or failed verification; to fetch them, run: \
+             calico-mesos-install sources fetch {}",
             wanted.len(),
             which.option()
         );

@@ -52,7 +52,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let summary = Summary::new("status", totals, changes, begun);
     let mut text = count_services(&hosts, changes);
     if failed > 0 {
-        text.push_str(&format!(", {} with tasks", quantity(failed, "problem")));
+        text.push_str(&format!(", {}", quantity(failed, "task problem")));
     }
     show_summary_as(format, &summary, &text);
     Ok(finish::exit(&prepared, totals.all_well() && failed == 0))
@@ -122,7 +122,7 @@ impl ClusterStatus {
 fn leads(host: &HostRun<'_>) -> Option<String> {
     let units = leaders(&host.desired().units, host.facts()?);
     let roles = commas(units.iter().map(|unit| &unit.role));
-    (!units.is_empty()).then(|| format!("{} leads {roles}\n", host.name()))
+    (!units.is_empty()).then(|| format!("{} is the leader for {roles}\n", host.name()))
 }
 
 /// Returns the last journal lines of an installed unit, with secrets redacted.

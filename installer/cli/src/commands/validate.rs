@@ -61,7 +61,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let files: usize = loaded.hosts.iter().map(|host| host.files.len()).sum();
     let (hosts, files) = (quantity(loaded.cluster.hosts.len(), "host"), quantity(files, "file"));
     let path = &args.hosts.inventory;
-    println!("{path}: no mistakes; release {}, {hosts}, {files}", loaded.inventory.release.value);
+    println!("{path}: no errors; release {}, {hosts}, {files}", loaded.inventory.release.value);
     Ok(Exit::Done)
 }
 
@@ -82,8 +82,7 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
         Ok(found) if !found.is_empty() && needs_build() => return Ok(Err(found)),
         Ok(found) => notes.extend(found),
         Err(of_table) => notes.extend(of_table.into_iter().take(1).map(|diagnostic| {
-            diagnostic
-                .help("the versions of the release are not checked until this table is corrected or deleted")
+            diagnostic.help("the release's versions are not checked until this table is fixed or deleted")
         })),
     }
     notes.iter().for_each(|note| eprintln!("{} {note}", "note:".cyan()));
@@ -106,8 +105,9 @@ fn warn_of_provided_builds(cluster: &Cluster) {
     for (package, with) in pairs {
         if cluster.provided.contains(with) && !cluster.provided.contains(package) {
             eprintln!(
-                "{} {package} is compiled against the release's own {with} and its libraries, and may fail to load into the \
-                 {with} of `[packages] provided`: remove {with} from that list, or provide a matching {package} too",
+                "{} {package} is compiled against the release's own {with} and its libraries, and may \
+                 fail to load into the {with} listed in `[packages] provided`: remove {with} from that \
+                 list, or provide a matching {package} too",
                 "warning:".yellow()
             );
         }
@@ -123,7 +123,7 @@ fn warn_of_expiry(cluster: &Cluster) {
     let due: Vec<&str> = due.map(|certificate| certificate.note.as_str()).collect();
     if let Some(first) = due.first() {
         eprintln!(
-            "{} the certificates of {} end soon, such as {first}",
+            "{} the certificates of {} expire soon, for example {first}",
             "warning:".yellow(),
             quantity(due.len(), "host")
         );

@@ -67,7 +67,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     };
     show(run.verify(&mission)?);
     if is_brief && (args.tasks || args.policy) {
-        eprintln!("launching tasks and testing their connections");
+        eprintln!("launching test tasks and checking their connectivity");
     }
     if args.tasks {
         super::apps::tasks::run(tasks::run, &prepared, &mut run, args.timeout, &mut show);

@@ -128,12 +128,12 @@ pub struct SummaryRun {
 }
 
 impl Run {
-    /// The result in a word: `done`, `failed`, or `broken off` for an incomplete journal.
+    /// The result in a word: `done`, `failed`, `refused`, or `incomplete` if the journal has no summary.
     pub fn verdict(&self) -> &'static str {
         let refuted = self.checks.iter().any(CheckRun::refuted);
         match &self.summary {
             _ if self.error.is_some() => "refused",
-            None => "broken off",
+            None => "incomplete",
             Some(summary) if summary.hosts.all_well() && !refuted => "done",
             Some(_) => "failed",
         }

@@ -17,8 +17,8 @@ use planner::plan::HostPlan;
 pub enum JournalError {
     /// The file contains no run.
     #[error(
-        "there is no run in this file: it has no line with the type `run-started`\n\
-         Name a run that was recorded, or a file that `--log-file` or a redirected `--json` wrote."
+        "the file contains no run: it has no line of type `run-started`\nSpecify a recorded run, a file \
+         written by `--log-file`, or a file with `--json` output."
     )]
     NoRun,
     /// The journal was written by a newer version of the tool.

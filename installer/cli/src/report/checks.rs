@@ -124,7 +124,7 @@ fn details(check: &Finding, hosts: Vec<&str>) -> String {
 }
 
 fn where_to_read(check: &str) -> String {
-    format!("    More: docs/troubleshooting.md#{check}\n")
+    format!("    See docs/troubleshooting.md#{check}\n")
 }
 
 /// Whether another check of the same name was skipped for the same reason.

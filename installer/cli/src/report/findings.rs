@@ -58,7 +58,7 @@ pub fn show_findings(findings: &[Finding], address_of: AddressOf<'_>) -> String 
             Level::Passed => "✓".green(),
             Level::Skipped => "- skipped".yellow(),
             Level::Warned => "!".yellow(),
-            Level::Excluded => "✗ left out".red(),
+            Level::Excluded => "✗ excluded".red(),
             Level::Failed => "✗".red(),
         };
         let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };

@@ -79,10 +79,10 @@ pub(super) fn phase_line(phase: Phase, hosts: usize) -> String {
     let hosts = quantity(hosts, "host");
     match phase {
         Phase::Facts => format!("gathering facts from {hosts}"),
-        Phase::Survey => format!("testing the connections of {hosts}"),
+        Phase::Survey => format!("testing connectivity from {hosts}"),
         Phase::Execute => format!("changing {hosts}"),
-        Phase::Logs => format!("collecting the logs of {hosts}"),
-        Phase::Save => format!("saving the data of {hosts}"),
+        Phase::Logs => format!("collecting logs from {hosts}"),
+        Phase::Save => format!("saving data from {hosts}"),
         Phase::Confirm => format!("confirming the state of {hosts}"),
     }
 }

@@ -56,7 +56,7 @@ impl Log {
         if let Err(error) = writeln!(self.file, "{}", escape_json(&json))
             && !std::mem::replace(&mut self.has_failed, true)
         {
-            eprintln!("warning: {error}; the run goes on, and this log is incomplete");
+            eprintln!("warning: {error}; the run continues, but this log is incomplete");
         }
     }
 }

@@ -86,7 +86,7 @@ pub fn show_paragraphs<'a>(
         [host] => format!("\n{host}: {}\n", indented(group.first, 4)),
         [host, others @ ..] => {
             let first = indented(group.first, 4);
-            format!("\n{host}: {first}\nThe same on {}.\n", names(others.iter().copied()))
+            format!("\n{host}: {first}\nThe same applies to {}.\n", names(others.iter().copied()))
         }
         [] => String::new(),
     };
@@ -98,13 +98,14 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
     let mut table = table(["run", "hosts", "packages"]);
     for run in runs {
         let name = match run {
-            EarlierRun { name, current: true, .. } => format!("{name} (now)"),
+            EarlierRun { name, current: true, .. } => format!("{name} (current)"),
             EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
         table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), commas(&run.packages)]);
     }
-    let closed = |run: &EarlierRun| Some(format!("no way back to {}: {}\n", run.name, run.cause.as_ref()?));
+    let closed =
+        |run: &EarlierRun| Some(format!("cannot roll back to {}: {}\n", run.name, run.cause.as_ref()?));
     format!("{table}\n{}", runs.iter().filter_map(closed).collect::<String>())
 }
 
@@ -181,9 +182,9 @@ fn problems_of(status: &Result<HostStatus, String>, is_verbose: bool) -> Vec<Str
         }
         let longest = if is_verbose { usize::MAX } else { LONGEST_LOG_LINE };
         let log: Vec<String> = service.log.iter().map(|line| shortened(line.clone(), longest)).collect();
-        Some(format!("{problem}; its journal ends:\n{}", log.join("\n")))
+        Some(format!("{problem}; last journal lines:\n{}", log.join("\n")))
     };
-    let unknown = drift.as_ref().err().map(|error| format!("its drift cannot be told: {error}"));
+    let unknown = drift.as_ref().err().map(|error| format!("cannot determine the drift: {error}"));
     services.iter().filter_map(of_service).chain(unknown).collect()
 }
 

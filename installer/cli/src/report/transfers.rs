@@ -38,13 +38,13 @@ impl Transfers {
             }
             SourceEvent::SourceObtained { source, how, .. } => {
                 let how = match how {
-                    SourceLocation::Store => "fetched before",
+                    SourceLocation::Store => "already cached",
                     SourceLocation::Local => "on this machine",
                     SourceLocation::Mirror => "from a mirror",
                     SourceLocation::Upstream => "from upstream",
                 };
                 bars.end(source);
-                bars.line(&format!("{}      {source} ({how})", "here".green()));
+                bars.line(&format!("{}     {source} ({how})", "ready".green()));
             }
             SourceEvent::SourceFailed { source, error } => {
                 bars.end(source);

@@ -90,8 +90,8 @@ impl Shown {
             BuildEvent::Note { message } => self.bars.line(&format!("{} {message}", "note:".cyan())),
             BuildEvent::Warning { message } => self.bars.line(&format!("{} {message}", "warning:".yellow())),
             BuildEvent::Explained { package, reason, differences } => {
-                let reason =
-                    reason.map_or_else(|| "the repository has it".to_owned(), |reason| reason.to_string());
+                let reason = reason
+                    .map_or_else(|| "up to date in the repository".to_owned(), |reason| reason.to_string());
                 self.bars.line(&format!("{package}: {reason}{}", listed(differences)));
             }
             BuildEvent::PackageStarted { package, reason, differences } => {
@@ -135,7 +135,7 @@ impl Shown {
             }
             BuildEvent::PackageSkipped { package, failed } => {
                 self.bars
-                    .line(&format!("{}   {package}: it needs {failed}, which failed", "skipped".yellow()));
+                    .line(&format!("{}   {package}: its dependency {failed} failed", "skipped".yellow()));
             }
             BuildEvent::Published { directory } => self.bars.line(&format!("published {directory}")),
             BuildEvent::Compared { file, differences } if differences.is_empty() => {
@@ -157,7 +157,7 @@ impl Shown {
         }
         let mut report = Report::new("calico-mesos-install");
         report.add_test_suite(suite);
-        let text = report.to_string().map_err(|error| format!("writing {file}: {error}"))?;
+        let text = report.to_string().map_err(|error| format!("cannot write {file}: {error}"))?;
         local::save(file, text.as_bytes()).map_err(|error| with_causes(&error))
     }
 }
@@ -176,7 +176,7 @@ fn case(event: &BuildEvent) -> Option<TestCase> {
         }
         BuildEvent::PackageSkipped { package, failed } => {
             let mut status = TestCaseStatus::skipped();
-            status.set_message(format!("it needs {failed}, which failed"));
+            status.set_message(format!("its dependency {failed} failed"));
             TestCase::new(package.as_str(), status)
         }
         BuildEvent::Compared { file, differences } if differences.is_empty() => {

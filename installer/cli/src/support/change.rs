@@ -109,13 +109,13 @@ impl Terminal<'_> {
     fn confirm(&self, question: &str) -> Result<(), Failure> {
         if self.reporter.format() == Format::Json || !std::io::stdin().is_terminal() {
             return Err(Failure::usage(Explanation::new(
-                "these steps need confirmation, and there is no terminal to ask on",
-                "Look at the plan above, then add `--yes`.",
+                "cannot ask for confirmation without a terminal",
+                "Review the plan above, then pass `--yes`.",
             )));
         }
         match self.prepared.interrupts.interruptible(|| super::ask(question))? {
             true => Ok(()),
-            false => Err(Failure::new(Exit::Refused, "nothing was changed: the answer was not `y`")),
+            false => Err(Failure::new(Exit::Refused, "the plan was not confirmed; nothing was changed")),
         }
     }
 
@@ -153,6 +153,6 @@ impl Operator for Terminal<'_> {
     }
 
     fn agree_to_finish(&self) -> Result<(), Failure> {
-        if self.how.yes { Ok(()) } else { self.confirm("Undo these changes of an interrupted run?") }
+        if self.how.yes { Ok(()) } else { self.confirm("Undo these changes from an interrupted run?") }
     }
 }

@@ -31,7 +31,7 @@ impl CheckArgs {
             None => Ok(self.skip.iter().map(String::as_str).collect()),
             Some(unknown) => {
                 let help = suggestion(unknown, "checks", names());
-                Err(Failure::usage(Explanation::new(format!("there is no check `{unknown}`"), help)))
+                Err(Failure::usage(Explanation::new(format!("unknown check `{unknown}`"), help)))
             }
         }
     }

@@ -30,9 +30,10 @@ pub(crate) fn check(command: &clap::Command, matches: &ArgMatches) -> Result<(),
             let option = argument.get_long().map_or_else(|| id.to_uppercase(), |long| format!("--{long}"));
             return Err(Failure::usage(Explanation::new(
                 format!(
-                    "`{option} {path}` is refused: no file or folder is named `-`, and only `backup --out -` writes to standard output"
+                    "`{option} {path}` is not allowed: a file or directory cannot be named `-`, and only \
+                     `backup --out -` writes to standard output"
                 ),
-                "Name another path.",
+                "Choose another path.",
             )));
         }
     }
@@ -57,14 +58,14 @@ pub(crate) fn open_backup<'f>(
     if inventory.as_str() == DASH {
         return Err(Failure::usage(Explanation::new(
             "the inventory and the backup cannot both come from standard input",
-            "Name a file for the inventory.",
+            "Pass the inventory as a file.",
         )));
     }
     let stdin = std::io::stdin();
     if stdin.is_terminal() {
         return Err(Failure::usage(Explanation::new(
             "`-` would read the backup from a terminal",
-            "Pipe it in from a program such as age or gpg, or name a file.",
+            "Pipe the backup in from a program such as age or gpg, or specify a file.",
         )));
     }
     let name = "standard input";
@@ -77,16 +78,18 @@ pub(crate) fn reserve_output(common: &Common) -> Result<(), Failure> {
     if stdout.is_terminal() {
         return Err(Failure::usage(Explanation::new(
             "`--out -` would write the backup to a terminal",
-            "Pipe it into a program such as age or gpg, or name a file.",
+            "Pipe the backup into a program such as age or gpg, or specify a file.",
         )));
     }
     crate::report::divert_output();
-    let refusal = |what: &str| format!("{what} is the same as standard output, and would damage the backup");
+    let refusal = |what: &str| {
+        format!("{what} has the same destination as standard output, which would corrupt the backup")
+    };
     if is_same(&stdout, std::io::stderr()) {
-        return Err(Failure::usage(Explanation::new(refusal("standard error"), "Leave out `2>&1`.")));
+        return Err(Failure::usage(Explanation::new(refusal("standard error"), "Remove `2>&1`.")));
     }
     if common.log_file.as_ref().is_some_and(|log| is_at(&stdout, rustix::fs::stat(log.as_str()))) {
-        return Err(Failure::usage(Explanation::new(refusal("--log-file"), "Name another file.")));
+        return Err(Failure::usage(Explanation::new(refusal("--log-file"), "Choose another log file.")));
     }
     Ok(())
 }

@@ -24,7 +24,7 @@ pub(crate) fn note(defaults: &str, cluster: &Cluster) -> Option<String> {
     let defaults: Defaults = toml::from_str(defaults).ok()?;
     let missing = [missing_roles(&defaults, cluster), missing_vars(&defaults, cluster)].concat();
     let heading =
-        "`init` has these settings and this inventory does not; the output of `init` explains them:";
+        "this inventory is missing these default settings; see the output of `init` for an explanation:";
     (!missing.is_empty()).then(|| format!("{heading}\n  {}", missing.join("\n  ")))
 }
 

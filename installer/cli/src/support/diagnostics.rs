@@ -37,7 +37,11 @@ pub(crate) fn show(diagnostics: &Diagnostics) {
             eprintln!("  and {} more like this, the last at {}", others.len(), last.place);
         }
     }
-    eprintln!("{} {}; nothing was contacted", "error:".red().bold(), quantity(diagnostics.len(), "mistake"));
+    eprintln!(
+        "{} found {}; no host was contacted",
+        "error:".red().bold(),
+        quantity(diagnostics.len(), "error")
+    );
 }
 
 /// Returns the diagnostics to show, each with the similar ones that it represents. Diagnostics are similar if they

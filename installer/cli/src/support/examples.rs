@@ -7,16 +7,16 @@ Examples:
   calico-mesos-install validate clusters/demo.toml --json
   calico-mesos-install validate clusters/demo.toml --hosts
 
-Each mistake is shown with its file, line and column, and with what to write
-instead. Exit status 2 where there is one.";
+Each error is shown with its file, line and column, and a suggested fix. The
+exit status is 2 if there are errors.";
 
 pub(crate) const RENDER: &str = "\
 Examples:
   calico-mesos-install render inventory.toml --out rendered
   calico-mesos-install render clusters/demo.toml --out rendered
 
-The same inventory gives the same bytes: keep the folder in version control and
-see what a change of the inventory changes on every host.";
+The output is deterministic. Keep the directory in version control to see how
+an inventory change affects each host.";
 
 pub(crate) const BUILD: &str = "\
 Examples:
@@ -25,7 +25,7 @@ Examples:
   calico-mesos-install build --release lab calico-mesos-install
   calico-mesos-install build --release 0.28 --source NAME=/srv/sources.git
 
-What was built before from the same inputs is not built again.";
+Packages whose inputs have not changed are not rebuilt.";
 
 pub(crate) const PLAN: &str = "\
 Examples:
@@ -34,8 +34,8 @@ Examples:
   calico-mesos-install plan inventory.toml --out agreed.json
   calico-mesos-install plan inventory.toml --json --detailed-exitcode
 
-Nothing is changed. `apply --plan agreed.json` later does exactly what was
-shown, or refuses.";
+This command changes no host. `apply --plan agreed.json` later makes exactly the
+changes that were shown, or refuses to run.";
 
 pub(crate) const APPLY: &str = "\
 Examples:
@@ -45,9 +45,8 @@ Examples:
   calico-mesos-install apply inventory.toml --yes --log-file apply.jsonl
   calico-mesos-install apply inventory.toml --resume
 
-A terminal is asked before anything is changed. Run it again after an
-interruption: it goes on where it stopped. `report last` shows the run
-afterwards.";
+The command asks for confirmation before it changes anything. If it is
+interrupted, run it again to continue. `report last` shows the run afterwards.";
 
 pub(crate) const REBOOT: &str = "\
 Examples:
@@ -56,8 +55,8 @@ Examples:
   calico-mesos-install reboot inventory.toml --yes --run 'dnf -y upgrade'
   calico-mesos-install reboot inventory.toml --if '! dnf needs-restarting -r'
 
-Agents are drained and come first, leaders last. The first host that fails stops
-the run.";
+Agents are drained and rebooted first, and leaders are rebooted last. The run
+stops as soon as a host fails.";
 
 pub(crate) const BACKUP: &str = "\
 Examples:
@@ -66,7 +65,7 @@ Examples:
   calico-mesos-install backup inventory.toml --from-copies --out copies.backup
 
 No service is stopped. The command lists what the file contains, and what you
-must keep yourself.";
+must back up separately.";
 
 pub(crate) const RESTORE: &str = "\
 Examples:
@@ -75,16 +74,16 @@ Examples:
   calico-mesos-install restore inventory.toml old.backup --powered-off agent-3
   age -d -i key backup.age | calico-mesos-install restore inventory.toml - --yes
 
-New hosts are installed on the way. Existing data is set aside, and an
-interrupted restore can be repeated.";
+New hosts are installed as part of the restore. Existing data is moved aside.
+If a restore is interrupted, run it again.";
 
 pub(crate) const RESET: &str = "\
 Examples:
   calico-mesos-install reset inventory.toml --limit agent-3
   calico-mesos-install reset inventory.toml --yes --purge-data
 
-What the tool did not put there stays. Data stays too, unless --purge-data says
-otherwise.";
+Anything that the tool did not install is kept. Data is also kept, unless you
+pass --purge-data.";
 
 pub(crate) const ROLLBACK: &str = "\
 Examples:
@@ -102,7 +101,7 @@ Examples:
   calico-mesos-install logs inventory.toml --out logs
   calico-mesos-install logs inventory.toml --out night --since 12h
 
-Hosts that do not answer are named, and the exit status is 1 then.";
+If any hosts are unreachable, they are listed and the exit status is 1.";
 
 pub(crate) const VERIFY: &str = "\
 Examples:
@@ -112,11 +111,11 @@ Examples:
   calico-mesos-install verify inventory.toml --policy
   calico-mesos-install verify inventory.toml --tasks --junit verify.xml
 
---tasks changes the cluster for a while: it launches applications below
-/verify-tasks and removes them again, after Ctrl-C too. A second Ctrl-C ends at
-once and leaves them.
+--tasks changes the cluster temporarily: it launches applications under
+/verify-tasks and removes them afterwards, even after Ctrl-C. A second Ctrl-C
+exits immediately and leaves them running.
 
-Exit status 1 where something does not hold.";
+The exit status is 1 if a check fails.";
 
 pub(crate) const APPS: &str = "\
 Examples:
@@ -170,8 +169,8 @@ Examples:
   calico-mesos-install lab mend
   calico-mesos-install lab down
 
-The hosts are containers of this machine that boot systemd.
-`.lab/inventory.toml` is their inventory.";
+The hosts are containers on this machine that boot systemd. Their inventory is
+`.lab/inventory.toml`.";
 
 pub(crate) const LAB_UP: &str = "\
 Examples:
@@ -204,7 +203,7 @@ Examples:
   calico-mesos-install lab power-off agent-1
   calico-mesos-install lab power-off
 
-Disks are kept, with all that was written to them, synced or not.";
+Disks keep everything that was written to them, even if it was not synced.";
 
 pub(crate) const LAB_CUT: &str = "\
 Examples:
@@ -228,8 +227,8 @@ Examples:
   calico-mesos-install completions zsh > ~/.zfunc/_calico-mesos-install
   calico-mesos-install completions fish > calico-mesos-install.fish
 
-Put the file of bash into ~/.local/share/bash-completion/completions, and that
-of fish into ~/.config/fish/completions.";
+Put the bash script in ~/.local/share/bash-completion/completions, and the fish
+script in ~/.config/fish/completions.";
 
 pub(crate) const MAN: &str = "\
 Examples:

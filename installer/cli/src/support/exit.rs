@@ -42,9 +42,9 @@ impl Exit {
     /// A description for the help and the reference.
     pub const fn meaning(self) -> &'static str {
         match self {
-            Self::Done => "done",
+            Self::Done => "success",
             Self::HostFailed => "at least one host failed",
-            Self::Usage => "a mistake in usage or inventory, or a missing input",
+            Self::Usage => "usage error, inventory error, or missing input",
             Self::ChangesPending => "changes pending (plan --detailed-exitcode)",
             Self::Refused => "refused before anything was changed",
             Self::Locked => "another run holds the lock",

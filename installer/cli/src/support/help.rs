@@ -7,10 +7,10 @@ use clap::Command;
 /// The headings with their commands.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Commands to prepare a cluster", &["init", "validate", "sources", "build", "lab"]),
-    ("Commands to install and change it", &["plan", "apply", "reboot", "rollback", "reset"]),
-    ("Commands to check it", &["status", "verify", "logs", "report"]),
-    ("Commands to use it", &["apps", "policy"]),
-    ("Commands to keep its data", &["backup", "restore"]),
+    ("Commands to install and change a cluster", &["plan", "apply", "reboot", "rollback", "reset"]),
+    ("Commands to inspect a cluster", &["status", "verify", "logs", "report"]),
+    ("Commands for applications and network policy", &["apps", "policy"]),
+    ("Commands for backups", &["backup", "restore"]),
     ("Commands for reference", &["explain", "render", "schema", "completions", "man"]),
 ];
 

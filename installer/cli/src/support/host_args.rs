@@ -10,7 +10,7 @@ const HEADING: &str = "Host options";
 /// Parses `--forks`, with the limit of the inventory's `[rollout] forks`.
 fn forks(text: &str) -> Result<u32, String> {
     let number = text.parse().ok().filter(|number| (1..=Rollout::MAX_FORKS).contains(number));
-    number.ok_or_else(|| format!("write a number from 1 to {}", Rollout::MAX_FORKS))
+    number.ok_or_else(|| format!("expected a number from 1 to {}", Rollout::MAX_FORKS))
 }
 
 /// The options of commands that contact hosts.

@@ -200,10 +200,12 @@ impl Prepared {
         }
         Err(Failure::usage(Explanation::new(
             format!(
-                "the hosts use TLS, and {}, the folder of `[tls]`, is missing or lacks their certificates",
+                "the hosts use TLS, but the `[tls]` directory {} is missing or does not contain their \
+                 certificates",
                 settings.dir
             ),
-            "Get it from its backup or from another operator. This command does not need the CA's key in it.",
+            "Restore the directory from a backup, or get it from another operator. This command does not \
+             need the CA's key.",
         )))
     }
 
@@ -258,7 +260,7 @@ fn open_repository(
             .extend(package.roles.iter().map(|role| format!("role `{role}`")));
     }
     let errors = missing.into_iter().map(|(package, roles)| {
-        let required_by = Vec::from_iter(roles).join(" as well as ");
+        let required_by = Vec::from_iter(roles).join(" and ");
         PlanError::NoPackage { package, required_by, repository: repo.to_string() }.to_string()
     });
     let errors: Vec<_> = errors.collect();

@@ -36,7 +36,7 @@ pub(crate) fn journal(name: &str, at: &OnceLock<Utf8PathBuf>) -> Option<Log> {
             Some(log)
         }
         Err(error) => {
-            eprintln!("this run is not recorded for `report`: {error}");
+            eprintln!("cannot record this run for `report`: {error}");
             None
         }
     }
@@ -74,13 +74,14 @@ pub(crate) fn find(run: &str) -> Result<Utf8PathBuf, Failure> {
         (Some(directory), Some(name)) => Ok(file(&directory, name)),
         _ if run != "last" && Utf8Path::new(run).is_file() => Ok(run.into()),
         _ if names.is_empty() => Err(Failure::usage(Explanation::new(
-            "no run was recorded on this machine yet",
-            "`plan`, `apply` and `verify` record theirs; a file that `--log-file` wrote can be named too.",
+            "no runs have been recorded on this machine yet",
+            "Commands such as `plan`, `apply` and `verify` record their runs. You can also pass a file \
+             written by `--log-file`.",
         ))),
         _ => {
-            let help = suggestion(run, "last runs", names.iter().rev().take(10).map(String::as_str));
+            let help = suggestion(run, "latest runs", names.iter().rev().take(10).map(String::as_str));
             Err(Failure::usage(Explanation::new(
-                format!("there is no run `{run}`, and no file of that name"),
+                format!("`{run}` is neither a recorded run nor a file"),
                 help,
             )))
         }
@@ -125,7 +126,7 @@ fn names(directory: &Utf8Path) -> Vec<String> {
         }
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         Err(error) => {
-            eprintln!("{directory} cannot be read: {error}");
+            eprintln!("cannot read {directory}: {error}");
             Vec::new()
         }
     };

@@ -93,7 +93,10 @@ pub(crate) fn check_output(
     } else {
         return Ok(());
     };
-    Err(Failure::usage(Explanation::new(format!("{option} would replace {replaced}"), "name another file")))
+    Err(Failure::usage(Explanation::new(
+        format!("{option} would overwrite {replaced}"),
+        "choose another file",
+    )))
 }
 
 fn home() -> Option<Utf8PathBuf> {

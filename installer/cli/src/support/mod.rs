@@ -122,8 +122,8 @@ pub(crate) fn ask(question: &str) -> Result<bool, Failure> {
 fn ask_secret(question: &str) -> Result<SecretString, Failure> {
     rpassword::prompt_password(question).map(SecretString::from).map_err(|error| {
         Failure::usage(Explanation::new(
-            format!("no password can be asked for without a terminal: {error}"),
-            "Give it in a file or in the environment.",
+            format!("cannot ask for a password without a terminal: {error}"),
+            "Supply the password in a file or an environment variable.",
         ))
     })
 }

@@ -20,7 +20,7 @@ impl From<RunError> for Failure {
             }
             RunError::Checks(failed) => refusal(&failed, None),
             RunError::Whole(ref failed) => {
-                failed_checks(&error.to_string(), failed, "Fix this and run again.")
+                failed_checks(&error.to_string(), failed, "Fix the problems and run the command again.")
             }
             RunError::Archive(error) => error.into(),
             RunError::Unfinished(_) | RunError::Unconfirmed => Self::new(Exit::HostFailed, error),
@@ -61,10 +61,11 @@ fn limit(failed: &[Finding], hosts: usize) -> Option<String> {
 fn refusal(failed: &[Finding], limit: Option<String>) -> Failure {
     let opening = match limit {
         None => "To".to_owned(),
-        Some(limit) => format!("To continue without these hosts, add `--limit '{limit}'`; to"),
+        Some(limit) => format!("To continue without these hosts, pass `--limit '{limit}'`; to"),
     };
     let help = format!(
-        "Fix this and run again. {opening} continue without a check, `apply` has `--skip-check NAME`."
+        "Fix the problems and run the command again. {opening} skip a check, pass `--skip-check NAME` to \
+         `apply`."
     );
     failed_checks("checks failed, and nothing was changed", failed, &help)
 }

@@ -40,8 +40,8 @@ pub(crate) fn write(
         return Err(Failure::new(
             Exit::HostFailed,
             Explanation::new(
-                format!("the plan was not saved, because {} cannot be planned: {why}", broken.name),
-                format!("Repair the host, or leave it out with `--limit '!{}'`.", broken.name),
+                format!("the plan was not saved, because planning failed for {}: {why}", broken.name),
+                format!("Fix the host, or exclude it with `--limit '!{}'`.", broken.name),
             ),
         ));
     }
@@ -60,7 +60,7 @@ pub(crate) fn note_of_new_files(inventory: &Inventory, cluster: &Cluster) {
     if cluster.drafts.has_new() {
         let files = commas(secret_paths(inventory));
         eprintln!(
-            "{} the plan has new secrets or certificates, so {files} must travel with it",
+            "{} the plan uses new secrets or certificates, so keep {files} together with the plan file",
             "note:".cyan()
         );
     }
@@ -76,7 +76,7 @@ fn parse(file: &Utf8Path, text: &[u8]) -> Result<SavedPlan, Failure> {
     serde_json::from_slice(text).map_err(|error| {
         Failure::usage(Explanation::new(
             format!("{file} is not a saved plan: {error}"),
-            "Name a file that `plan --out` wrote.",
+            "Pass a file written by `plan --out`.",
         ))
     })
 }
@@ -86,7 +86,7 @@ pub(crate) fn same(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]
     let mut drifted: Vec<String> = Vec::new();
     if saved.cluster != inventory.name {
         drifted.push(format!(
-            "it is for cluster `{}`, and the inventory is `{}`",
+            "the plan is for cluster `{}`, but the inventory describes `{}`",
             saved.cluster, inventory.name
         ));
     }
@@ -98,7 +98,7 @@ pub(crate) fn same(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]
         Exit::Refused,
         Explanation::new(
             format!(
-                "the saved plan no longer fits, and nothing was changed:\n    {}",
+                "the saved plan is out of date, and nothing was changed:\n    {}",
                 drifted.join("\n    ")
             ),
             remedy(saved, inventory, plans),
@@ -126,12 +126,12 @@ fn remedy(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]) -> Stri
             }
         }
     }
-    let again = "Look at what changed with `plan`, save it again and apply that.";
+    let again = "Review the changes with `plan`, save a new plan and apply it.";
     match Vec::from_iter(BTreeSet::from_iter(paths)).as_slice() {
         [] => again.to_owned(),
         paths => format!(
-            "If it was saved in another checkout, {} must travel with it, as `plan` left them, and secrets from the \
-             environment must be the same.\nOtherwise: {again}",
+            "If the plan was saved in another checkout, copy {} from there as `plan` left them, and use \
+             the same secrets in the environment.\nOtherwise: {again}",
             commas(paths)
         ),
     }

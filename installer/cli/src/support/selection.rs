@@ -39,14 +39,14 @@ impl Selection {
         let own = inventory.release.value;
         if let Some(other) = release.filter(|release| *release != own) {
             return Err(Failure::usage(Explanation::new(
-                format!("{path} has release {own}, and --release names {other}"),
-                "Leave --release out.",
+                format!("{path} uses release {own}, but --release specifies {other}"),
+                "Remove --release.",
             )));
         }
         let packages = used(&cluster).map_err(|problem| {
             Failure::usage(Explanation::new(
-                format!("selecting the packages of {path}: {problem}"),
-                format!("Give --release {own} instead of --inventory, and name the packages that you want."),
+                format!("cannot select the packages for {path}: {problem}"),
+                format!("Pass --release {own} instead of --inventory, and list the packages that you want."),
             ))
         })?;
         Ok(Self { release: own, packages, repo: Some(inventory.packages.repo) })
@@ -75,10 +75,10 @@ fn used(cluster: &Cluster) -> Result<Vec<String>, String> {
         }
     }
     if !unknown.is_empty() {
-        return Err(format!("its hosts need {}, which the release does not name", list(&unknown)));
+        return Err(format!("the hosts need {}, which the release does not include", list(&unknown)));
     }
     if used.is_empty() {
-        return Err("its hosts use no package of the release".to_owned());
+        return Err("the hosts use no packages from the release".to_owned());
     }
     Ok(used.into_iter().map(str::to_owned).collect())
 }

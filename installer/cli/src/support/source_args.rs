@@ -46,8 +46,8 @@ impl SourceArgs {
             && let Some(Mirror::Url(url)) = mirrors.iter().find(|m| matches!(m, Mirror::Url(_)))
         {
             let text = Explanation::new(
-                format!("--offline keeps the mirror {url} from being asked"),
-                "Give a folder, or leave one out.",
+                format!("cannot use the mirror {url} with --offline"),
+                "Use a local directory as the mirror, or remove one of the two options.",
             );
             return Err(Failure::usage(text));
         }
@@ -60,7 +60,7 @@ impl SourceArgs {
             let file = self.lock_file(common);
             Failure::usage(Explanation::new(
                 format!("{LOCK} and {file} differ: {changed}"),
-                "Remove the wrong one.",
+                "Remove the incorrect entry.",
             ))
         })?;
         Ok(Options {
@@ -150,11 +150,11 @@ fn mirror(text: &str) -> Mirror {
 fn named_path(text: &str) -> Result<(String, Utf8PathBuf), String> {
     match text.split_once('=') {
         Some((name, path)) if !name.is_empty() && !path.is_empty() => Ok((name.to_owned(), path.into())),
-        _ => Err("give the source's name and where it is: --source NAME=/srv/sources.git".to_owned()),
+        _ => Err("expected NAME=PATH, for example --source NAME=/srv/sources.git".to_owned()),
     }
 }
 
 fn named_version(text: &str) -> Result<(String, String), &'static str> {
-    let (package, version) = text.split_once('=').ok_or("give the package and its version: web=1.2")?;
+    let (package, version) = text.split_once('=').ok_or("expected PACKAGE=VERSION, for example web=1.2")?;
     Ok((package.to_owned(), version.to_owned()))
 }

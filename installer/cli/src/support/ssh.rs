@@ -77,13 +77,13 @@ fn first_line(file: &Utf8Path) -> Result<SecretString, Failure> {
     let text = model::text::decode(&bytes);
     match text.lines().next() {
         Some(line) if line.contains('\u{fffd}') => Err(Failure::usage(Explanation::new(
-            format!("{file} is not in UTF-8 or UTF-16"),
-            "Save it again with the encoding UTF-8.",
+            format!("{file} is not valid UTF-8 or UTF-16"),
+            "Save the file as UTF-8.",
         ))),
         Some(line) if !line.is_empty() => Ok(SecretString::from(line)),
         _ => Err(Failure::usage(Explanation::new(
-            format!("{file} holds no password: its first line is empty"),
-            "Put the password for sudo there, readable by you alone.",
+            format!("{file} contains no password: its first line is empty"),
+            "Put the sudo password on the first line, and keep the file readable only by you.",
         ))),
     }
 }

@@ -27,7 +27,7 @@ impl<'c> Agents<'c> {
             .selected
             .iter()
             .find(|host| host.as_str() == name)
-            .ok_or("it is not among the selected hosts of the inventory")?;
+            .ok_or("the agent is not among the selected hosts")?;
         let connect = self.connect;
         let host = self
             .open

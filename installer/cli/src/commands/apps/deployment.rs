@@ -80,14 +80,17 @@ impl Deployment {
                         Outcome::failed(
                             id,
                             Explanation::new(
-                                format!("it was not launched, because it depends on {other}"),
-                                "run again when that is running",
+                                format!(
+                                    "not launched, because its dependency {other} did not deploy \
+                                     successfully"
+                                ),
+                                "run the command again once the dependency is running",
                             ),
                         )
                     } else if needed().any(|other| other.is_none_or(|other| self.is_awaited(other))) {
                         continue;
                     } else if session.is_cancelled() {
-                        Outcome::failed(id, "interrupted before it was launched")
+                        Outcome::failed(id, "interrupted before the app was launched")
                     } else {
                         self.send(session, app, keeps_instances).unwrap_or_else(|error| refused(id, &error))
                     };
@@ -111,7 +114,7 @@ impl Deployment {
             match blocks_rolling_restart(&current) {
                 Some(obstacle) => Ok(session.blocked(id, obstacle)),
                 None if session.is_cancelled() => {
-                    Ok(Outcome::failed(id, "interrupted before it was restarted"))
+                    Ok(Outcome::failed(id, "interrupted before the app was restarted"))
                 }
                 None => self.request(session, id, Some(&current), &[Call::restart(id, self.force)]),
             }
@@ -138,7 +141,7 @@ impl Deployment {
     ) -> Result<Outcome, MarathonError> {
         let (id, json) = (&app.id(), session.common.json);
         let Some(current) = session.marathon.app(id)? else {
-            show::changes(json, id, "creating it", &[]);
+            show::changes(json, id, "creating the app", &[]);
             return self.request(session, id, None, &[Call::put(id, app.json(), self.force)]);
         };
         let update = Update { wanted: &kept(app, &current, keeps_instances), current: &current };
@@ -154,14 +157,17 @@ impl Deployment {
             call => call,
         };
         let Some(change) = change else {
-            return Ok(Outcome::failed(id, Explanation::new("its group has changed meanwhile", "run again")));
+            return Ok(Outcome::failed(
+                id,
+                Explanation::new("the app's group was changed concurrently", "run the command again"),
+            ));
         };
         if calls.is_empty() || update.restarts() {
             calls.push(change);
         }
         let changes = update.changes(session.cluster);
         if !changes.is_empty() {
-            show::changes(json, id, "changing it", &changes);
+            show::changes(json, id, "updating the app", &changes);
         }
         Ok(Outcome { changes, ..self.request(session, id, Some(&current), &calls)? })
     }
@@ -194,7 +200,7 @@ impl Deployment {
         Ok(Outcome::new(
             AppOutcome::Accepted,
             id,
-            format!("Marathon on {} has accepted it", session.marathon.name()),
+            format!("Marathon on {} accepted the request", session.marathon.name()),
         ))
     }
 
@@ -226,7 +232,8 @@ impl Deployment {
                 cause.and_then(|(_, cause)| cause).map(|cause| format!("; {cause}")).unwrap_or_default();
             match has_given_up {
                 true => {
-                    outcome.text += &format!("{cause}\nMarathon continues; `apps list` shows its progress")
+                    outcome.text +=
+                        &format!("{cause}\nMarathon continues the deployment; `apps list` shows its progress")
                 }
                 false => eprintln!("waiting for {} ({}{cause})", outcome.id, outcome.text),
             }
@@ -240,7 +247,7 @@ impl Deployment {
         let state =
             match session.marathon.call(&Call::app(id), pause).map(|json| AppState::read(&json["app"])) {
                 Ok(Some(state)) => state.located(session.cluster),
-                Ok(None) => return Outcome::failed(id, "Marathon answers with something else than an app"),
+                Ok(None) => return Outcome::failed(id, "Marathon's response is not a valid app"),
                 Err(error) => return Outcome::failed(id, with_causes(&error)),
             };
         let given_up = |why: &str| (AppOutcome::Waiting, format!("{why}: {}", state.sentence()));
@@ -251,7 +258,7 @@ impl Deployment {
         } else if session.is_cancelled() {
             given_up("interrupted")
         } else if is_late {
-            given_up("the time limit was reached")
+            given_up("timed out")
         } else {
             (AppOutcome::Accepted, state.sentence())
         };
@@ -273,7 +280,7 @@ fn refused(id: &str, error: &MarathonError) -> Outcome {
             id,
             Explanation::new(
                 error.to_string(),
-                "wait until the app's deployment has ended, or cancel it by adding --force",
+                "wait for the app's deployment to finish, or pass --force to cancel it",
             ),
         ),
         error => Outcome::failed(id, with_causes(error)),

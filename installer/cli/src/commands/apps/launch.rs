@@ -74,7 +74,7 @@ fn read(file: &Utf8Path, definitions: &mut Definitions) -> Result<(), Failure> {
     let text = Source::decode(file.as_str(), &bytes)
         .map_err(|diagnostic| Failure::usage(Diagnostics::from(diagnostic)))?;
     let json: Value = serde_json::from_str(text.text()).map_err(|error| {
-        Failure::usage(Explanation::new(format!("{file} is not JSON: {error}"), "correct that place"))
+        Failure::usage(Explanation::new(format!("{file} is not valid JSON: {error}"), "fix the syntax error"))
     })?;
     definitions.add(json).map_err(|bad| {
         Failure::usage(bad.iter().map(|bad| format!("{file}: {bad}")).collect::<Vec<_>>().join("\n"))
@@ -86,7 +86,7 @@ fn difference(session: &mut Session<'_, '_>, app: &AppDefinition, keeps_instance
     let id = &app.id();
     let current = match session.marathon.app(id) {
         Err(error) => return Outcome::failed(id, with_causes(&error)),
-        Ok(None) => return Outcome::new(AppOutcome::Differs, id, "it would be created"),
+        Ok(None) => return Outcome::new(AppOutcome::Differs, id, "the app would be created"),
         Ok(Some(current)) => current,
     };
     let update = Update { wanted: &kept(app, &current, keeps_instances), current: &current };
@@ -95,9 +95,9 @@ fn difference(session: &mut Session<'_, '_>, app: &AppDefinition, keeps_instance
     }
     let changes = update.changes(session.cluster);
     if changes.is_empty() {
-        return Outcome::new(AppOutcome::Unchanged, id, "it equals its definition");
+        return Outcome::new(AppOutcome::Unchanged, id, "the app matches its definition");
     }
-    let text = format!("it would be changed\n{}", changes.join("\n"));
+    let text = format!("the app would be updated\n{}", changes.join("\n"));
     Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, text) }
 }
 
@@ -109,7 +109,8 @@ fn unlisted(session: &mut Session<'_, '_>, groups: &[String], apps: &[AppDefinit
         for id in session.marathon.apps_below(group).unwrap_or_default() {
             if seen.insert(id.clone()) {
                 let text = format!(
-                    "the file of {group} does not have it, and it is left as it is; `apps remove` removes it"
+                    "not listed in the file for group {group}, and left unchanged; remove it with `apps \
+                     remove`"
                 );
                 outcomes.push(Outcome::new(AppOutcome::Unlisted, &id, text));
             }
@@ -137,12 +138,12 @@ fn missing_networks(session: &mut Session<'_, '_>, apps: &[AppDefinition]) -> BT
     }
     let error = |app: &AppDefinition| {
         let name = networks(app.json()).find(|name| missing.contains(name) && !queried.is_empty())?;
-        let help = format!("declare it as `[networks.{name}]` in the inventory, and run `apply`");
+        let help = format!("add `[networks.{name}]` to the inventory, and run `apply`");
         Some((
             app.id(),
             Explanation::new(
                 format!(
-                    "Docker has no network `{name}` on {}, so its tasks cannot start there",
+                    "Docker network `{name}` does not exist on {}, so the app's tasks cannot start there",
                     few(&queried)
                 ),
                 help,

@@ -56,21 +56,24 @@ pub(super) fn run(common: &Common, args: &LogsArgs) -> Result<Exit, Failure> {
             if picked != 1 {
                 return Err(Failure::usage(Explanation::new(
                     format!("`{part}` matches {} of {id}", quantity(picked, "task")),
-                    format!("its tasks are: {}", few(all)),
+                    format!("the app's tasks are: {}", few(all)),
                 )));
             }
             runs.retain(|run| run.task.contains(part.as_str()));
         }
         if runs.len() > MOST_TASKS {
             eprintln!(
-                "note: only {MOST_TASKS} of {} tasks are shown; pick another one with --task",
+                "note: only {MOST_TASKS} of {} tasks are shown; pass --task to select another one",
                 runs.len()
             );
             runs.truncate(MOST_TASKS);
         }
         if runs.is_empty() && !args.follow {
             let cause = session.marathon.cause(id).map(|cause| format!(": {cause}")).unwrap_or_default();
-            return Ok(vec![Outcome::failed(id, format!("no task of it is known to have run{cause}"))]);
+            return Ok(vec![Outcome::failed(
+                id,
+                format!("no running or exited tasks were found for the app{cause}"),
+            )]);
         }
         seen.extend(runs.iter().map(|run| run.task.clone()));
         let mut tail = Tail {
@@ -217,14 +220,14 @@ impl Tail {
                     answers
                         .get(number)
                         .and_then(|answer| reader.take(answer, is_last))
-                        .ok_or("it has no sandbox there")
+                        .ok_or("the task has no sandbox on that agent")
                 });
                 match taken {
                     Ok(lines) => _ = output.insert(place, lines),
                     Err(why) => {
                         let kept = if reader.run.is_over && has_live { &mut notes } else { &mut problems };
                         kept.insert(format!(
-                            "the output of {} on {host} cannot be read: {why}",
+                            "cannot read the output of {} on {host}: {why}",
                             reader.run.task
                         ));
                     }
@@ -255,7 +258,7 @@ impl Tail {
         }
         let heading = Some((run.clone(), *stream));
         if self.heading != heading || *has_gap {
-            let remarks = [(*is_over, ", exited"), (*has_gap, ", after skipped output")];
+            let remarks = [(*is_over, ", exited"), (*has_gap, ", some output skipped")];
             let remarks: String =
                 remarks.iter().filter(|(applies, _)| *applies).map(|(_, remark)| *remark).collect();
             println!("{}", format!("==> {} of {task} on {host}{remarks} <==", stream.name()).bold());

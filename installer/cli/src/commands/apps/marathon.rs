@@ -73,11 +73,11 @@ impl<'f, 'h> Marathon<'f, 'h> {
             match silent.is_empty() {
                 true => Explanation::new(
                     "no selected host has the role `marathon`",
-                    "give it to a host of the inventory, or select other hosts with --limit",
+                    "add the role to a host in the inventory, or select other hosts with --limit",
                 ),
                 false => Explanation::new(
-                    format!("no Marathon answers\n{}", silent.join("\n")),
-                    "look at `status`, and at the journal of marathon.service",
+                    format!("no Marathon instance responds\n{}", silent.join("\n")),
+                    "run `status`, and check the journal of marathon.service",
                 ),
             },
         ))
@@ -145,9 +145,7 @@ impl<'f, 'h> Marathon<'f, 'h> {
         {
             Some(Ok(connected)) => Ok(connected.host.as_mut()),
             Some(Err(error)) => Err(HostError::Stopped(format!("{name}: {}", with_causes(error)).into())),
-            None => Err(HostError::Stopped(
-                format!("{name} is not among the selected hosts of the inventory").into(),
-            )),
+            None => Err(HostError::Stopped(format!("{name} is not among the selected hosts").into())),
         }
     }
 }

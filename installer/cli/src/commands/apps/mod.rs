@@ -240,8 +240,8 @@ fn version_of_release(data: &Data, release: &str) -> Result<Version, Failure> {
     let release = Release::load(data, release).map_err(Failure::usage)?;
     let Some(recipe) = release.packages.iter().find(|(name, _)| name.as_str() == "marathon") else {
         return Err(Failure::usage(Explanation::new(
-            format!("the release {} has no Marathon", release.name),
-            "say for which one: --marathon VERSION",
+            format!("release {} does not include Marathon", release.name),
+            "pass `--marathon VERSION` to choose the version to render for",
         )));
     };
     recipe.1.version.parse().map_err(Failure::usage)

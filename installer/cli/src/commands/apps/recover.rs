@@ -25,9 +25,8 @@ pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> 
     let command = if args.dry_run { "apps recover --dry-run" } else { RECOVER };
     with_hosts(common, &args.hosts, command, |session| {
         let id = &args.app;
-        let refuse = |why: Explanation| {
-            Failure::new(Exit::Refused, why.prefixed(format!("{id} cannot be recovered: ")))
-        };
+        let refuse =
+            |why: Explanation| Failure::new(Exit::Refused, why.prefixed(format!("cannot recover {id}: ")));
         require_no_concurrent_run(session)?;
         let recorded = recorded(session, id).map_err(refuse)?;
         let view = session.view()?;
@@ -37,15 +36,13 @@ pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> 
                 return Ok(vec![Outcome::new(
                     AppOutcome::Released,
                     id,
-                    "Marathon no longer has it, so its recovery is cancelled",
+                    "the app no longer exists in Marathon, so its recovery is cancelled",
                 )]);
             }
             return Ok(vec![Outcome::unknown(id)]);
         };
         let (recovery, heading) = match recorded {
-            Some(recovery) if args.release => {
-                (recovery.cancelled(), "the plan, which cancels an unfinished recovery")
-            }
+            Some(recovery) if args.release => (recovery.cancelled(), "plan to cancel an unfinished recovery"),
             Some(recovery)
                 if args
                     .from
@@ -53,19 +50,19 @@ pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> 
                     .is_some_and(|task| recovery.sources.iter().all(|it| it.task != *task)) =>
             {
                 return Err(refuse(Explanation::new(
-                    "the recovery of another task is unfinished",
-                    "finish it first, without --from",
+                    "another task has an unfinished recovery",
+                    "run the command without --from to finish that recovery first",
                 )));
             }
-            Some(recovery) => (recovery, "the plan of an unfinished recovery, which continues"),
+            Some(recovery) => (recovery, "plan to resume an unfinished recovery"),
             None => {
                 let choice =
                     Choice { from: args.from.as_deref(), into: args.into.as_deref(), release: args.release };
                 let Some(recovery) = Recovery::plan(&view, app, choice).map_err(refuse)? else {
-                    return Ok(vec![Outcome::new(AppOutcome::Unchanged, id, "it has no lost volume")]);
+                    return Ok(vec![Outcome::new(AppOutcome::Unchanged, id, "the app has no lost volumes")]);
                 };
                 transfer::check(session, &recovery).map_err(|error| refuse(with_causes(&error).into()))?;
-                (recovery, "the plan")
+                (recovery, "recovery plan")
             }
         };
         let changes = recovery.describe(session.cluster);
@@ -84,7 +81,7 @@ pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> 
                 id,
                 Explanation::new(
                     with_causes(&error),
-                    "No data was deleted. `apps recover` continues from here.",
+                    "No data was deleted. Run `apps recover` again to resume.",
                 ),
             )
         });
@@ -110,13 +107,13 @@ fn require_no_concurrent_run(session: &Session<'_, '_>) -> Result<(), Failure> {
 fn confirm(session: &Session<'_, '_>) -> Result<(), Failure> {
     if session.common.json || !std::io::stdin().is_terminal() {
         return Err(Failure::usage(Explanation::new(
-            "these steps need confirmation, and there is no terminal to ask on",
-            "Look at the plan with `--dry-run`, then add `--yes`.",
+            "cannot ask for confirmation without a terminal",
+            "Review the plan with `--dry-run`, then pass `--yes`.",
         )));
     }
     match session.prepared.interrupts.interruptible(|| ask("No data is deleted. Continue?"))? {
         true => Ok(()),
-        false => Err(Failure::new(Exit::Refused, "nothing was changed: the answer was not `y`")),
+        false => Err(Failure::new(Exit::Refused, "the plan was not confirmed; nothing was changed")),
     }
 }
 
@@ -133,18 +130,18 @@ fn on_marathon_hosts(
 /// Loads the record of an app's unfinished recovery. A run can be killed before it has updated every host, so the most
 /// advanced record wins.
 fn recorded(session: &mut Session<'_, '_>, id: &str) -> Result<Option<Recovery>, Explanation> {
-    let texts = on_marathon_hosts(session, "read the record of a recovery", &Recovery::load(id))
+    let texts = on_marathon_hosts(session, "read the recovery record", &Recovery::load(id))
         .map_err(|error| with_causes(&error))?;
     let records = texts.iter().map(|text| Recovery::parse(id, text)).collect::<Result<Vec<_>, _>>()?;
     Ok(records.into_iter().flatten().rev().max_by_key(|record| record.targets.len()))
 }
 
 fn record(session: &mut Session<'_, '_>, recovery: &Recovery) -> Result<(), HostError> {
-    on_marathon_hosts(session, "record the recovery", &recovery.store()).map(drop)
+    on_marathon_hosts(session, "write the recovery record", &recovery.store()).map(drop)
 }
 
 fn forget(session: &mut Session<'_, '_>, id: &str) -> Result<(), HostError> {
-    on_marathon_hosts(session, "remove the record of the recovery", &Recovery::forget(id)).map(drop)
+    on_marathon_hosts(session, "remove the recovery record", &Recovery::forget(id)).map(drop)
 }
 
 fn fetch_app(session: &mut Session<'_, '_>, id: &str, pause: Duration) -> Result<App, MarathonError> {
@@ -152,7 +149,9 @@ fn fetch_app(session: &mut Session<'_, '_>, id: &str, pause: Duration) -> Result
         return Err(HostError::Interrupted.into());
     }
     let app = App::read(&session.marathon.call(&Call::app(id), pause)?["app"]).filter(|app| app.id == id);
-    app.ok_or_else(|| HostError::Stopped("Marathon's response is not the application".into()).into())
+    app.ok_or_else(|| {
+        HostError::Stopped("Marathon's response does not contain the requested app".into()).into()
+    })
 }
 
 fn execute(
@@ -195,8 +194,8 @@ fn execute(
                 return Ok(Outcome::failed(
                     id,
                     Explanation::new(
-                        "a task runs again on a volume that was to be released",
-                        "look at `apps list`, and run again",
+                        "a volume that was to be released is in use by a task again",
+                        "check `apps list`, and run the command again",
                     ),
                 ));
             }
@@ -208,7 +207,7 @@ fn execute(
         return Ok(Outcome::new(
             AppOutcome::Released,
             id,
-            "the directories of the released volumes stay on their agents",
+            "the directories of the released volumes are kept on their agents",
         ));
     }
     Ok(await_tasks(session, &recovery, &asides.unwrap_or_default(), timeout))
@@ -226,14 +225,21 @@ fn await_tasks(
     let (word, text, app) = loop {
         match fetch_app(session, id, pause) {
             Ok(app) if recovery.is_back(&app) => {
-                break (AppOutcome::Running, "it runs on its old data".to_owned(), Some(app));
+                break (
+                    AppOutcome::Running,
+                    "the app is running on its recovered data".to_owned(),
+                    Some(app),
+                );
             }
             Ok(_) if begun.elapsed() < timeout => pause = PAUSE,
             other => {
-                let error = other.err().unwrap_or_else(|| timed_out(session, id, "its task to run"));
+                let error = other.err().unwrap_or_else(|| timed_out(session, id, "the app's task to start"));
                 break (
                     AppOutcome::Waiting,
-                    format!("its old data is in place, but: {}", with_causes(&error)),
+                    format!(
+                        "the recovered data is in place, but the app is not confirmed to be running: {}",
+                        with_causes(&error)
+                    ),
                     None,
                 );
             }

@@ -18,8 +18,8 @@ use services::apps::{AppDefinition, Catalogue, parse_id};
 pub(super) fn run(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure> {
     if args.apps.is_empty() {
         return Err(Failure::usage(Explanation::new(
-            "no application to remove was named",
-            "name samples or applications after the inventory; `apps list` shows them",
+            "no application was specified",
+            "pass sample names or application IDs after the inventory; `apps list` shows the applications",
         )));
     }
     let (ids, names): (Vec<String>, Vec<String>) =
@@ -57,7 +57,7 @@ fn remove(session: &mut Session<'_, '_>, id: &str) -> Result<Vec<Outcome>, Marat
         return Ok(vec![Outcome::new(AppOutcome::Removed, id, "the group had no apps")]);
     }
     let removed = |(id, app): &(String, Value)| {
-        let stops = format!("Marathon on {} is stopping its tasks", marathon.name());
+        let stops = format!("Marathon on {} is killing the app's tasks", marathon.name());
         Outcome::new(
             AppOutcome::Removed,
             id,

@@ -42,7 +42,9 @@ pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
             let write = |name: String, text: &str| {
                 fs_err::create_dir_all(directory)
                     .and_then(|()| fs_err::write(directory.join(name), text))
-                    .map_err(|error| Failure::usage(format!("cannot write the applications: {error}")))
+                    .map_err(|error| {
+                        Failure::usage(format!("cannot write the application definitions: {error}"))
+                    })
             };
             write(format!("{}.json", sample.name), &text(&sample.apps))?;
             if let Some(policy) = &sample.policy {

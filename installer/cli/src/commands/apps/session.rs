@@ -41,8 +41,8 @@ impl Session<'_, '_> {
     /// The view of all applications.
     pub(super) fn view(&mut self) -> Result<View, Failure> {
         let silent = Explanation::new(
-            format!("Marathon on {} does not list its applications", self.marathon.name()),
-            "look at `status`",
+            format!("cannot get the list of applications from Marathon on {}", self.marathon.name()),
+            "run `status` to check the services",
         );
         self.marathon.run.view()?.ok_or_else(|| Failure::new(Exit::HostFailed, silent))
     }
@@ -53,7 +53,7 @@ impl Session<'_, '_> {
         match self.view().is_ok_and(|view| view.app(id).is_some_and(|app| app.is_drained)) {
             true => Outcome::failed(
                 id,
-                Explanation::new("an unfinished drain has scaled it down", "run `apply` first"),
+                Explanation::new("the app is scaled down by an unfinished drain", "run `apply` first"),
             ),
             false => Outcome::failed(id, obstacle),
         }

@@ -40,7 +40,7 @@ impl Outcome {
 
     /// The failure for an ID that Marathon does not know.
     pub(super) fn unknown(id: &str) -> Self {
-        Self::failed(id, Explanation::new("Marathon has no such app", "`apps list` shows all apps"))
+        Self::failed(id, Explanation::new("the app does not exist in Marathon", "`apps list` shows all apps"))
     }
 
     /// The result as a line of `--json` and of journals.

@@ -79,7 +79,7 @@ impl<'f> OnHosts<'_, 'f> {
 impl Access for OnHosts<'_, '_> {
     fn marathon(&mut self, call: &Call, pause: Duration) -> Result<Value, AccessError> {
         let (on, port) = (self.on.clone(), self.port);
-        let gone = || AccessError::Host(format!("{on} no longer answers"));
+        let gone = || AccessError::Host(format!("{on} no longer responds"));
         let (place, host) = self.host(&on).ok_or_else(gone)?;
         marathon::call(host, place, port, call, pause).map_err(|error| match error {
             MarathonError::Api(error) => AccessError::Api(error),

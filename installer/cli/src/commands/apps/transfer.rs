@@ -46,8 +46,8 @@ pub(super) fn complete(session: &mut Session<'_, '_>, recovery: &Recovery) -> Re
         }
     }
     let swap = |transfer: Transfer<'_>| {
-        let aside = text(session, &transfer.to.host, "put the data in place", &transfer.swap())?;
-        Ok(format!("the newer data is on {} in {aside}", transfer.to.host))
+        let aside = text(session, &transfer.to.host, "move the recovered data into place", &transfer.swap())?;
+        Ok(format!("the newer data is kept on {} in {aside}", transfer.to.host))
     };
     recovery.transfers().map(swap).collect()
 }
@@ -57,7 +57,7 @@ fn copy(session: &mut Session<'_, '_>, transfer: &Transfer<'_>) -> Result<(), Ho
     let size = measure(session, from, &transfer.measure())?;
     let total = ByteSize(size.saturating_mul(1024));
     eprintln!("copying {total} from {from} to {to}");
-    text(session, to, "begin the copy", &transfer.begin(run, size))?;
+    text(session, to, "start the copy", &transfer.begin(run, size))?;
     let mut reminder = Reminder::default();
     if from != to {
         for number in 0_u64.. {
@@ -88,7 +88,7 @@ fn state(session: &mut Session<'_, '_>, transfer: &Transfer<'_>) -> Result<Strin
 fn measure(session: &mut Session<'_, '_>, host: &str, command: &Command) -> Result<u64, HostError> {
     let size = text(session, host, "measure the old data", command)?;
     size.parse()
-        .map_err(|_| HostError::Stopped(format!("{host} reports `{size}` as the size of a volume").into()))
+        .map_err(|_| HostError::Stopped(format!("{host} reported an invalid volume size: `{size}`").into()))
 }
 
 fn text(

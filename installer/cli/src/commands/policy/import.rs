@@ -22,17 +22,17 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     let Some((desired, host)) = desired.zip(run.hosts.first_mut()) else {
         return Err(Failure::usage(match &declared.host {
             Some(host) => Explanation::new(
-                format!("the policy is read on {host}, which `--limit` leaves out"),
-                "remove the option",
+                format!("the policy must be read on {host}, which `--limit` excludes"),
+                "run the command without `--limit`",
             ),
             None => Explanation::new(
-                "the policy is read on an agent, and the inventory has none",
-                "add the agents of the cluster",
+                "the policy must be read on an agent, but the inventory has no agents",
+                "add the cluster's agents to the inventory",
             ),
         }));
     };
     let stored = read(host, &desired).map_err(|cause| {
-        let remedy = "Look at the services of the cluster with `status`.";
+        let remedy = "Run `status` to check the cluster's services.";
         Failure::new(
             Exit::HostFailed,
             Explanation::new(format!("cannot read the policy on {}: {cause}", host.name()), remedy),
@@ -46,10 +46,10 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
         false => show_verbatim(&tables),
     }
     if tables.is_empty() {
-        eprintln!("{} the cluster has no netgroups and no networks", "note:".cyan());
+        eprintln!("{} the cluster has no netgroups or networks", "note:".cyan());
     } else if !declared.policy.is_empty() {
         eprintln!(
-            "{} these tables replace the netgroups and networks that the inventory has",
+            "{} use these tables in place of the inventory's existing netgroups and networks",
             "note:".cyan()
         );
     }

@@ -8,12 +8,12 @@ use policy::{Declared, Matrix, Party};
 const COLUMNS: usize = 16;
 
 const LEGEND: &str = "\
-A row connects to a column; `-` is nothing. (elsewhere) is every host or address without a row of its own.
-A task's own host always reaches it, and a task in a netgroup always reaches its own host.";
+Rows are sources and columns are destinations; `-` means denied. (elsewhere) is any unlisted host or address.
+A host can always reach its own tasks, and a task in a netgroup can always reach its own host.";
 
 const NOTHING: &str = "\
-The inventory declares no policy. By default, a group accepts only its own tasks, and `public` accepts everyone.
-Add a table `[netgroups.NAME]` or `[networks.NAME]` (docs/policy.md), or read a running cluster's with `--import`.";
+The inventory declares no policy. By default, a group accepts only its own tasks, and `public` accepts all sources.
+Add a `[netgroups.NAME]` or `[networks.NAME]` table (docs/policy.md), or read a cluster's policy with `--import`.";
 
 pub(super) fn print(declared: &Declared) {
     let matrix = Matrix::new(&declared.policy, &declared.site);
@@ -24,7 +24,7 @@ pub(super) fn print(declared: &Declared) {
     } else {
         let open = matrix.cells().filter(|(.., reach)| !reach.is_empty());
         open.for_each(|(from, to, reach)| println!("{from} → {to}: {reach}"));
-        println!("\nAll other pairs are denied. (elsewhere) is every host or address that is not named.");
+        println!("\nAll other pairs are denied. (elsewhere) is any unlisted host or address.");
     }
 }
 

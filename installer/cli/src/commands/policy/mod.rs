@@ -33,9 +33,9 @@ Examples:
   calico-mesos-install policy inventory.toml --from web --to db --protocol icmp
   calico-mesos-install policy inventory.toml --import
 
-A question ends with exit status 0 if the connection is allowed, with 1 if it is
-denied, and with 2 if that depends on something that the question leaves open.
-Only --import contacts a host, and uses the options about hosts.")]
+With --from and --to, the exit status is 0 if the connection is allowed, 1 if it
+is denied, and 2 if the result depends on details that you did not specify.
+Only --import contacts a host and uses the host options.")]
 pub struct Args {
     #[command(flatten)]
     question: question::Args,
@@ -71,7 +71,7 @@ fn offline(common: &Common, args: &Args) -> Result<Exit, Failure> {
     match &args.html {
         _ if common.json => matrix::print_json(&cluster.policy),
         Some(file) => println!(
-            "{file}: the policy of {}, {}",
+            "{file}: network policy of {}, {}",
             cluster.name,
             quantity(cluster.policy.policy.profiles.len(), "group")
         ),
@@ -90,6 +90,6 @@ pub(super) fn warn(declared: &Declared) {
     let found = warnings(declared);
     found.iter().take(WARNINGS).for_each(|warning| eprintln!("{} {warning}", "warning:".yellow()));
     if found.len() > WARNINGS {
-        eprintln!("{} and {} more about the policy", "warning:".yellow(), found.len() - WARNINGS);
+        eprintln!("{} {} more policy warnings are not shown", "warning:".yellow(), found.len() - WARNINGS);
     }
 }

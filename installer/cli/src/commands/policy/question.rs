@@ -54,12 +54,12 @@ impl Args {
             (Protocol::Udp, Some(port)) => Service::Udp(port),
             (Protocol::Icmp, None) => Service::Ping,
             (Protocol::Icmp, Some(_)) => {
-                return Err(Failure::usage(Explanation::new("ICMP has no ports", "leave out `--port`")));
+                return Err(Failure::usage(Explanation::new("ICMP has no ports", "remove `--port`")));
             }
             (_, None) => {
                 return Err(Failure::usage(Explanation::new(
-                    "the question lacks a port",
-                    "add `--port PORT`, or `--protocol icmp` for a ping",
+                    "the destination port is missing",
+                    "pass `--port PORT`, or `--protocol icmp` for a ping",
                 )));
             }
         };
@@ -78,8 +78,8 @@ pub(super) fn answer(
     let (sender, receiver, packet) = (party("--from", from)?, party("--to", to)?, args.packet()?);
     if !sender.is_task() && !receiver.is_task() {
         return Err(Failure::usage(Explanation::new(
-            format!("neither `{from}` nor `{to}` is a task, so the policy says nothing about them"),
-            "name a group on at least one side",
+            format!("neither `{from}` nor `{to}` is a task, so the policy does not apply to the connection"),
+            "pass a netgroup or network to `--from` or `--to`",
         )));
     }
     let decision = declared.policy.decide(&sender, &receiver, packet);
@@ -103,12 +103,14 @@ pub(super) fn answer(
     reasons.iter().for_each(|reason| println!("  {reason}"));
     if verdict == Verdict::Depends {
         println!(
-            "That matches only some of these connections. Ask with `GROUP@ADDRESS`, `GROUP@HOST`, one address or `--source-port`."
+            "A rule matches only some of these connections. Narrow the query with `GROUP@ADDRESS`, \
+             `GROUP@HOST`, a single address or `--source-port`."
         );
     }
     if let Some(host) = differs_on_own_host(declared, [sender, receiver], packet, verdict) {
         println!(
-            "That holds for a task on another host than {host}. For one on it, ask with `GROUP@{host}`."
+            "This result applies to tasks on hosts other than {host}. For a task on that host, use \
+             `GROUP@{host}`."
         );
     }
     Ok(exit)
