@@ -58,8 +58,8 @@ impl FromStr for Digest {
         let mut bytes = [0; 32];
         hex::decode_to_slice(text, &mut bytes).map_err(|_| {
             InvalidValue::new(
-                format!("`{text}` is not a SHA-256 digest"),
-                "64 hexadecimal digits are expected",
+                format!("`{text}` is not a valid SHA-256 digest"),
+                "expected 64 hexadecimal digits",
             )
         })?;
         Ok(Self(bytes))

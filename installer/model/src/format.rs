@@ -31,7 +31,7 @@ impl LaterFormat {
             "was written by a later version of calico-mesos-install: it has format {found}, and version {} reads formats up to {known}",
             env!("CARGO_PKG_VERSION")
         );
-        Explanation::new(cause, "Keep it as it is, and update the tool.")
+        Explanation::new(cause, "Leave the file unchanged, and upgrade the tool.")
     }
 }
 

@@ -16,7 +16,8 @@ pub enum KeyKind {
 
 impl KeyKind {
     /// The help for a key that rpm cannot use.
-    pub const REMEDY: &str = "Sign the packages with an RSA key without a subkey for signing: `gpg --quick-gen-key NAME rsa4096 sign`.";
+    pub const REMEDY: &str = "Sign the packages with an RSA key that has no signing subkey: `gpg --quick-gen-key NAME rsa4096 \
+         sign`.";
 
     /// Returns the kind that needs the newest rpm among the valid keys in the output of `gpg --with-colons`.
     pub fn of_listing(listing: &str) -> Self {
@@ -42,9 +43,9 @@ impl KeyKind {
         let (what, since) = match self {
             Self::Plain => return None,
             Self::Subkey => ("subkeys", "4.13"),
-            Self::EllipticCurve => ("keys of elliptic curves, such as Ed25519", "4.16"),
+            Self::EllipticCurve => ("elliptic-curve keys such as Ed25519", "4.16"),
         };
-        (*rpm < since.parse::<Version>().ok()?).then(|| format!("rpm before {since} does not know {what}"))
+        (*rpm < since.parse::<Version>().ok()?).then(|| format!("rpm before {since} does not support {what}"))
     }
 }
 

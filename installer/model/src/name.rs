@@ -19,7 +19,7 @@ pub struct NameError {
 
 impl From<NameError> for InvalidValue {
     fn from(NameError { kind, text, allowed }: NameError) -> Self {
-        Self::new(format!("`{text}` is not a {kind}"), allowed)
+        Self::new(format!("`{text}` is not a valid {kind}"), allowed)
     }
 }
 
@@ -91,8 +91,8 @@ macro_rules! name {
 name!(
     /// The name of a run, derived from its start time.
     RunName,
-    "run's name",
-    "use letters, digits and `-`, beginning with a letter or digit",
+    "run name",
+    "use letters, digits and `-`, starting with a letter or digit",
     |text| {
         text.len() <= 64
             && begins_alphanumeric(text)
@@ -112,7 +112,8 @@ name!(
     /// A host's name in the inventory, also its host name (RFC 1123, dots allowed).
     HostName,
     "host name",
-    "use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends",
+    "use ASCII letters, digits and `-`; each dot-separated label must have at most 63 characters, and \
+     start and end with a letter or digit",
     |text| text.len() <= 253 && text.split('.').all(is_label)
 );
 
@@ -121,15 +122,15 @@ name!(
     #[schemars(extend("pattern" = "^[A-Za-z0-9][A-Za-z0-9 ._-]*$"))]
     ClusterName,
     "cluster name",
-    "use ASCII letters, digits, blanks and `._-`, beginning with a letter or digit",
+    "use ASCII letters, digits, spaces and `._-`, starting with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || " ._-".contains(c))
 );
 
 name!(
     /// The name of a host attribute, also used as a file name.
     AttributeName,
-    "host attribute's name",
-    "use ASCII letters, digits and `-_.`, beginning with a letter or digit",
+    "host attribute name",
+    "use ASCII letters, digits and `-_.`, starting with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 );
 
@@ -137,7 +138,7 @@ name!(
     /// A group of hosts in the inventory.
     GroupName,
     "group name",
-    "use ASCII letters, digits and `-_.`, beginning with a letter or digit",
+    "use ASCII letters, digits and `-_.`, starting with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 );
 
@@ -145,7 +146,7 @@ name!(
     /// The SSH login user. It is only validated by the host's own user database.
     UserName,
     "user name",
-    "write the name of the user that logs in, or leave `user` out",
+    "set `user` to the SSH login name, or omit it",
     |text| !text.is_empty() && !text.contains(|c: char| c.is_whitespace() || c.is_control())
 );
 
@@ -153,7 +154,7 @@ name!(
     /// A user or group name, for the ownership of files.
     AccountName,
     "user or group name",
-    "write a name such as \"root\"",
+    "use a name such as \"root\"",
     |text| {
         text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
             && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
@@ -164,8 +165,8 @@ name!(
     /// The path of a URL.
     #[schemars(extend("pattern" = r"^/\S*$"))]
     UrlPath,
-    "path of a URL",
-    "begin it with `/`, for example \"/health\"",
+    "URL path",
+    "start the path with `/`, for example \"/health\"",
     |text| text.starts_with('/') && !text.contains(|c: char| c.is_whitespace() || c.is_control())
 );
 
@@ -174,8 +175,8 @@ name!(
     /// name.
     #[schemars(extend("pattern" = r"^/([A-Za-z0-9._/-]|\{host\})*\*?$"))]
     KeyPattern,
-    "pattern of keys",
-    "begin it with `/`, use letters, digits, `._-/` and `{host}`, and `*` only at the end",
+    "key pattern",
+    "start with `/`, and use letters, digits, `._-/` and `{host}`; `*` is allowed only at the end",
     |text| {
         let plain = text.replace("{host}", "h");
         let keys = plain.strip_suffix('*').unwrap_or(&plain);
@@ -186,7 +187,7 @@ name!(
 name!(
     /// The name of a kernel module, kernel parameter or SELinux type.
     SystemWord,
-    "name that a system knows",
+    "kernel module, sysctl or SELinux type name",
     "use letters, digits and `._-`",
     |text| {
         !text.is_empty()
@@ -199,7 +200,7 @@ name!(
     /// A role's name: the stem of its file in `roles/`.
     RoleName,
     "role name",
-    "use lower-case letters, digits and `-`, beginning with a letter",
+    "use lower-case letters, digits and `-`, starting with a letter",
     is_kebab
 );
 
@@ -207,7 +208,7 @@ name!(
     /// A containerizer: a word in the inventory's `containerizers`.
     ContainerizerName,
     "containerizer",
-    "use lower-case letters, digits and `-`, beginning with a letter",
+    "use lower-case letters, digits and `-`, starting with a letter",
     is_kebab
 );
 
@@ -215,7 +216,7 @@ name!(
     /// The name of a setting that a role manages inside a service.
     SettingName,
     "setting name",
-    "use lower-case letters, digits and `-`, beginning with a letter",
+    "use lower-case letters, digits and `-`, starting with a letter",
     is_kebab
 );
 
@@ -223,23 +224,23 @@ name!(
     /// A variable that a role declares.
     VarName,
     "variable name",
-    "use lower-case letters, digits and `_`, beginning with a letter",
+    "use lower-case letters, digits and `_`, starting with a letter",
     is_snake
 );
 
 name!(
     /// The name of a role's fact: a value printed by a script.
     FactName,
-    "fact's name",
-    "use lower-case letters, digits and `_`, beginning with a letter",
+    "fact name",
+    "use lower-case letters, digits and `_`, starting with a letter",
     is_snake
 );
 
 name!(
     /// The name of a check: either a pre-run check, as passed to `--skip-check`, or a `verify` check.
     CheckName,
-    "check's name",
-    "use lower-case letters, digits and `-`, beginning with a letter",
+    "check name",
+    "use lower-case letters, digits and `-`, starting with a letter",
     is_kebab
 );
 
@@ -247,7 +248,7 @@ name!(
     /// An RPM package's name.
     PackageName,
     "package name",
-    "use letters, digits and `-._+`, beginning with a letter or digit",
+    "use letters, digits and `-._+`, starting with a letter or digit",
     |text| begins_alphanumeric(text) && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._+".contains(c))
 );
 
@@ -255,15 +256,15 @@ name!(
     /// The fingerprint of an OpenPGP key.
     #[schemars(extend("pattern" = "^[0-9a-f]{40,64}$"))]
     KeyFingerprint,
-    "key's fingerprint",
-    "write its 40 or more hexadecimal digits, in lower case",
+    "key fingerprint",
+    "use 40 to 64 lower-case hexadecimal digits",
     |text| (40..=64).contains(&text.len()) && text.chars().all(|c| matches!(c, '0'..='9' | 'a'..='f'))
 );
 
 name!(
     /// A systemd unit with its suffix, for example `web.service`.
     UnitName,
-    "systemd unit",
+    "systemd unit name",
     "use letters, digits and `:-_.@\\` with a suffix such as `.service`",
     |text| {
         text.len() <= 255

@@ -76,8 +76,8 @@ impl FromStr for Nevra {
         };
         parse().ok_or_else(|| {
             InvalidValue::new(
-                format!("`{text}` is not a package identity"),
-                "`name-[epoch:]version-release.arch` is expected",
+                format!("`{text}` is not a valid package identifier"),
+                "expected `name-[epoch:]version-release.arch`",
             )
         })
     }

@@ -63,8 +63,9 @@ impl FromStr for HostPath {
             Ok(Self(text.into()))
         } else {
             Err(InvalidValue::new(
-                format!("`{text}` is not a path on a host"),
-                "it must begin with `/` and have no `.`, `..`, empty part or control character in it",
+                format!("`{text}` is not a valid absolute path"),
+                "the path must start with `/` and must not contain `.`, `..`, empty components or control \
+                 characters",
             ))
         }
     }
@@ -97,7 +98,10 @@ impl FromStr for Mode {
     fn from_str(text: &str) -> Result<Self, InvalidValue> {
         let digits = (3..=4).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_digit());
         u32::from_str_radix(text, 8).ok().filter(|_| digits).map(Self).ok_or_else(|| {
-            InvalidValue::new(format!("`{text}` is not a mode"), "write it in octal, for example \"0644\"")
+            InvalidValue::new(
+                format!("`{text}` is not a valid file mode"),
+                "use octal digits, for example \"0644\"",
+            )
         })
     }
 }

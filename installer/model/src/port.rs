@@ -61,8 +61,8 @@ impl FromStr for PortRange {
         match (number(first), number(last)) {
             (Some(first), Some(last)) if 0 < first && first <= last => Ok(Self { first, last }),
             _ => Err(InvalidValue::new(
-                format!("`{text}` is not a range of ports"),
-                "write for example `20001-29999`, the smaller number first",
+                format!("`{text}` is not a valid port range"),
+                "put the lower port first, for example `20001-29999`",
             )),
         }
     }

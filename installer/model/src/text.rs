@@ -37,7 +37,7 @@ pub fn if_encrypted(bytes: &[u8]) -> Option<String> {
     ];
     let text = String::from_utf8_lossy(bytes);
     let (_, program) = marks.into_iter().find(|(mark, _)| text.contains(mark))?;
-    Some(format!("it is encrypted with {program}: decrypt it"))
+    Some(format!("the file is encrypted with {program}: decrypt it"))
 }
 
 #[cfg(test)]

@@ -35,8 +35,9 @@ impl FromStr for Version {
         match text.starts_with(|c: char| c.is_ascii_digit()) && text.chars().all(allowed) {
             true => Ok(Self(text.to_owned())),
             false => Err(InvalidValue::new(
-                format!("`{text}` is not a version"),
-                "write it as in \"1.9\", beginning with a digit, without blanks, epoch and release",
+                format!("`{text}` is not a valid version"),
+                "use a version such as \"1.9\" that starts with a digit and has no spaces, epoch or \
+                 release",
             )),
         }
     }

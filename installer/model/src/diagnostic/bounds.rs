@@ -68,10 +68,13 @@ impl Walk<'_> {
                     let key =
                         self.spot().key().map_or_else(|| "the list".to_owned(), |key| format!("`{key}`"));
                     let help = match schema::example(schema) {
-                        Some(example) => format!("write at least one, for example {example}"),
-                        None => "write at least one".to_owned(),
+                        Some(example) => format!("add at least one item, for example {example}"),
+                        None => "add at least one item".to_owned(),
                     };
-                    self.push(Diagnostic::new(&value.place, format!("{key} is empty")).help(help), None);
+                    self.push(
+                        Diagnostic::new(&value.place, format!("{key} must not be empty")).help(help),
+                        None,
+                    );
                 }
                 for (index, item) in items.iter().enumerate() {
                     self.path.push(index);
@@ -82,8 +85,8 @@ impl Walk<'_> {
                     let before =
                         || items[..index].iter().any(|one| text(one).is_some() && text(one) == text(item));
                     if schema["uniqueItems"] == true && before() {
-                        let message = format!("`{}` is there twice", text(item).unwrap_or_default());
-                        let diagnostic = Diagnostic::new(&item.place, message).help("remove one");
+                        let message = format!("`{}` is listed twice", text(item).unwrap_or_default());
+                        let diagnostic = Diagnostic::new(&item.place, message).help("remove the duplicate");
                         self.push(diagnostic, Some(self.path.clone()));
                     }
                     self.value(item, schema::narrow(schema::below(schema, Step::Item), item));
@@ -99,7 +102,7 @@ impl Walk<'_> {
                 for (index, entry) in table.entries.iter().enumerate() {
                     // `x-known-as` maps other tools' key names to ours. It also applies to maps, which accept any key.
                     let other = schema["x-known-as"][entry.key.as_str()].as_str().map(|written| {
-                        let help = format!("here it is `{written}`");
+                        let help = format!("use `{written}` instead");
                         unknown_key(&entry.key.place, &entry.key, &self.spot().title(), help)
                     });
                     self.path.push(index);

@@ -55,8 +55,8 @@ pub fn parse_duration(text: &str) -> Result<Duration, InvalidValue> {
         .and_then(Duration::try_from)
         .map_err(|_| {
             InvalidValue::new(
-                format!("`{text}` is not a duration"),
-                format!("write numbers with units, for example {}", examples(text)),
+                format!("`{text}` is not a valid duration"),
+                format!("use numbers with units, for example {}", examples(text)),
             )
         })
 }

@@ -19,8 +19,8 @@ impl Source {
             wrong = lines.find_map(|(start, line)| Some(start + line.find('\u{fffd}')?)).or(wrong);
         }
         let Some(at) = wrong else { return Ok(source) };
-        let message = "the file is not in UTF-8 or UTF-16, but for example in Windows-1252";
-        Err(Diagnostic::new(&source.place(at..at), message).help("save it again with the encoding UTF-8"))
+        let message = "the file is not valid UTF-8 or UTF-16; it may use an encoding such as Windows-1252";
+        Err(Diagnostic::new(&source.place(at..at), message).help("save the file as UTF-8"))
     }
 }
 

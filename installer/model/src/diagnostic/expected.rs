@@ -99,11 +99,11 @@ impl fmt::Display for Expected {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::String => "a string",
-            Self::Integer => "a whole number",
+            Self::Integer => "an integer",
             Self::Number => "a number",
             Self::Bool => "true or false",
             Self::Table => "a table",
-            Self::Word => "one of the words that are known here",
+            Self::Word => "one of the allowed values",
             Self::List => "a list",
             Self::ListOfTables => "a list of tables",
             Self::ListOfNumbers => "a list of numbers",

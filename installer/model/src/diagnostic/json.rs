@@ -18,8 +18,8 @@ impl Value {
         let mut reader = Reader { source, at: 0, diagnostics: Diagnostics::new() };
         match reader.value() {
             Some(value) => reader.diagnostics.or(value),
-            None => Err(Diagnostic::new(&source.place(0..0), "the file holds only `null`")
-                .help("write an object or a list into it")
+            None => Err(Diagnostic::new(&source.place(0..0), "the file contains only `null`")
+                .help("replace `null` with an object or a list")
                 .into()),
         }
     }
@@ -31,12 +31,12 @@ fn syntax_diagnostic(source: &Source, error: &serde_json::Error) -> Diagnostic {
     let text = error.to_string();
     let cause = match text.split(" at line ").next().unwrap_or_default() {
         _ if source.text().trim().is_empty() => "the file is empty",
-        "recursion limit exceeded" => "lists or objects are nested deeper than the limit of 127",
-        _ if error.is_eof() => "the file ends too early",
+        "recursion limit exceeded" => "lists or objects are nested more than 127 levels deep",
+        _ if error.is_eof() => "unexpected end of file",
         cause => cause,
     };
-    Diagnostic::new(&source.place(at..at), format!("not JSON: {cause}"))
-        .help("correct it; if a program writes the file, see whether that has failed")
+    Diagnostic::new(&source.place(at..at), format!("invalid JSON: {cause}"))
+        .help("fix the syntax; if a program generates the file, check whether that program failed")
 }
 
 /// Walks through a text that is known to be JSON.
@@ -82,8 +82,8 @@ impl Reader<'_> {
             match self.value() {
                 Some(item) => items.push(item),
                 None => self.diagnostics.push(
-                    Diagnostic::new(&self.source.place(start..self.at), "a list has `null` in it")
-                        .help("write a value, or remove it"),
+                    Diagnostic::new(&self.source.place(start..self.at), "a list must not contain `null`")
+                        .help("replace `null` with a value, or remove it"),
                 ),
             }
         }
@@ -98,8 +98,8 @@ impl Reader<'_> {
         while self.has_member() {
             let Some(Value { place, kind: Kind::String(key) }) = self.value() else { break };
             if !keys.insert(key.clone()) {
-                let diagnostic = Diagnostic::new(&place, format!("`{key}` is there twice"));
-                self.diagnostics.push(diagnostic.help("give every key once"));
+                let diagnostic = Diagnostic::new(&place, format!("duplicate key `{key}`"));
+                self.diagnostics.push(diagnostic.help("set each key only once"));
             }
             entries.extend(self.value().map(|value| Entry { key: Spanned::new(key, place), value }));
         }

@@ -111,7 +111,7 @@ impl fmt::Display for Refusal {
         match &self.cause {
             Cause::Type(expected) | Cause::Range(expected) => write!(f, "expected {expected}"),
             Cause::UnknownKey(key, _) => write!(f, "unknown key `{key}`"),
-            Cause::UnknownWord(word, known) => write!(f, "`{word}` is none of {}", list(known)),
+            Cause::UnknownWord(word, known) => write!(f, "`{word}` is not one of {}", list(known)),
             Cause::MissingKey(key) => write!(f, "`{key}` is missing"),
             Cause::Untagged(_) => write!(f, "`{TAG}` is missing"),
             Cause::Other(explanation) => write!(f, "{explanation}"),

@@ -139,7 +139,7 @@ pub(super) fn other_tables(schema: &Json, key: &str) -> Option<String> {
         let found = level.iter().filter(has_key).map(|(names, in_list, _)| title(names, *in_list));
         let found: Vec<String> = found.collect();
         if !found.is_empty() {
-            return Some(format!("it is a key of {}", alternatives(found)));
+            return Some(format!("this key belongs in {}", alternatives(found)));
         }
         level = level.iter().flat_map(|&(ref names, _, schema)| tables(names, schema)).collect();
     }

@@ -20,7 +20,7 @@ pub(super) fn diagnostic(refusal: &Refusal, root: &Value, schema: &Json, name: &
         Cause::Range(expected) => out_of_range(spot.value, spot.schema, expected),
         Cause::UnknownKey(key, known) => {
             let help = spot.other_table(key, schema).unwrap_or_else(|| {
-                let suggestion = Suggestion::new(key, "keys here", known.iter().copied());
+                let suggestion = Suggestion::new(key, "valid keys", known.iter().copied());
                 let more = spot.table_schema["x-other-keys"].as_str();
                 match (suggestion, more) {
                     (Suggestion::Choices(help), Some(more)) => format!("{help}; {more}"),
@@ -32,8 +32,8 @@ pub(super) fn diagnostic(refusal: &Refusal, root: &Value, schema: &Json, name: &
         Cause::UnknownWord(word, known) => {
             let message = match (spot.key, spot.in_list) {
                 (Some(key), false) => format!("`{}` cannot be `{word}`", key.value),
-                (Some(key), true) => format!("`{}` cannot have `{word}`", key.value),
-                (None, _) => format!("`{word}` is not known here"),
+                (Some(key), true) => format!("`{}` cannot contain `{word}`", key.value),
+                (None, _) => format!("unknown value `{word}`"),
             };
             Diagnostic::new(&spot.value.place, message)
                 .label(format!("expected {}", alternatives(known)))
@@ -44,15 +44,15 @@ pub(super) fn diagnostic(refusal: &Refusal, root: &Value, schema: &Json, name: &
             spot.wrong_type(&Expected::of_schema(spot.schema).unwrap_or(Expected::String))
         }
         Cause::Untagged(known) => {
-            Diagnostic::new(&spot.value.place, format!("`{TAG}` is missing in {}", spot.title()))
-                .help(format!("add `{TAG}`: {}", alternatives(*known)))
+            Diagnostic::new(&spot.value.place, format!("`{TAG}` is missing from {}", spot.title()))
+                .help(format!("set `{TAG}` to {}", alternatives(*known)))
         }
         Cause::Other(explanation) => {
             let place = if refusal.of_key { spot.key_place() } else { &spot.value.place };
             match &spot.value.kind {
                 Kind::String(several) if spot.in_list && several.contains(',') && is_words(several) => {
                     Diagnostic::explained(place, explanation.clone())
-                        .help(format!("write each by itself: {}", items(several)))
+                        .help(format!("use a separate string for each item: {}", items(several)))
                 }
                 _ => Diagnostic::explained(place, explanation.clone()),
             }
@@ -85,15 +85,15 @@ pub(super) fn missing(value: &Value, schema: &Json, key: &str, table: &str) -> D
         keys => format!(" with {}", list(keys)),
     };
     if schema["items"]["properties"].is_object() {
-        return Diagnostic::new(&value.place, format!("[[{header}]] is missing in {table}"))
-            .help(format!("add a `[[{header}]]`{} for each", with(&schema["items"])));
+        return Diagnostic::new(&value.place, format!("[[{header}]] is missing from {table}"))
+            .help(format!("add a `[[{header}]]` table{} for each entry", with(&schema["items"])));
     }
     if schema["properties"].is_object() {
-        return Diagnostic::new(&value.place, format!("[{header}] is missing in {table}"))
-            .help(format!("add a table `[{header}]`{}", with(schema)));
+        return Diagnostic::new(&value.place, format!("[{header}] is missing from {table}"))
+            .help(format!("add a `[{header}]` table{}", with(schema)));
     }
     let example = schema::example(schema).unwrap_or_else(|| "…".to_owned());
-    Diagnostic::new(&value.place, format!("`{key}` is missing in {table}"))
+    Diagnostic::new(&value.place, format!("`{key}` is missing from {table}"))
         .help(format!("add `{key} = {example}`"))
 }
 
@@ -180,10 +180,14 @@ impl<'a> Spot<'a> {
     fn other_table(&self, key: &str, file: &Json) -> Option<String> {
         let has_key = |(_, schema): &&(String, &Json)| !schema["properties"][key].is_null();
         if let Some((table, _)) = self.around.iter().rev().find(has_key) {
-            let home =
-                if table.starts_with('[') { format!("`{table}`") } else { format!("the top of {table}") };
+            let home = if table.starts_with('[') {
+                format!("`{table}`")
+            } else {
+                format!("the top level of {table}")
+            };
             return Some(format!(
-                "it belongs to {home}: write it there instead of in `{}`; keys below a header belong to its table",
+                "move this key to {home}; it is now in `{}`, because a key belongs to the table header \
+                 above it",
                 self.table
             ));
         }
@@ -201,7 +205,7 @@ impl<'a> Spot<'a> {
 
     fn wrong_type(&self, expected: &Expected) -> Diagnostic {
         let (value, kind) = (self.value, &self.value.kind);
-        let quoted = |text: &dyn fmt::Display| format!("put it between double quotes: \"{text}\"");
+        let quoted = |text: &dyn fmt::Display| format!("put the value in double quotes: \"{text}\"");
         let example = match kind {
             Kind::Integer(Some(number @ 0..)) if self.schema["pattern"] == DURATION => {
                 let in_days = self.schema["default"].as_str().is_some_and(|default| default.ends_with('d'));
@@ -222,9 +226,9 @@ impl<'a> Spot<'a> {
             (Expected::String, Kind::Integer(Some(number))) => quoted(number),
             (Expected::String, Kind::Bool(flag)) => quoted(flag),
             (Expected::String, Kind::List(_)) => {
-                "give one text between double quotes, without `[` and `]`".to_owned()
+                "use a single string in double quotes, without `[` and `]`".to_owned()
             }
-            (Expected::String, _) => "put the text between double quotes".to_owned(),
+            (Expected::String, _) => "put the value in double quotes".to_owned(),
             (Expected::Bool, _) => "write true or false, without quotes".to_owned(),
             (Expected::Integer | Expected::Number, Kind::String(text))
                 if text.trim().parse::<i64>().is_ok() =>
@@ -233,21 +237,21 @@ impl<'a> Spot<'a> {
             }
             (Expected::Integer | Expected::Number, _) => format!("write {expected}, without quotes"),
             (Expected::ListOfTables, _) => {
-                format!("write `[[{}]]` above the keys of each", self.names.join("."))
+                format!("start each entry with the header `[[{}]]`", self.names.join("."))
             }
             (Expected::Table, _) if self.in_list => {
-                format!("write `[[{}]]` above its keys", self.names.join("."))
+                format!("use a table with the header `[[{}]]`", self.names.join("."))
             }
             (Expected::Table, _) if !self.names.is_empty() => {
-                format!("write `[{}]` above its keys", self.names.join("."))
+                format!("use a table with the header `[{}]`", self.names.join("."))
             }
             (list, Kind::String(text)) if list.prefers_list() => {
-                format!("write a list, also of one: {}", items(text))
+                format!("use a list, even for a single item: {}", items(text))
             }
             (list, _) if list.prefers_list() => {
-                "put the values between `[` and `]`, with commas between".to_owned()
+                "put the values between `[` and `]`, separated by commas".to_owned()
             }
-            (either, _) if either.prefers_string() => "put the value between double quotes".to_owned(),
+            (either, _) if either.prefers_string() => "put the value in double quotes".to_owned(),
             _ => example.map_or_else(|| format!("write {expected}"), |example| self.write(&example)),
         };
         Diagnostic::new(&value.place, format!("expected {expected}, found {}", value.describe())).help(help)
@@ -258,8 +262,8 @@ impl Spot<'_> {
     /// An example in TOML notation.
     fn write(&self, example: &str) -> String {
         match self.key {
-            Some(key) if !self.in_list => format!("write for example `{} = {example}`", key.value),
-            _ => format!("write for example {example}"),
+            Some(key) if !self.in_list => format!("for example, write `{} = {example}`", key.value),
+            _ => format!("for example, write {example}"),
         }
     }
 }

@@ -150,7 +150,7 @@ impl<'de> de::MapAccess<'de> for Map<'de> {
         let at = self.next;
         self.next += 1;
         let Some(entry) = self.entries.get(at) else {
-            return Err(de::Error::custom("a value was asked for before its key"));
+            return Err(de::Error::custom("a value was requested before its key"));
         };
         seed.deserialize(Node::Value(&entry.value)).map_err(|refusal| refusal.within(at))
     }
@@ -233,7 +233,9 @@ impl<'de, T: de::Deserialize<'de>> de::Deserialize<'de> for Spanned<T> {
             }
 
             fn visit_newtype_struct<D: de::Deserializer<'de>>(self, from: D) -> Result<Spanned<T>, D::Error> {
-                let place = PLACE.take().ok_or_else(|| de::Error::custom("only files have places"))?;
+                let place = PLACE.take().ok_or_else(|| {
+                    de::Error::custom("source locations are only available when reading a file")
+                })?;
                 Ok(Spanned::new(T::deserialize(from)?, place))
             }
         }
@@ -254,7 +256,9 @@ impl<'de> de::Deserialize<'de> for Value {
             }
 
             fn visit_unit<E: de::Error>(self) -> Result<Value, E> {
-                PENDING_VALUE.take().ok_or_else(|| de::Error::custom("only files have places"))
+                PENDING_VALUE.take().ok_or_else(|| {
+                    de::Error::custom("source locations are only available when reading a file")
+                })
             }
         }
 

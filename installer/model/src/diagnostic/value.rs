@@ -74,7 +74,7 @@ impl Value {
         match self.kind {
             Kind::String(_) => "a string",
             Kind::Integer(_) => "a number",
-            Kind::Float(_) => "a number with a fraction",
+            Kind::Float(_) => "a floating-point number",
             Kind::Bool(_) => "true or false",
             Kind::Datetime(_) => "a date or time",
             Kind::List(_) => "a list",
@@ -196,9 +196,9 @@ fn blocking_lines(
                 }));
                 ends.clear();
             }
-            let help = "write `]` behind its last value";
+            let help = "add `]` after the last item";
             diagnostics
-                .insert(place.line(), Diagnostic::new(&place, "not TOML: the list does not end").help(help));
+                .insert(place.line(), Diagnostic::new(&place, "invalid TOML: unclosed list").help(help));
             ends.push(list);
             is_in_list = true;
         }
@@ -290,41 +290,41 @@ fn lookalike(line: &str) -> Option<&'static (char, char, &'static str)> {
 fn syntax_diagnostic(place: &Place, message: &str) -> Diagnostic {
     let text = place.source().text();
     if let Some((letter, plain, name)) = lookalike(&text[line_of(text, place.span().start)]) {
-        let message = format!("not TOML: `{letter}` is {name} (U+{:04X})", u32::from(*letter));
-        return Diagnostic::new(place, message).help(format!("write an ordinary `{plain}`"));
+        let message = format!("invalid TOML: `{letter}` is {name} (U+{:04X})", u32::from(*letter));
+        return Diagnostic::new(place, message).help(format!("replace it with a plain `{plain}`"));
     }
     let rest_of_line = text[place.span().start..].lines().next().unwrap_or_default();
     let is_table = text[line_of(text, place.span().start)].trim_start().starts_with('[');
     let (cause, _expected) = message.split_once(", expected").unwrap_or((message, ""));
     let (cause, help) = if is_escape(message) {
         (
-            "`\\` has a meaning of its own here",
-            r"put the text between single quotes, or write `\\` for each `\`",
+            "`\\` starts an invalid escape sequence",
+            r"put the string in single quotes, or write `\\` for each `\`",
         )
     } else if cause.contains("recursion") {
-        (
-            "lists or tables are nested deeper than the limit of 80",
-            "look for brackets and braces that are not closed",
-        )
+        ("lists or tables are nested more than 80 levels deep", "check for unclosed brackets and braces")
     } else if cause.contains("duplicate") && is_table {
         (
-            "this table is there twice",
-            "write all its keys below the first; only a list, `[[name]]`, has several",
+            "duplicate table",
+            "move all its keys under the first header; only `[[name]]` headers can be repeated",
         )
     } else if cause.contains("duplicate") {
-        (cause, "give every key once; entries of a list of tables begin with `[[name]]`")
+        (cause, "set each key only once; start each entry in a list of tables with `[[name]]`")
     } else if cause.contains("quoted") && rest_of_line.trim().is_empty() {
-        ("a value is missing", "write a value behind the `=`, or remove the line")
+        ("a value is missing", "add a value after the `=`, or remove the line")
     } else if cause.contains("float") || cause.contains("integer") || cause.contains("number") {
-        ("this is no number", "put texts, addresses too, between double quotes: address = \"10.0.0.2\"")
+        ("invalid number", "put strings, including addresses, in double quotes: address = \"10.0.0.2\"")
     } else if cause == "invalid basic string" {
-        ("the text does not end", "put texts between double quotes, on one line: name = \"value\"")
+        ("unterminated string", "put strings in double quotes, on one line: name = \"value\"")
     } else if cause.contains("string") {
-        (cause, "put texts between double quotes, on one line: name = \"value\"")
+        (cause, "put strings in double quotes, on one line: name = \"value\"")
     } else if cause.contains("array") {
-        (cause, "lists are written `[1, 2]`; look for the `]` or the comma that is missing above")
+        (cause, "write lists as `[1, 2]`; check for a missing `]` or comma above")
     } else {
-        (cause, "write `key = value`, one to a line; texts between double quotes, lists between `[` and `]`")
+        (
+            cause,
+            "write one `key = value` per line, with strings in double quotes and lists between `[` and `]`",
+        )
     };
-    Diagnostic::new(place, format!("not TOML: {cause}")).help(help)
+    Diagnostic::new(place, format!("invalid TOML: {cause}")).help(help)
 }

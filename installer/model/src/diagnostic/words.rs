@@ -84,7 +84,7 @@ fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> Suggestion {
             let mut nearest = if own.is_empty() { candidates } else { own };
             nearest.sort_by_cached_key(|other| strsim::damerau_levenshtein(word, other));
             nearest.truncate(MOST / 2);
-            Suggestion::Choices(format!("the {what} most like it are {}", list(nearest)))
+            Suggestion::Choices(format!("the most similar {what} are {}", list(nearest)))
         }
     }
 }
