@@ -25,14 +25,14 @@ pub fn query(name: &str) -> Vec<u8> {
 /// The response is invalid, or the server reports an error. The message says which.
 pub fn addresses(answer: &[u8]) -> Result<Vec<Ipv4Addr>, String> {
     let head = answer.get(..12).filter(|head| head[..2] == ID && head[2] & 0x80 != 0);
-    let Some(head) = head else { return Err("an answer that is not DNS".to_owned()) };
+    let Some(head) = head else { return Err("an invalid DNS response".to_owned()) };
     match head[3] & 15 {
         0 => {}
         2 => return Err("SERVFAIL".to_owned()),
-        3 => return Err("NXDOMAIN: there is no such name".to_owned()),
-        code => return Err(format!("status {code}")),
+        3 => return Err("NXDOMAIN: the name does not exist".to_owned()),
+        code => return Err(format!("DNS response code {code}")),
     }
-    let short = || "an answer that was cut off".to_owned();
+    let short = || "a truncated DNS response".to_owned();
     let count = usize::from(head[6]) << 8 | usize::from(head[7]);
     let mut at = after_name(answer, 12).ok_or_else(short)? + 4;
     let mut found = Vec::new();

@@ -95,7 +95,7 @@ impl Reader {
             "socket" => {
                 let (table, local, inode) = (record.text()?, record.text()?, record.parsed()?);
                 let (address, port) =
-                    parse_socket_address(&local).ok_or_else(|| record.wrong("it has no address"))?;
+                    parse_socket_address(&local).ok_or_else(|| record.wrong("invalid socket address"))?;
                 let udp = table.starts_with("udp");
                 self.sockets.push((inode, Listener { udp, address, port, process: None }));
             }
@@ -114,7 +114,7 @@ impl Reader {
                     self.environment.networks.push(Network { interface, address });
                 }
             }
-            _ => return Err(record.wrong("nothing was asked that it answers")),
+            _ => return Err(record.wrong("unexpected record type")),
         }
         Ok(())
     }

@@ -48,7 +48,7 @@ fn plain(answer: &str) -> String {
 
 fn problem(unit: &ManagedUnit, now: Option<&UnitFacts>, answers: &[Answer]) -> Option<String> {
     match now {
-        None => Some("it is not known to systemd".to_owned()),
+        None => Some("systemd does not report the unit".to_owned()),
         Some(now) if now.load == "not-found" => Some("it is not installed".to_owned()),
         Some(now) if !now.is_running() => Some(format!("it is {} ({})", now.active, now.sub)),
         Some(_) => {
@@ -56,7 +56,10 @@ fn problem(unit: &ManagedUnit, now: Option<&UnitFacts>, answers: &[Answer]) -> O
             let has = unit.leader_has.as_ref();
             let lacks = has.filter(|_| says(answers, unit.leader.as_ref()) && !says(answers, has));
             ill.or_else(|| {
-                Some(format!("it was elected and does not lead yet: `{}` is in no answer", lacks?))
+                Some(format!(
+                    "it was elected but is not acting as leader yet: no health check response contains `{}`",
+                    lacks?
+                ))
             })
         }
     }
@@ -143,7 +146,7 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Option<String> {
         (Err(seen), _) => Some(format!("{asked}: {seen}")),
         (Ok(text), Some(wanted)) if !plain(&text).contains(wanted) => {
             let seen: String = text.trim().chars().take(80).collect();
-            Some(format!("{asked}: `{wanted}` is not in the answer `{seen}`"))
+            Some(format!("{asked}: expected `{wanted}` in the response, found `{seen}`"))
         }
         (Ok(_), _) => None,
     }
@@ -157,7 +160,7 @@ fn of_script(output: Result<String, String>, wanted: &str) -> Option<String> {
             let words = text.split_whitespace().flat_map(|word| " ".chars().chain(word.chars()));
             Some(words.skip(1).take(300).collect())
         }
-        Err(seen) => Some(format!("its health script gives {seen}")),
+        Err(seen) => Some(format!("its health check script failed: {seen}")),
     }
 }
 

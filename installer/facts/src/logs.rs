@@ -103,7 +103,7 @@ impl LogsQuery {
         let (mut logs, mut size) = (Logs::default(), 0);
         for (index, mut record) in records::records(answer, nonce)?.enumerate() {
             if index > most_records {
-                return Err(record.wrong("the answer has more logs than were asked for"));
+                return Err(record.wrong("the response contains more logs than requested"));
             }
             if record.kind == "missing" {
                 logs.gaps.push(record.text()?);
@@ -114,11 +114,11 @@ impl LogsQuery {
             if size > self.most_bytes {
                 return Err(ParseFactsError::Record {
                     record: source,
-                    why: "the logs are larger than was asked for".to_owned(),
+                    why: "the logs exceed the requested size limit".to_owned(),
                 });
             }
             let Some(name) = self.name_of(record.kind, &source) else {
-                logs.gaps.push(format!("{source} is left out"));
+                logs.gaps.push(format!("{source} was omitted"));
                 continue;
             };
             let mut text = String::from_utf8_lossy(&bytes).replace(char::REPLACEMENT_CHARACTER, "?");
@@ -126,7 +126,7 @@ impl LogsQuery {
                 // Drop the first line: truncation may have left half a secret there, which redaction would not
                 // recognise.
                 text.drain(..text.find('\n').map_or(text.len(), |end| end + 1));
-                logs.gaps.push(format!("{name} lacks its beginning, because of the size limit"));
+                logs.gaps.push(format!("the beginning of {name} was cut off by the size limit"));
             }
             logs.excerpts.push(Excerpt { name, text });
         }

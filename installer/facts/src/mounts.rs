@@ -31,7 +31,7 @@ pub(super) fn read(record: &mut Record<'_>, mounts: &mut Mounts) -> Result<(), P
         "bind" => MountState::Bind,
         "below" => MountState::Below,
         "missing" => MountState::Missing,
-        _ => return Err(record.wrong("the state of the mount is invalid")),
+        _ => return Err(record.wrong("invalid mount state")),
     };
     mounts.entry(directory).or_default().insert(point, state);
     Ok(())

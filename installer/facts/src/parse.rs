@@ -66,7 +66,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
         if !LONG.contains(&record.kind) {
             short += record.length();
             if short > SHORT_LIMIT {
-                return Err(record.wrong("the answer is longer than that of any regular host"));
+                return Err(record.wrong("the response exceeds the size limit"));
             }
         }
         if SINGULAR.contains(&record.kind) {
@@ -87,7 +87,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                     "ID_LIKE" => &mut facts.os_like,
                     "VERSION_ID" => &mut facts.os_version,
                     "PRETTY_NAME" => &mut facts.os_name,
-                    _ => return Err(record.wrong("no such field of os-release is asked for")),
+                    _ => return Err(record.wrong("unexpected os-release field")),
                 };
                 *field = record.text()?.trim_matches(['"', '\'']).to_owned();
             }
@@ -102,7 +102,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 facts.manager = match record.text()?.as_str() {
                     "dnf" => Some(PackageManager::Dnf),
                     "yum" => Some(PackageManager::Yum),
-                    _ => return Err(record.wrong("it is neither dnf nor yum")),
+                    _ => return Err(record.wrong("expected dnf or yum")),
                 }
             }
             "rpm" => facts.rpm = true,
@@ -117,7 +117,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 facts.pending.extend(file.rsplit('/').next().and_then(|name| name.parse::<UnitName>().ok()));
             }
             "unfinished" if facts.unfinished.len() >= MOST_UNFINISHED => {
-                return Err(record.wrong("no host has as many unfinished runs"));
+                return Err(record.wrong("too many unfinished runs"));
             }
             "unfinished" => facts.unfinished.push(String::from_utf8_lossy(&record.bytes()?).into_owned()),
             "locked" => facts.is_locked = true,
@@ -163,7 +163,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 let path: HostPath = record.parsed()?;
                 let bytes = record.bytes()?;
                 if bytes.len() > CONTENT_LIMIT {
-                    return Err(record.wrong("it is longer than the content of any file that is asked for"));
+                    return Err(record.wrong("the file content exceeds the size limit"));
                 }
                 if let Some(file) = facts.files.get_mut(&path) {
                     file.content = Some(bytes);
@@ -214,8 +214,10 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
             "block" => drop(facts.blocks.insert(record.parsed()?, record.bytes()?.into())),
             "same-block" => {
                 let path: HostPath = record.parsed()?;
-                let expected =
-                    query.blocks.get(&path).ok_or_else(|| record.wrong("nobody expects one there"))?;
+                let expected = query
+                    .blocks
+                    .get(&path)
+                    .ok_or_else(|| record.wrong("no managed block is expected in this file"))?;
                 facts.blocks.insert(path, expected.shared().into());
             }
             "module" => {

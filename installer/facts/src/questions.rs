@@ -37,7 +37,7 @@ pub(super) const UNKNOWN: u8 = 75;
 const LONGEST: usize = 16 << 20;
 
 pub(super) fn no_answer_within(limit: Duration) -> String {
-    format!("no answer within {} s", limit.as_secs())
+    format!("no response within {} s", limit.as_secs())
 }
 
 /// A query that runs on a host.
@@ -242,7 +242,7 @@ impl Question {
         for mut record in records(text, nonce)? {
             match record.kind {
                 ANSWER => Self::read(questions, &mut record, &mut answers)?,
-                _ => return Err(record.wrong("nothing was asked that it answers")),
+                _ => return Err(record.wrong("unexpected record type")),
             }
         }
         Ok(answers)
@@ -256,7 +256,7 @@ impl Question {
     ) -> Result<(), ParseFactsError> {
         let (id, status, bytes): (usize, u8, _) = (record.parsed()?, record.parsed()?, record.bytes()?);
         let (Some(question), Some(answer)) = (questions.get(id), answers.get_mut(id)) else {
-            return Err(record.wrong("an unknown number"));
+            return Err(record.wrong("unknown query ID"));
         };
         *answer = match (question.status_takes_precedence(), status) {
             (true, 0) => Answer::Bytes(bytes),
@@ -310,7 +310,7 @@ impl Answer {
     pub fn absence(&self) -> String {
         match self {
             Self::Failed { status: TIMED_OUT, said } if !said.is_empty() => said.clone(),
-            _ => "no answer".to_owned(),
+            _ => "no response".to_owned(),
         }
     }
 
@@ -318,10 +318,10 @@ impl Answer {
     pub fn absence_of_script(&self) -> String {
         match self {
             Self::Failed { status: UNKNOWN, said } if !said.is_empty() => {
-                format!("no answer, because {said}")
+                format!("no result, because {said}")
             }
             Self::Failed { status, .. } if *status != TIMED_OUT => {
-                format!("no answer, and the exit status {status}")
+                format!("no output (exit status {status})")
             }
             _ => self.absence(),
         }
@@ -346,7 +346,7 @@ impl Answer {
         match http_answer(&text) {
             Some((200, body)) => Ok(body.to_owned()),
             Some((status, _)) => Err(format!("HTTP status {status}")),
-            None => Err("an answer that is not HTTP".to_owned()),
+            None => Err("an invalid HTTP response".to_owned()),
         }
     }
 
@@ -370,7 +370,7 @@ impl Answer {
     pub fn reached(&self, address: &str) -> Reached {
         let (status, said) = match self {
             Self::Bytes(_) => return Reached::Answered,
-            Self::Nothing => return Reached::Unknown("it gave no answer".to_owned()),
+            Self::Nothing => return Reached::Unknown("the connection test returned no result".to_owned()),
             Self::Failed { status, said } => (*status, said),
         };
         let lower = said.to_lowercase().replace(&address.to_lowercase(), "");
@@ -379,7 +379,7 @@ impl Answer {
             return Reached::Answered;
         }
         if has(&["not known", "name resolution"]) {
-            return Reached::Not("its name is not known there".to_owned());
+            return Reached::Not("the host name cannot be resolved".to_owned());
         }
         if has(&["no route"]) {
             return Reached::Not("no route to host".to_owned());
@@ -389,9 +389,9 @@ impl Answer {
         }
         // The script kills a query with SIGTERM when it times out.
         if has(&["timed out"]) || status == TIMED_OUT {
-            return Reached::Not("no answer within 3 s".to_owned());
+            return Reached::Not("no response within 3 s".to_owned());
         }
-        Reached::Unknown(if said.is_empty() { format!("status {status}") } else { said.clone() })
+        Reached::Unknown(if said.is_empty() { format!("exit status {status}") } else { said.clone() })
     }
 
     /// Parses the response to [`Question::Install`]. Returns `None` if the host was not queried.

@@ -40,7 +40,7 @@ impl fmt::Display for Nonce {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ParseFactsError {
     /// A record is invalid.
-    #[error("the record `{record}` cannot be read: {why}")]
+    #[error("cannot parse the record `{record}`: {why}")]
     Record {
         /// The record, abbreviated.
         record: String,
@@ -48,11 +48,12 @@ pub enum ParseFactsError {
         why: String,
     },
     /// The script did not start or did not finish.
-    #[error("the answer is incomplete: its first or its last record is missing")]
+    #[error("the response is incomplete: its first or last record is missing")]
     Incomplete,
     /// Users other than root can write the files of earlier runs.
     #[error(
-        "{0} belongs to another user than root or can be written by others, so the receipt of earlier runs may be forged"
+        "{0} is not owned by root or is writable by other users, so the receipt of earlier runs could be \
+         forged"
     )]
     NotOnlyRoots(String),
 }
@@ -121,7 +122,7 @@ impl<'a> Record<'a> {
     pub(super) fn text(&mut self) -> Result<String, ParseFactsError> {
         let bytes = self.bytes()?;
         if bytes.len() > TEXT_LIMIT {
-            return Err(self.wrong("a field is longer than any name or value"));
+            return Err(self.wrong("a field exceeds the length limit"));
         }
         Ok(String::from_utf8_lossy(&bytes).replace(['\n', '\r'], " "))
     }
@@ -132,7 +133,7 @@ impl<'a> Record<'a> {
 
     /// A number of KiB as bytes.
     pub(super) fn kib(&mut self) -> Result<u64, ParseFactsError> {
-        self.parsed::<u64>()?.checked_mul(1024).ok_or_else(|| self.wrong("no host has as much"))
+        self.parsed::<u64>()?.checked_mul(1024).ok_or_else(|| self.wrong("the size is out of range"))
     }
 
     pub(super) fn seconds(&mut self) -> Result<Timestamp, ParseFactsError> {
@@ -147,7 +148,7 @@ impl<'a> Record<'a> {
 
     /// Rejects a second record of a kind that may occur only once.
     pub(super) fn once(&self, seen: &mut BTreeSet<&'a str>) -> Result<(), ParseFactsError> {
-        if seen.insert(self.kind) { Ok(()) } else { Err(self.wrong("it is there twice")) }
+        if seen.insert(self.kind) { Ok(()) } else { Err(self.wrong("duplicate record")) }
     }
 
     pub(super) fn wrong(&self, why: impl ToString) -> ParseFactsError {

@@ -113,7 +113,7 @@ impl System {
             "now" => self.firewall.get_or_insert_default().now.extend(words(&a)),
             "permanent" => self.firewall.get_or_insert_default().permanent.extend(words(&a)),
             "firewall" => drop(self.firewall.get_or_insert_default()),
-            _ => return Err(record.wrong("an unknown kind")),
+            _ => return Err(record.wrong("unexpected record type")),
         }
         Ok(())
     }
@@ -127,8 +127,10 @@ impl System {
             SystemSetting::Module { .. } => missing("it is not loaded".to_owned()),
             SystemSetting::Sysctl { key, value } => match self.sysctls.get(key) {
                 Some(now) if now.value == *value => Effect::InEffect,
-                Some(now) if !self.container || now.writable => missing(format!("it is {}", now.value)),
-                None if !self.container => missing("the kernel does not have it yet".to_owned()),
+                Some(now) if !self.container || now.writable => {
+                    missing(format!("the current value is {}", now.value))
+                }
+                None if !self.container => missing("the kernel parameter does not exist yet".to_owned()),
                 _ => Effect::NotHere,
             },
             SystemSetting::Access { networks } => self.access_effect(networks),
@@ -147,16 +149,16 @@ impl System {
                 (Some(_), Some(now)) if now == kind || self.primary_types.get(kind) == Some(now) => {
                     Effect::InEffect
                 }
-                (Some(_), Some(now)) => missing(format!("it is {now}, and SELinux goes by it")),
-                (Some(_), None) => missing("it is new, and SELinux goes by it".to_owned()),
+                (Some(_), Some(now)) => missing(format!("the current SELinux type is {now}")),
+                (Some(_), None) => missing("the path is new, and SELinux is enabled".to_owned()),
             },
             SystemSetting::Permissive => match self.selinux {
                 None => Effect::NotHere,
                 Some(SeLinux { enforcing: false, enforcing_at_boot: false }) => Effect::InEffect,
-                Some(SeLinux { enforcing: true, .. }) => {
-                    missing("it is enforcing, and the inventory says `selinux_permissive = true`".to_owned())
-                }
-                Some(_) => missing("it would be enforcing after the next start".to_owned()),
+                Some(SeLinux { enforcing: true, .. }) => missing(
+                    "SELinux is enforcing, but the inventory sets `selinux_permissive = true`".to_owned(),
+                ),
+                Some(_) => missing("SELinux would be enforcing after the next boot".to_owned()),
             },
         }
     }
@@ -236,10 +238,10 @@ impl System {
             let members = open.iter().filter_map(|open| open.strip_prefix('@')?.parse().ok());
             let members: BTreeSet<Ipv4Net> = members.collect();
             if let Some(missing) = named(&mut wanted.difference(&members)) {
-                return Effect::Missing(format!("{missing} is missing in firewalld{when}"));
+                return Effect::Missing(format!("{missing} is missing from firewalld{when}"));
             }
             if let Some(others) = named(&mut members.difference(&wanted)) {
-                return Effect::Missing(format!("firewalld also has {others}{when}"));
+                return Effect::Missing(format!("firewalld also allows {others}{when}"));
             }
         }
         Effect::InEffect
@@ -249,9 +251,11 @@ impl System {
         let Some(firewall) = &self.firewall else { return Effect::NotHere };
         match (covered(&firewall.now), covered(&firewall.permanent)) {
             (true, true) => Effect::InEffect,
-            (false, false) => Effect::Missing("firewalld runs and does not let it through".to_owned()),
-            (true, false) => Effect::Missing("firewalld would not let it through after a restart".to_owned()),
-            (false, true) => Effect::Missing("firewalld lets it through only after a restart".to_owned()),
+            (false, false) => Effect::Missing("firewalld is running and blocks this traffic".to_owned()),
+            (true, false) => Effect::Missing("firewalld would block this traffic after a restart".to_owned()),
+            (false, true) => {
+                Effect::Missing("firewalld blocks this traffic until it is restarted".to_owned())
+            }
         }
     }
 }

@@ -148,8 +148,10 @@ pub(super) fn read(text: &str) -> Trial {
         } else if has("installing package ") && has("filesystem") {
             trial.refuse(RefusalKind::Space, line);
         } else if has("do not have any GPG public keys installed") {
-            trial
-                .refuse(RefusalKind::NoKeys, "its repositories have signed packages only, and it has no key");
+            trial.refuse(
+                RefusalKind::NoKeys,
+                "the host's repositories require signed packages, but no GPG key is installed",
+            );
         }
         agreed |=
             ["Operation aborted", "Exiting on user command", "Nothing to do"].iter().any(|words| has(words));

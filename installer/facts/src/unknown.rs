@@ -11,7 +11,7 @@ fn cause(status: i32, said: &[u8]) -> String {
     let said: String = String::from_utf8_lossy(said).chars().filter(|c| !c.is_control()).take(300).collect();
     match said.trim() {
         said if status == i32::from(UNKNOWN) && !said.is_empty() => said.to_owned(),
-        _ => format!("its script ends with status {status}"),
+        _ => format!("its script exited with status {status}"),
     }
 }
 
@@ -44,7 +44,7 @@ impl Facts {
             Some(SettingFacts::Unreadable(status)) => {
                 self.failed_settings.get(setting).cloned().unwrap_or_else(|| cause(*status, b""))
             }
-            None => "no answer".to_owned(),
+            None => "no response".to_owned(),
         })
     }
 

@@ -64,47 +64,51 @@ impl RecordError {
     /// The cause and the help, as separate fields.
     pub fn explanation(&self) -> Explanation {
         match self {
-            Self::Later(later) => later.explanation().prefixed("the record "),
+            Self::Later(later) => later.explanation().prefixed("the run record "),
             Self::Damaged(why) => Explanation::new(
-                format!("the record is damaged: {why}"),
-                "Apply the inventory of that time instead.",
+                format!("the run record is damaged: {why}"),
+                "Apply the inventory that was used for that run instead.",
             ),
             Self::Foreign { cluster, host } => Explanation::new(
-                format!("the record belongs to host `{host}` of cluster `{cluster}`"),
-                "Apply the inventory of that time instead. If the host was never renamed, the record was forged: examine the host.",
+                format!("the run record belongs to host `{host}` of cluster `{cluster}`"),
+                "Apply the inventory that was used for that run instead. If the host was never renamed, the record was forged: \
+                 investigate the host.",
             ),
             Self::Moved { address } => Explanation::new(
-                format!("the record is for the address {address}"),
-                "Apply the inventory of that time with the current address instead.",
+                format!("the run record is for a different address, {address}"),
+                "Apply the inventory that was used for that run instead, with the host's current address.",
             ),
             Self::Member { unit, role } => Explanation::new(
                 format!(
-                    "the record contains {unit} of the role `{role}`, which other hosts depend on, and the inventory no longer assigns \
-                     this role to the host"
+                    "the run record contains {unit} of the role `{role}`, which other hosts depend on, but the inventory no longer \
+                     assigns this role to the host"
                 ),
                 "Assign the role again and run `apply`.",
             ),
             Self::Ensemble { role, then, now } => Explanation::new(
-                format!("members of `{role}` have changed since: {then} then, {now} now"),
-                "The earlier configuration names the earlier members, and with it the ensemble could split or lose its majority. Change \
-                 the inventory instead and run `apply`, which changes members one after another.",
+                format!("the members of `{role}` have changed since that run (before: {then}; now: {now})"),
+                "The old configuration lists the old members, so restoring it could split the ensemble or lose quorum. Change the \
+                 inventory instead and run `apply`, which changes members one at a time.",
             ),
             Self::OtherMembers { path } => Explanation::new(
-                format!("members have changed since: {path} was written for others"),
-                "With it an ensemble could split or lose its majority. Change the inventory instead and run `apply`, which changes \
-                 members one after another.",
+                format!(
+                    "the ensemble members have changed since that run: {path} was written for different members"
+                ),
+                "Restoring this file could split an ensemble or lose quorum. Change the inventory instead and run `apply`, which \
+                 changes members one at a time.",
             ),
             Self::Data { role } => Explanation::new(
-                format!("`{role}` had other data folders, and would start without its current data"),
-                "Apply the inventory of that time with the current folders instead.",
+                format!(
+                    "`{role}` used different data directories in that run, and would start without its current data"
+                ),
+                "Apply the inventory that was used for that run instead, with the current data directories.",
             ),
-            Self::Unfinished => Explanation::new(
-                "the run was not completed on this host",
-                "Choose an earlier one with `--to`.",
-            ),
+            Self::Unfinished => {
+                Explanation::new("the run did not finish on this host", "Choose an earlier run with `--to`.")
+            }
             Self::Package { package } => Explanation::new(
-                format!("{package} is neither on the host nor, as the same build, in [packages] repo"),
-                "Restore the repository of that time, or apply an inventory with the current packages.",
+                format!("{package} is not on the host, and [packages] repo does not contain the same build"),
+                "Restore the repository that was used for that run, or apply an inventory with the current packages.",
             ),
         }
     }

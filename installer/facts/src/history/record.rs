@@ -178,7 +178,7 @@ impl Record {
     pub(super) fn parse(text: &str, address: IpAddr) -> Result<Self, RecordError> {
         let damaged = |error: serde_json::Error| RecordError::Damaged(error.to_string());
         if text.len() > LONGEST {
-            return Err(RecordError::Damaged("it is longer than that of any regular host".to_owned()));
+            return Err(RecordError::Damaged("it exceeds the size limit".to_owned()));
         }
         let format = FORMAT.of_json(text.as_bytes()).map_err(RecordError::Later)?;
         let record = match format == FORMAT.0 {
@@ -204,10 +204,10 @@ impl Record {
         let entries = entries + settings.len() + of_units.sum::<usize>();
         let is_long = units.len() > MOST_UNITS || system.len() > MOST_SETTINGS || entries > MOST;
         if is_long || !is_unique(&names) {
-            return Some("it has more entries than any regular host".to_owned());
+            return Some("it has too many entries or duplicate units".to_owned());
         }
         if !self.origin.is_regular() {
-            return Some("its version is none".to_owned());
+            return Some("its version is invalid".to_owned());
         }
         let has_control = |text: &str| text.contains(|c: char| c.is_control() && c != '\n');
         for (path, file) in &self.files {
@@ -217,17 +217,17 @@ impl Record {
                 }
             }
             if file.note.as_deref().is_some_and(has_control) {
-                return Some(format!("the note of {path} has control characters"));
+                return Some(format!("the note for {path} contains control characters"));
             }
         }
         for package in &self.packages {
             if has_control(&package.header_sha1) || package.header_sha1.contains('\n') {
-                return Some(format!("the header of {} is no digest", package.nevra));
+                return Some(format!("the header digest of {} is invalid", package.nevra));
             }
         }
         for (name, value) in &self.settings {
             if has_control(value) {
-                return Some(format!("the setting {name} has control characters"));
+                return Some(format!("the setting {name} contains control characters"));
             }
         }
         for check in self.units.iter().flat_map(|unit| &unit.health) {
