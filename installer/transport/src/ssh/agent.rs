@@ -82,5 +82,5 @@ pub(super) fn receive(mut stream: &UnixStream) -> std::io::Result<Vec<u8>> {
 }
 
 fn invalid() -> Error {
-    Error::new(ErrorKind::InvalidData, "the agent's answer is invalid")
+    Error::new(ErrorKind::InvalidData, "invalid response from the SSH agent")
 }

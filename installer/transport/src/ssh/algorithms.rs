@@ -23,7 +23,7 @@ pub(super) fn prefer(session: &ssh2::Session, endpoint: &Endpoint) -> Result<(),
             let failed = |error: ssh2::Error| {
                 let text = Explanation::new(
                     format!("cannot use `{name} {list}` for {}", endpoint.place()),
-                    "correct the SSH configuration",
+                    "fix the SSH configuration",
                 );
                 TransportError::unreachable(text).caused_by(error)
             };
@@ -34,10 +34,13 @@ pub(super) fn prefer(session: &ssh2::Session, endpoint: &Endpoint) -> Result<(),
             if chosen.is_empty() {
                 return Err(TransportError::unreachable(Explanation::new(
                     format!(
-                        "`{name} {list}` for {} allows nothing that this program supports",
+                        "`{name} {list}` for {} allows no algorithm that this tool supports",
                         endpoint.place()
                     ),
-                    format!("add one of these to it in the SSH configuration: {}", supported.join(", ")),
+                    format!(
+                        "add one of these algorithms to that setting in the SSH configuration: {}",
+                        supported.join(", ")
+                    ),
                 )));
             }
             session.method_pref(*method, &chosen.join(",")).map_err(failed)?;

@@ -15,8 +15,8 @@ pub(super) fn explain(error: TransportError) -> TransportError {
 /// The error for a process without free file descriptors.
 pub(super) fn out_of_descriptors() -> TransportError {
     TransportError::unreachable(Explanation::new(
-        "no more connections: this process has as many files open as it may",
-        "raise the limit, as root with `ulimit -n 65536` before this command, permanently in /etc/security/limits.conf; \
-         or take fewer hosts at once with --limit",
+        "cannot open another connection: this process has reached its open file limit",
+        "raise the limit by running `ulimit -n 65536` as root before this command, or permanently in \
+         /etc/security/limits.conf; or select fewer hosts with --limit",
     ))
 }

@@ -114,11 +114,11 @@ impl Dialer {
                         Some(proxy) => proxy.ended(endpoint),
                         None => TransportError::unreachable(Explanation::new(
                             format!(
-                                "{} drops the connection before it greets ({tries} tries)",
+                                "{} closed the connection before sending an SSH banner ({tries} attempts)",
                                 endpoint.place()
                             ),
-                            "look whether an SSH server listens there; a busy one needs a larger MaxStartups in its \
-                             sshd_config",
+                            "check that an SSH server is listening on that port; if the server is busy, \
+                             raise MaxStartups in its sshd_config",
                         )),
                     });
                 }
@@ -133,7 +133,7 @@ impl Dialer {
                 Ok(link)
             }
             Err(LoginError::Failed(error)) => Err(error),
-            Err(LoginError::TimedOut) => Err(self.timed_out(endpoint, "logging in was not done")),
+            Err(LoginError::TimedOut) => Err(self.timed_out(endpoint, "authentication")),
         }
     }
 
@@ -163,15 +163,15 @@ impl Dialer {
         }
         let kind = last.as_ref().map(std::io::Error::kind);
         let Some(error) = last.filter(|_| kind != Some(std::io::ErrorKind::TimedOut)) else {
-            return Err(self.timed_out(endpoint, "it did not answer"));
+            return Err(self.timed_out(endpoint, "the TCP connection"));
         };
         let remedy = match kind {
             Some(std::io::ErrorKind::ConnectionRefused) => {
-                "nothing listens there: start the host's sshd, or correct the port".to_owned()
+                "nothing is listening on that port: start sshd on the host, or fix the port".to_owned()
             }
-            _ => format!("look whether the host is up and `ping {}` reaches it", endpoint.address),
+            _ => format!("check that the host is up and responds to `ping {}`", endpoint.address),
         };
-        let text = Explanation::new(format!("cannot reach {}", endpoint.place()), remedy);
+        let text = Explanation::new(format!("cannot connect to {}", endpoint.place()), remedy);
         Err(descriptors::explain(TransportError::unreachable(text).caused_by(error)))
     }
 
@@ -182,12 +182,12 @@ impl Dialer {
         let name = (endpoint.address.clone(), endpoint.port);
         let failed = || {
             TransportError::unreachable(Explanation::new(
-                format!("no address is known for {}", endpoint.place()),
-                "correct the name, or write an IP address",
+                format!("cannot resolve the address of {}", endpoint.place()),
+                "fix the host name, or use an IP address",
             ))
         };
         let found = bounded(until, move || name.to_socket_addrs().map(|found| found.collect::<Vec<_>>()))?
-            .ok_or_else(|| self.timed_out(endpoint, "its name was not resolved"))?
+            .ok_or_else(|| self.timed_out(endpoint, "name resolution"))?
             .map_err(|error| failed().caused_by(error))?;
         let fits = |address: &SocketAddr| match endpoint.address_family {
             AddressFamily::Any => true,
@@ -207,8 +207,8 @@ impl Dialer {
     ) -> Result<Link, HandshakeError> {
         let failed = |error: Box<dyn std::error::Error + Send + Sync>| {
             let text = Explanation::new(
-                format!("cannot agree with {} on how to talk SSH", endpoint.place()),
-                "look whether an SSH server listens there, and compare `ssh -vv` to it",
+                format!("the SSH handshake with {} failed", endpoint.place()),
+                "check that an SSH server is listening on that port, and try connecting with `ssh -vv`",
             );
             HandshakeError::Failed(TransportError::unreachable(text).caused_by(error))
         };
@@ -224,7 +224,7 @@ impl Dialer {
         match link.wait(Call::Session, until, || session.clone().handshake()) {
             Ok(()) => Ok(link),
             Err(Interrupted::TimedOut) => {
-                Err(HandshakeError::Failed(self.timed_out(endpoint, "the key exchange was not done")))
+                Err(HandshakeError::Failed(self.timed_out(endpoint, "the key exchange")))
             }
             Err(Interrupted::Failed(error)) if is_drop(&error) && !link.valve().is_flooded() => {
                 Err(HandshakeError::Dropped)
@@ -237,14 +237,11 @@ impl Dialer {
     pub(super) fn timed_out(&self, endpoint: &Endpoint, what: &str) -> TransportError {
         TransportError::unreachable(Explanation::new(
             format!(
-                "cannot reach {}: {what} within {}",
+                "cannot connect to {}: {what} timed out after {}",
                 endpoint.place(),
                 write_duration(self.limit(endpoint))
             ),
-            format!(
-                "look whether the host is up and whether a firewall lets TCP port {} through",
-                endpoint.port
-            ),
+            format!("check that the host is up and that no firewall blocks TCP port {}", endpoint.port),
         ))
     }
 }

@@ -99,14 +99,14 @@ pub(super) fn endpoint(
 ) -> Result<Endpoint, TransportError> {
     if let Some((reason, place)) = &settings.refusal {
         return Err(TransportError::unreachable(Explanation::new(
-            format!("{place} refuses connections to {label}: {reason}"),
-            "remove the RefuseConnection there if that is out of date",
+            format!("{place} forbids connections to {label}: {reason}"),
+            "remove that RefuseConnection line if it is out of date",
         )));
     }
     let home = options.home.as_deref();
     let user = settings.user.clone().or_else(local_user).ok_or_else(|| {
         TransportError::unreachable(Explanation::new(
-            format!("it is not known which user to log in as on {label}"),
+            format!("cannot determine the SSH user for {label}"),
             "set `user`",
         ))
     })?;
@@ -121,7 +121,8 @@ pub(super) fn endpoint(
         tokens.path(path).map_err(|variable| {
             TransportError::unreachable(Explanation::new(
                 format!(
-                    "the SSH configuration has `{path}` for {label}, but the environment has no {variable}"
+                    "the SSH configuration uses `{path}` for {label}, but the environment variable \
+                     {variable} is not set"
                 ),
                 "set the variable",
             ))

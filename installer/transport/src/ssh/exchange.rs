@@ -290,7 +290,7 @@ impl<'a> Exchange<'a> {
         let queued = !half_sent && self.channel.read_window().available > 0;
         let moved = received || sent || self.closed != was_closed;
         if queued && !moved && self.is_queued {
-            return Err(ExchangeError::Lost("the server sends data of an unknown kind".into()));
+            return Err(ExchangeError::Lost("the server sent data of an unknown type".into()));
         }
         self.is_queued = queued && !moved;
         if !moved && !queued && !self.link.poll(self.clock.next()) {

@@ -50,8 +50,8 @@ pub(super) fn verify(
 ) -> Result<(), TransportError> {
     let key = link.session().host_key().map(|(key, _)| key.to_vec()).ok_or_else(|| {
         TransportError::unreachable(Explanation::new(
-            format!("{} shows no host key", endpoint.place()),
-            "look whether it is an SSH server",
+            format!("{} did not present a host key", endpoint.place()),
+            "check that an SSH server is listening on that port",
         ))
     })?;
     let certificate = Certificate::parse(&key);
@@ -61,7 +61,7 @@ pub(super) fn verify(
         Some(Err(problem)) => {
             (known.check(certificate.as_ref().map_or(&key, |shown| &shown.key)), Some(problem))
         }
-        None => (known.check(&key), known.has_authority().then(|| "it shows no certificate".to_owned())),
+        None => (known.check(&key), known.has_authority().then(|| "it presented no certificate".to_owned())),
     };
     let key = certificate.map_or(key, |shown| shown.key);
     let shown = PresentedKey { endpoint, through, key: &key, problem };
@@ -121,14 +121,14 @@ impl PresentedKey<'_> {
         };
         let certificate = match &self.problem {
             None => String::new(),
-            Some(problem) => format!("; an authority is trusted for it, but {problem}"),
+            Some(problem) => format!("; a CA is trusted for this host, but {problem}"),
         };
         TransportError::unreachable(Explanation::new(
-            format!("the host key of {} is not known: {fingerprint}{certificate}", self.endpoint.place()),
+            format!("the host key of {} is unknown: {fingerprint}{certificate}", self.endpoint.place()),
             format!(
-                "compare the fingerprint with what `ssh-keygen -lf /etc/ssh/ssh_host_{kind}_key.pub` prints on the \
-             host itself; if it is the same, run\n  {learn}\n\
-             or let --accept-new-host-keys record the keys of hosts that are seen for the first time"
+                "compare the fingerprint with the output of `ssh-keygen -lf \
+                 /etc/ssh/ssh_host_{kind}_key.pub` on the host itself; if they match, run\n  {learn}\nor \
+                 pass --accept-new-host-keys to record the keys of all new hosts"
             ),
         ))
     }
@@ -138,15 +138,17 @@ impl PresentedKey<'_> {
         let forget = Command::new("ssh-keygen")
             .args(["-R", &entry_name(name, *port), "-f", place.file.as_str()])
             .to_shell();
-        let how = if same_type { "is not the known one" } else { "is of another type than the known one" };
+        let how = if same_type { "has changed" } else { "has a different type than the known key" };
         TransportError::unreachable(Explanation::new(
             format!(
-                "the host key of {} {how}: it shows {}, but {place} has another: this may be a man-in-the-middle attack",
+                "the host key of {} {how}: the server presented {}, but {place} lists a different key; \
+                 this may be a man-in-the-middle attack",
                 self.endpoint.place(),
                 self.fingerprint()
             ),
             format!(
-                "ask the host's administrator whether it got a new key; only if so, forget the old one with\n  {forget}"
+                "confirm with the host's administrator that the key was replaced; only then remove the \
+                 old key with\n  {forget}"
             ),
         ))
     }
@@ -154,11 +156,11 @@ impl PresentedKey<'_> {
     fn revoked(&self, place: &EntryPlace) -> TransportError {
         TransportError::unreachable(Explanation::new(
             format!(
-                "the host key of {} is revoked: {place} says that {} must not be trusted any more",
+                "the host key of {} is revoked: according to {place}, {} must no longer be trusted",
                 self.endpoint.place(),
                 self.fingerprint()
             ),
-            "give the host a new key with `ssh-keygen -A` after removing the old one",
+            "remove the old key from the host, then generate a new one with `ssh-keygen -A`",
         ))
     }
 
@@ -167,10 +169,11 @@ impl PresentedKey<'_> {
         let Some(file) = self.file().map(Utf8Path::to_owned) else {
             return Err(TransportError::unreachable(Explanation::new(
                 format!(
-                    "the host key of {} cannot be recorded: the SSH configuration has `UserKnownHostsFile none`",
+                    "cannot record the host key of {}: the SSH configuration sets `UserKnownHostsFile \
+                     none`",
                     self.endpoint.place()
                 ),
-                "name a file with `known_hosts`",
+                "set `known_hosts` to a file",
             )));
         };
         let (name, port) = self.endpoint.key_name.clone();
@@ -179,8 +182,8 @@ impl PresentedKey<'_> {
         let verdict =
             bounded(until, move || record::record(&file, &name, port, &key))?.ok_or_else(|| {
                 TransportError::unreachable(Explanation::new(
-                    format!("{wait} stayed locked by another program"),
-                    format!("end the program that `fuser {wait}` shows"),
+                    format!("timed out waiting for another program to unlock {wait}"),
+                    format!("stop the program that `fuser {wait}` lists"),
                 ))
             })??;
         match verdict {

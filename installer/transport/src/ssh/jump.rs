@@ -74,15 +74,15 @@ impl JumpHosts {
     ) -> Result<OwnedFd, TransportError> {
         let Some((jump, before)) = jumps.split_last() else {
             return Err(TransportError::unreachable(Explanation::new(
-                "a way without a jump host",
-                "report this as a defect",
+                "internal error: the route has no jump host",
+                "report this as a bug",
             )));
         };
         loop {
             let pump = match self.choose(jumps, until) {
                 Choice::Existing(pump) => pump,
                 Choice::New => self.connect(dialer, before, jumps, jump, until)?,
-                Choice::TimedOut => return Err(dialer.timed_out(jump, "no connection to it became free")),
+                Choice::TimedOut => return Err(dialer.timed_out(jump, "waiting for a free connection")),
             };
             let opened = pump.open(&target.address, target.port, until);
             // The lock is held from the check to the wait, so that no notification is missed.
@@ -96,13 +96,13 @@ impl JumpHosts {
                     // This connection cannot open another tunnel until the jump host's attempt times out, but it keeps
                     // serving its existing ones.
                     self.forget(jumps, &pump);
-                    return Err(dialer.timed_out(target, &format!("{} did not reach it", jump.label)));
+                    return Err(dialer.timed_out(target, &format!("the connection from {}", jump.label)));
                 }
                 Err(OpenError::Refused(error)) => {
-                    let cause = format!("{} cannot be reached from {}", target.place(), jump.place());
+                    let cause = format!("cannot connect to {} from {}", target.place(), jump.place());
                     let help = format!(
-                        "look whether the host is up and its sshd listens on port {}, and whether the jump host \
-                         allows forwarding (AllowTcpForwarding in its sshd_config)",
+                        "check that the host is up, that its sshd listens on port {}, and that the jump \
+                         host allows forwarding (AllowTcpForwarding in its sshd_config)",
                         target.port
                     );
                     return Err(TransportError::unreachable(Explanation::new(cause, help)).caused_by(error));
@@ -155,7 +155,7 @@ impl JumpHosts {
         let made = dialer.dial_jump(self, before, jump, until).and_then(|link| {
             Pump::start(link).map_err(|error| {
                 TransportError::unreachable(Explanation::new(
-                    format!("cannot serve the connection to {}", jump.place()),
+                    format!("cannot start forwarding through {}", jump.place()),
                     "raise this user's limits (`ulimit -n`, `ulimit -u`, `ulimit -v`)",
                 ))
                 .caused_by(error)

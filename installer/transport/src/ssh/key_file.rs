@@ -43,7 +43,7 @@ impl KeyFile {
             Ok(read) => read,
             Err(error) => match beside(".pub").filter(|_| error.kind() == ErrorKind::NotFound) {
                 Some(public) => {
-                    let locked = Some("its private half is not here");
+                    let locked = Some("only the public key exists");
                     return Ok(Self {
                         private: None,
                         locked,
@@ -74,13 +74,13 @@ impl KeyFile {
     pub(super) fn defect(&self, file: &Utf8Path) -> Option<(String, String)> {
         if let Some(mode) = self.open_mode {
             let remedy = Command::new("chmod").args(["600", file.as_str()]).to_shell();
-            return Some((format!("others can read it ({mode:04o})"), remedy));
+            return Some((format!("other users can read it (mode {mode:04o})"), remedy));
         }
         (self.private.is_none() && self.locked.is_none()).then(|| {
             let new = format!("{file}.openssh");
             let convert = Command::new("puttygen").args([file.as_str(), "-O", "private-openssh", "-o", &new]);
-            let remedy = format!("name another, or convert a key of PuTTY with `{}`", convert.to_shell());
-            ("it is no private key in a known format".to_owned(), remedy)
+            let remedy = format!("use another key, or convert a PuTTY key with `{}`", convert.to_shell());
+            ("it is not a private key in a supported format".to_owned(), remedy)
         })
     }
 }
@@ -118,7 +118,7 @@ fn inspect(text: &str) -> (Option<&'static str>, Option<Vec<u8>>, Option<Private
         };
     }
     if let Some(public) = public_line(text) {
-        return (Some("is the public half"), Some(public), None);
+        return (Some("is a public key, not a private key"), Some(public), None);
     }
     let is_encrypted =
         text.contains("Proc-Type: 4,ENCRYPTED") || text.contains("BEGIN ENCRYPTED PRIVATE KEY");

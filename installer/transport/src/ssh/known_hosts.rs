@@ -102,8 +102,8 @@ impl KnownHosts {
         let read = |path: &Utf8PathBuf| {
             self.file(path).map_err(|error| {
                 let text = Explanation::new(
-                    format!("cannot read the known hosts in {path}"),
-                    "make the file readable, or name another one",
+                    format!("cannot read the known hosts file {path}"),
+                    "make the file readable, or use another file",
                 );
                 descriptors::explain(TransportError::unreachable(text).caused_by(error))
             })
@@ -167,7 +167,7 @@ impl KnownHost {
             return Ok(Verdict::Revoked { place: entry.place.clone() });
         }
         if !self.all().filter(is_authority).any(|entry| entry.kind == Kind::Authority) {
-            return Err("its certificate is from another authority".to_owned());
+            return Err("its certificate was signed by a different CA".to_owned());
         }
         let mut problem = String::new();
         for name in &self.names {

@@ -127,23 +127,25 @@ impl Attempts<'_> {
 
     fn agent(&mut self) -> Result<bool, LoginError> {
         let Some(socket) = &self.endpoint.agent else {
-            self.tried.push("agent: none is running (SSH_AUTH_SOCK is not set)".to_owned());
+            self.tried.push("SSH agent: not running (SSH_AUTH_SOCK is not set)".to_owned());
             return Ok(false);
         };
         let keys = match self.credentials.keyring.agent(socket, self.until).map_err(LoginError::Failed)? {
             None => return Err(LoginError::TimedOut),
             Some(Ok(keys)) => keys,
             Some(Err(error)) => {
-                self.tried.push(format!("agent {socket}: does not answer ({error})"));
+                self.tried.push(format!("SSH agent {socket}: does not respond ({error})"));
                 return Ok(false);
             }
         };
         let identities = self.of_agent(socket, &keys);
         if identities.is_empty() {
             self.tried.push(match keys.len() {
-                0 => format!("agent {socket}: holds no key"),
+                0 => format!("SSH agent {socket}: has no keys"),
                 others => {
-                    format!("agent {socket}: holds none of the keys that may be offered ({others} others)")
+                    format!(
+                        "SSH agent {socket}: has none of the configured keys ({others} other keys skipped)"
+                    )
                 }
             });
             return Ok(false);
@@ -152,7 +154,7 @@ impl Attempts<'_> {
         let is_in = self.offer(identities)?;
         let reasons = self.tried.split_off(before);
         if !reasons.is_empty() {
-            self.tried.push(format!("agent {socket}: {}", reasons.join(", ")));
+            self.tried.push(format!("SSH agent {socket}: {}", reasons.join(", ")));
         }
         Ok(is_in)
     }
@@ -165,8 +167,8 @@ impl Attempts<'_> {
         }
         let failed = |error: std::io::Error| {
             let text = Explanation::new(
-                "cannot prepare the keys for logging in",
-                "free space in the temporary folder",
+                "cannot prepare the SSH keys for authentication",
+                "free up space in the temporary directory",
             );
             LoginError::Failed(descriptors::explain(TransportError::unreachable(text).caused_by(error)))
         };
@@ -231,13 +233,13 @@ impl Attempts<'_> {
     fn interrupted(&self, interrupted: Interrupted) -> LoginError {
         let Interrupted::Failed(error) = interrupted else { return LoginError::TimedOut };
         let cause = format!(
-            "{} ended the connection while user `{}` was logging in; tried: {}",
+            "{} closed the connection while user `{}` was logging in; tried: {}",
             self.endpoint.place(),
             self.endpoint.user,
             if self.tried.is_empty() { "nothing yet".to_owned() } else { self.tried.join("; ") }
         );
-        let help = "see what sshd says (`journalctl -u ssh -u sshd` on the host); after too many keys it hangs up: \
-                    name the right one with `identity_file`";
+        let help = "check the sshd log (`journalctl -u ssh -u sshd` on the host); sshd disconnects after too \
+             many keys, so set `identity_file` to the right one";
         LoginError::Failed(TransportError::unreachable(Explanation::new(cause, help)).caused_by(error))
     }
 
@@ -245,36 +247,35 @@ impl Attempts<'_> {
         let end = self.endpoint;
         let mut tried = self.tried.clone();
         match &self.credentials.password {
-            None => tried.push("password: none was given".to_owned()),
+            None => tried.push("password: not provided".to_owned()),
             Some(_) if end.is_jump_host => tried.push("password: not sent to jump hosts".to_owned()),
             Some(_) => {}
         }
         let remedy = match self.locked.first() {
             Some(file) => format!(
-                "unlock the key for an agent, then try again: eval \"$(ssh-agent)\"; {}",
+                "add the key to an SSH agent, then try again: eval \"$(ssh-agent)\"; {}",
                 Command::new("ssh-add").arg(file.as_str()).to_shell()
             ),
             None if end.is_jump_host => {
-                "log in to the jump host with a key: name it with IdentityFile in the SSH configuration"
-                    .to_owned()
+                "jump hosts require a key: set IdentityFile in the SSH configuration".to_owned()
             }
             None if !methods.iter().any(|method| method == "publickey") => {
-                "this server accepts no keys: give a password".to_owned()
+                "this server does not accept public keys: provide a password".to_owned()
             }
             None => {
                 let port = end.port.to_string();
                 let user = format!("{}@{}", end.user, end.address);
                 let copy = Command::new("ssh-copy-id").args(["-p", port.as_str(), user.as_str()]);
                 format!(
-                    "put your public key on the host with `{}`, name the right key with `identity_file`, or give \
-                     a password",
+                    "copy your public key to the host with `{}`, set `identity_file` to the right key, or \
+                     provide a password",
                     copy.to_shell()
                 )
             }
         };
         TransportError::unreachable(Explanation::new(
             format!(
-                "{} does not let user `{}` in; tried:\n  - {}\nthe server accepts: {}",
+                "cannot log in to {} as user `{}`; tried:\n  - {}\nthe server accepts: {}",
                 end.place(),
                 end.user,
                 tried.join("\n  - "),
@@ -324,8 +325,10 @@ fn is_refusal(error: &ssh2::Error) -> bool {
 
 fn refusal(error: &ssh2::Error) -> String {
     match error.code() {
-        _ if error.message().starts_with("Callback") => "the agent does not sign with it".to_owned(),
-        ssh2::ErrorCode::Session(-18 | -19) => "refused by the server".to_owned(),
+        _ if error.message().starts_with("Callback") => {
+            "the SSH agent failed to sign with this key".to_owned()
+        }
+        ssh2::ErrorCode::Session(-18 | -19) => "rejected by the server".to_owned(),
         _ => format!("cannot be used ({})", error.message()),
     }
 }

@@ -154,7 +154,7 @@ impl SshConnector {
             exchange::run(link, &line, &mut preamble.expose_secret().as_bytes(), &mut stdout, timeout)
                 .map_err(|broken| match broken {
                     ExchangeError::Limit | ExchangeError::Silence(_) => {
-                        self.dialer.timed_out(endpoint, "sudo or a login script did not answer")
+                        self.dialer.timed_out(endpoint, "sudo or a login script")
                     }
                     ExchangeError::TooMuch => no_commands(endpoint),
                     ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
@@ -204,7 +204,7 @@ impl SshConnector {
 /// The error for a user who may log in but cannot run commands.
 fn no_commands(endpoint: &Endpoint) -> TransportError {
     TransportError::unreachable(Explanation::new(
-        format!("{} lets user `{}` in but runs no commands for it", endpoint.place(), endpoint.user),
-        "look for a ForceCommand or a shell that refuses logins, and what sshd says",
+        format!("logged in to {} as user `{}`, but cannot run commands", endpoint.place(), endpoint.user),
+        "check for a ForceCommand or a shell that denies logins, and check the sshd log",
     ))
 }

@@ -46,10 +46,11 @@ pub(super) fn notices<'a>(
         }
         match reason {
             Reason::Unsupported(keyword) => {
-                format!("{place}: `{keyword}` applies to {named}, but this program does not support it")
+                format!("{place}: `{keyword}` applies to {named}, but this tool does not support it")
             }
             Reason::Elsewhere => format!(
-                "{place}: `HostName` says where SSH reaches {named}; `ssh = {{ address = … }}` in the inventory would win"
+                "{place}: `HostName` overrides the SSH address of {named}; set `ssh = {{ address = … }}` \
+                 in the inventory to take precedence"
             ),
         }
     };

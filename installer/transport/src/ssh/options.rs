@@ -61,7 +61,7 @@ pub struct Target {
 
 /// The text is not a jump host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("this is not a jump host: write [USER@]HOST[:PORT]")]
+#[error("invalid jump host: expected [USER@]HOST[:PORT]")]
 pub struct NotAJumpHost;
 
 /// Parses a jump host in the notation of `ProxyJump`: `[USER@]HOST[:PORT]`.

@@ -38,7 +38,7 @@ impl ProxyCommand {
         start().map_err(|error| {
             let text = Explanation::new(
                 format!("cannot start the ProxyCommand for {}", endpoint.place()),
-                "correct the SSH configuration",
+                "fix the SSH configuration",
             );
             super::descriptors::explain(TransportError::unreachable(text).caused_by(error))
         })
@@ -58,12 +58,12 @@ impl ProxyCommand {
         let said: String = said.trim().chars().take(MAX_QUOTED).collect();
         TransportError::unreachable(Explanation::new(
             format!(
-                "the ProxyCommand for {} ended before an SSH server greeted{}{said}",
+                "the ProxyCommand for {} exited before an SSH banner was received{}{said}",
                 endpoint.place(),
                 if said.is_empty() { "" } else { ": " }
             ),
             format!(
-                "run `{}` by hand; it must print the greeting `SSH-2.0-…`",
+                "run `{}` manually; it must print the banner `SSH-2.0-…`",
                 endpoint.proxy_command.as_deref().unwrap_or_default()
             ),
         ))

@@ -30,7 +30,7 @@ pub(super) fn route(
     let target = options.targets.get(host).ok_or_else(|| {
         TransportError::unreachable(Explanation::new(
             format!("{host} has no address"),
-            "add it to the inventory's hosts",
+            "add the host to the inventory",
         ))
     })?;
     let settings = config.lookup(&asked(host.as_str(), target))?;
@@ -80,7 +80,7 @@ fn proxy_jump(settings: &HostSettings, host: &str) -> Result<Vec<Hop>, Transport
     let hop = |hop: &String| match hop.parse::<Target>() {
         Ok(target) => Ok(Hop { name: target.address.clone(), target }),
         Err(_) => Err(TransportError::unreachable(Explanation::new(
-            format!("`{hop}` in the ProxyJump of {host} is not a jump host"),
+            format!("`{hop}` in the ProxyJump for {host} is not a valid jump host"),
             "write [USER@]HOST[:PORT]",
         ))),
     };
@@ -112,8 +112,8 @@ fn jumps(
         if index == 0 {
             if !seen.insert(name.clone()) {
                 return Err(TransportError::unreachable(Explanation::new(
-                    format!("the jump host {name} is to be reached through itself"),
-                    "correct its `jump` in the inventory, or its ProxyJump in the SSH configuration",
+                    format!("the route to the jump host {name} leads through that host itself"),
+                    "fix its `jump` in the inventory, or its ProxyJump in the SSH configuration",
                 )));
             }
             let before = match &target.jump {

@@ -21,7 +21,7 @@ use model::diagnostic::{Explanation, write_duration};
 const APPEND: &str = r#"umask 077
 if [ "$2" = 0 ] && [ -f "$1" ]; then chmod 600 -- "$1" || exit; fi
 exec >> "$1" || exit
-flock -w 60 1 || { echo "another upload still writes the file" >&2; exit 1; }
+flock -w 60 1 || { echo "another upload is still writing the file" >&2; exit 1; }
 if [ "$2" = 0 ]; then
     : > "$1" || exit
 else
@@ -69,7 +69,7 @@ impl SshSession {
     fn link(&self) -> Result<&Link, TransportError> {
         self.link.as_ref().ok_or_else(|| {
             TransportError::broken(Explanation::new(
-                format!("the connection to {} was given up after an earlier error", self.endpoint.place()),
+                format!("the connection to {} was closed after an earlier error", self.endpoint.place()),
                 "connect again",
             ))
         })
@@ -117,38 +117,41 @@ impl SshSession {
         match broken {
             ExchangeError::Limit => TransportError::broken(Explanation::new(
                 format!(
-                    "{what} on {place} took longer than {} and was given up; it may still be running there",
+                    "{what} on {place} timed out after {}; it may still be running on the host",
                     write_duration((timeout.limit)())
                 ),
-                "see with `ps` on the host what it is waiting for, then run this again",
+                "use `ps` on the host to see what it is waiting for, then run the command again",
             )),
             ExchangeError::Silence(silence) => stalled(Explanation::new(
                 format!(
-                    "{what} on {place}: nothing was heard for {}; the host may be gone or the command stuck",
+                    "{what} on {place}: no response for {}; the host may be down or the command may be \
+                     stuck",
                     write_duration(silence)
                 ),
-                "look whether the host is up, and with `ps` what the command or a login script is waiting for, then run this again",
+                "check that the host is up, use `ps` to see what the remote command or a login script is \
+                 waiting for, then run the command again",
             )),
             ExchangeError::TooMuch => TransportError::broken(Explanation::new(
                 format!(
-                    "{what} on {place} answered with more than {} MiB and was given up",
+                    "{what} on {place} was aborted because its output exceeded {} MiB",
                     timeout.answer >> 20
                 ),
-                "look for what the host prints without end, in its login scripts first, then run this again",
+                "find what produces endless output on the host, starting with its login scripts, then run \
+                 the command again",
             )),
             ExchangeError::Lost(error) => TransportError::lost(Explanation::new(
                 format!("the connection to {place} was lost during {what}"),
-                "look whether the host is up and what its sshd says, then run this again",
+                "check that the host is up and check its sshd log, then run the command again",
             ))
             .caused_by(error),
             ExchangeError::Full => TransportError::broken(one_channel(&self.endpoint)),
             ExchangeError::Refused(error) => TransportError::broken(Explanation::new(
-                format!("{place} does not run {what}"),
-                "look for a ForceCommand, a shell that refuses logins, or MaxSessions 0 in its sshd_config",
+                format!("{place} denied the request to run {what}"),
+                "check for a ForceCommand, a shell that denies logins, or MaxSessions 0 in its sshd_config",
             ))
             .caused_by(error),
             ExchangeError::Input(error) => TransportError::broken(Explanation::new(
-                format!("cannot read here what is to be sent to {place}"),
+                format!("cannot read the local data to send to {place}"),
                 "make the file readable",
             ))
             .caused_by(error),
@@ -161,11 +164,11 @@ impl SshSession {
         let lines: Vec<&str> = said.trim().lines().collect();
         let last = lines.get(lines.len().saturating_sub(LAST_LINES)..).unwrap_or_default().join("\n");
         let remedy = if said.contains("No space left") {
-            "free space on the file system that holds it"
+            "free up space on that file system"
         } else if said.contains(SIZE_MISMATCH) {
-            "something else has changed it: remove it"
+            "another process changed the file: remove it"
         } else {
-            "correct that on the host"
+            "fix the problem on the host"
         };
         TransportError::broken(Explanation::new(
             format!(
@@ -173,7 +176,7 @@ impl SshSession {
                 self.endpoint.place(),
                 finished.status
             ),
-            format!("{remedy}, then run this again"),
+            format!("{remedy}, then run the command again"),
         ))
     }
 }
@@ -206,7 +209,8 @@ impl Session for SshSession {
         if upload.offset > length {
             return Err(TransportError::broken(Explanation::new(
                 format!(
-                    "{path} holds {length} bytes, but {} bytes of it are said to be in {} on {} already",
+                    "cannot resume the upload: {path} has {length} bytes, but {} bytes are reported to be \
+                     in {} on {} already",
                     upload.offset,
                     upload.target,
                     self.endpoint.place()
@@ -233,7 +237,7 @@ impl Session for SshSession {
             return Err(self.upload_failed(upload.target, &finished));
         }
         if !finished.has_all_input {
-            return Err(TransportError::broken(format!("{what} ended before the file was sent")));
+            return Err(TransportError::broken(format!("{what} stopped before the whole file was sent")));
         }
         pace.complete(bytes, begun.elapsed());
         Ok(())
@@ -269,12 +273,14 @@ pub(super) fn not_started(endpoint: &Endpoint, finished: &Finished, stdout: &[u8
     let said: String = said.split_whitespace().flat_map(|word| word.chars().chain([' '])).take(300).collect();
     Explanation::new(
         format!(
-            "{} lets user `{}` in but does not start its commands (exit status {}): {said}",
+            "logged in to {} as user `{}`, but the login shell did not start the command (exit status \
+             {}): {said}",
             endpoint.place(),
             endpoint.user,
             finished.status
         ),
-        "look for an expired password, a ForceCommand, or a login script that ends or starts another shell",
+        "check for an expired password, a ForceCommand, or a login script that exits or starts another \
+         shell",
     )
 }
 
@@ -282,7 +288,8 @@ pub(super) fn not_started(endpoint: &Endpoint, finished: &Finished, stdout: &[u8
 pub(super) fn one_channel(endpoint: &Endpoint) -> Explanation {
     Explanation::new(
         format!(
-            "{} allows no second session on a connection, and a run needs one for its lock and one for its commands",
+            "{} allows only one session per connection, but a run needs two: one for its lock and one for \
+             its commands",
             endpoint.place()
         ),
         "set MaxSessions to at least 2 in its sshd_config",

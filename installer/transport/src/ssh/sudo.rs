@@ -105,7 +105,7 @@ pub(super) fn judge(status: i32, stdout: &[u8], stderr: &[u8], with_password: bo
         if with_password { SudoError::WrongPassword } else { SudoError::PasswordNeeded }
     } else if said.is_empty() {
         SudoError::Other(format!(
-            "`sudo` ended with status {status} and printed `{}`",
+            "`sudo` exited with status {status} and printed `{}`",
             String::from_utf8_lossy(stdout).trim()
         ))
     } else {
@@ -117,35 +117,37 @@ impl SudoError {
     pub(super) fn explanation(&self, user: &str, host: &str) -> Explanation {
         match self {
             SudoError::Missing => Explanation::new(
-                format!("user `{user}` cannot become root on {host}: `sudo` is not there"),
+                format!("user `{user}` cannot become root on {host}: `sudo` is not installed"),
                 "install sudo on the host, or log in as root (`user = \"root\"`)",
             ),
             SudoError::PasswordNeeded => Explanation::new(
                 format!(
-                    "user `{user}` cannot become root on {host}: sudo requires a password and none was given"
+                    "user `{user}` cannot become root on {host}: sudo requires a password, but none was \
+                     provided"
                 ),
                 format!(
-                    "give it with `-K`, in `[ssh] become_password_file` or in CALICO_MESOS_INSTALL_BECOME_PASSWORD, or put \
-                 `{user} ALL=(ALL) NOPASSWD: ALL` into /etc/sudoers.d/{user}"
+                    "provide the password with `-K`, `[ssh] become_password_file` or \
+                     CALICO_MESOS_INSTALL_BECOME_PASSWORD, or add `{user} ALL=(ALL) NOPASSWD: ALL` to \
+                     /etc/sudoers.d/{user}"
                 ),
             ),
             SudoError::WrongPassword => Explanation::new(
-                format!("user `{user}` cannot become root on {host}: sudo does not accept the password"),
-                format!("give the password with which `{user}` can run `sudo -k true` on that host"),
+                format!("user `{user}` cannot become root on {host}: sudo rejected the password"),
+                format!("provide the password that lets `{user}` run `sudo -k true` on that host"),
             ),
             SudoError::NotAllowed => Explanation::new(
-                format!("user `{user}` cannot become root on {host}: sudo does not allow it"),
+                format!("user `{user}` cannot become root on {host}: the sudoers policy does not allow it"),
                 format!(
-                    "put `{user} ALL=(ALL) ALL` into /etc/sudoers.d/{user} (see `visudo`), or log in as root"
+                    "add `{user} ALL=(ALL) ALL` to /etc/sudoers.d/{user} (see `visudo`), or log in as root"
                 ),
             ),
             SudoError::NeedsTerminal => Explanation::new(
-                format!("user `{user}` cannot become root on {host}: sudo insists on a terminal"),
-                format!("put `Defaults:{user} !requiretty` into /etc/sudoers.d/{user}"),
+                format!("user `{user}` cannot become root on {host}: sudo requires a terminal"),
+                format!("add `Defaults:{user} !requiretty` to /etc/sudoers.d/{user}"),
             ),
             SudoError::Other(said) => Explanation::new(
                 format!("user `{user}` cannot become root on {host}: {said}"),
-                format!("make `sudo id -u` print 0 for `{user}` on that host, or log in as root"),
+                format!("make sure that `sudo id -u` prints 0 for `{user}` on that host, or log in as root"),
             ),
         }
     }

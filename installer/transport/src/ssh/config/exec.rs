@@ -36,8 +36,8 @@ impl Commands {
         );
         result.get_or_init(|| run(command)).clone().map_err(|problem| {
             TransportError::unreachable(Explanation::new(
-                format!("{place}: `{command}` of `Match exec` {problem}"),
-                "correct the command; run it by hand to see what it waits for",
+                format!("{place}: the `Match exec` command `{command}` {problem}"),
+                "fix the command; run it manually to see why it fails or hangs",
             ))
         })
     }
@@ -59,10 +59,10 @@ fn run(command: &str) -> Result<bool, String> {
         // The receiver is gone if the timeout has expired.
         let _ = ended.send(child.wait().is_ok_and(|status| status.success()));
     })
-    .map_err(|denied| format!("cannot be awaited: {denied}"))?;
+    .map_err(|denied| format!("cannot be monitored: {denied}"))?;
     end.recv_timeout(LIMIT).map_err(|_| {
         // The process may have just exited by itself.
         let _ = rustix::process::kill_process(process, rustix::process::Signal::KILL);
-        format!("did not end within {} s", LIMIT.as_secs())
+        format!("timed out after {}s", LIMIT.as_secs())
     })
 }

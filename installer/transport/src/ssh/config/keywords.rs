@@ -213,15 +213,15 @@ pub(super) fn setting(keyword: &str, rest: &str, words: &[String]) -> Result<Opt
         return Ok(has_effect.then(|| Setting::Unsupported(keyword.to_owned())));
     }
     if text.is_empty() {
-        return Err("the value is empty");
+        return Err("the value must not be empty");
     }
     let flag = || match lower.as_str() {
         "yes" | "true" => Ok(true),
         "no" | "false" => Ok(false),
-        _ => Err("write `yes` or `no`"),
+        _ => Err("expected `yes` or `no`"),
     };
     let files = || match is_none {
-        true if words.len() > 1 => Err("`none` stands alone"),
+        true if words.len() > 1 => Err("`none` cannot be combined with other values"),
         true => Ok(Vec::new()),
         false => Ok(words.to_vec()),
     };
@@ -239,7 +239,7 @@ pub(super) fn setting(keyword: &str, rest: &str, words: &[String]) -> Result<Opt
         "user" => Setting::User(text),
         "port" => match text.parse() {
             Ok(port) if port > 0 => Setting::Port(port),
-            _ => return Err("a port is a number from 1 to 65535"),
+            _ => return Err("expected a port from 1 to 65535"),
         },
         "identityfile" | "identityfile2" => Setting::IdentityFile(text),
         "certificatefile" => Setting::CertificateFile(text),
@@ -250,11 +250,11 @@ pub(super) fn setting(keyword: &str, rest: &str, words: &[String]) -> Result<Opt
             "ask" => Strictness::Ask,
             "accept-new" => Strictness::AcceptNew,
             "no" | "false" | "off" => Strictness::Off,
-            _ => return Err("write `yes`, `ask`, `accept-new` or `no`"),
+            _ => return Err("expected `yes`, `ask`, `accept-new` or `no`"),
         }),
         "connecttimeout" if text == "none" => Setting::ConnectTimeout(None),
         "connecttimeout" => {
-            Setting::ConnectTimeout(Some(time(&lower).ok_or("write a time, for example `30` or `1m`")?))
+            Setting::ConnectTimeout(Some(time(&lower).ok_or("expected a duration such as `30` or `1m`")?))
         }
         "bindaddress" => match text.parse() {
             Ok(address) => Setting::BindAddress(address),
@@ -264,7 +264,7 @@ pub(super) fn setting(keyword: &str, rest: &str, words: &[String]) -> Result<Opt
             "any" => AddressFamily::Any,
             "inet" => AddressFamily::V4,
             "inet6" => AddressFamily::V6,
-            _ => return Err("write `any`, `inet` or `inet6`"),
+            _ => return Err("expected `any`, `inet` or `inet6`"),
         }),
         "pubkeyauthentication" | "dsaauthentication" => {
             let partly = matches!(lower.as_str(), "unbound" | "host-bound");
@@ -290,7 +290,7 @@ pub(super) fn setting(keyword: &str, rest: &str, words: &[String]) -> Result<Opt
     };
     match words.len() {
         1 => Ok(Some(setting)),
-        _ => Err("it takes one value; put quotes around one with spaces"),
+        _ => Err("expected a single value; quote a value that contains spaces"),
     }
 }
 
@@ -303,7 +303,7 @@ fn jump(rest: &str) -> Result<Proxy, &'static str> {
     let hops: Vec<String> = text.split(',').map(str::to_owned).collect();
     match hops.iter().all(|hop| hop.parse::<Target>().is_ok()) {
         true => Ok(Proxy::Jump(hops)),
-        false => Err("write jump hosts as [USER@]HOST[:PORT], separated by commas"),
+        false => Err("expected jump hosts as [USER@]HOST[:PORT], separated by commas"),
     }
 }
 

@@ -31,8 +31,10 @@ impl Parser<'_> {
     pub(super) fn file(&mut self, file: &Utf8Path, depth: usize) -> Result<Vec<Item>, TransportError> {
         if depth > MAX_DEPTH {
             return Err(TransportError::unreachable(Explanation::new(
-                format!("{file} is included more than {MAX_DEPTH} files deep"),
-                "look for an Include that leads back to itself",
+                format!(
+                    "cannot include {file}: Include directives are nested more than {MAX_DEPTH} levels deep"
+                ),
+                "check for a circular Include",
             )));
         }
         let text = self.read(file)?;
@@ -44,7 +46,7 @@ impl Parser<'_> {
             let wrong = |problem: &str| {
                 TransportError::unreachable(Explanation::new(
                     format!("{place}: `{}`: {problem}", line.trim()),
-                    "correct the line; `ssh -G HOST` shows how OpenSSH understands the file",
+                    "fix the line; `ssh -G HOST` shows how OpenSSH interprets the file",
                 ))
             };
             let words = words(rest).map_err(wrong)?;
@@ -83,10 +85,8 @@ impl Parser<'_> {
         let others = if found.gid() == group { 0o002 } else { 0o022 };
         if ![0, user].contains(&found.uid()) || found.mode() & others != 0 {
             return Err(TransportError::unreachable(Explanation::new(
-                format!("others can write the SSH configuration {file}"),
-                format!(
-                    "take the right from them: `chmod go-w {file}`, and `chown` if it belongs to another user"
-                ),
+                format!("the SSH configuration {file} is writable by other users"),
+                format!("run `chmod go-w {file}`, and `chown` if another user owns the file"),
             )));
         }
         // Decode leniently: comments and blocks for other hosts may use another encoding.
@@ -135,13 +135,14 @@ impl Parser<'_> {
                 criteria.push(Criterion { kind: Kind::Final, negated });
                 continue;
             }
-            let value = joined.or_else(|| words.next().cloned()).ok_or("a criterion lacks its value")?;
+            let value =
+                joined.or_else(|| words.next().cloned()).ok_or("a Match criterion is missing its value")?;
             let list = |text: &str| PatternList::new(text.split(','));
             let kind = match name.as_str() {
                 "tagged" => Kind::Tagged((!value.is_empty()).then(|| list(&value))),
                 // `Match command ""` never matches, because this program always runs a command.
                 "command" if value.is_empty() => Kind::Never,
-                _ if value.is_empty() => return Err("a criterion lacks its value"),
+                _ if value.is_empty() => return Err("a Match criterion is missing its value"),
                 "host" => Kind::Host(list(&value.to_ascii_lowercase())),
                 "originalhost" => Kind::OriginalHost(list(&value.to_ascii_lowercase())),
                 "user" => Kind::User(list(&value)),
@@ -149,7 +150,7 @@ impl Parser<'_> {
                 "sessiontype" => Kind::SessionType(list(&value)),
                 "exec" => Kind::Exec(value, place.clone()),
                 "localnetwork" | "version" | "command" => Kind::Unsupported(name, place.clone()),
-                _ => return Err("this criterion is unknown"),
+                _ => return Err("unknown Match criterion"),
             };
             criteria.push(Criterion { kind, negated });
         }

@@ -40,7 +40,7 @@ pub(super) fn words(text: &str) -> Result<Vec<String>, &'static str> {
             }
         }
         if quote.is_some() {
-            return Err("a quotation mark is missing its partner");
+            return Err("unclosed quote");
         }
         words.push(word);
     }

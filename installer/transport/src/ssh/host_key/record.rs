@@ -21,7 +21,7 @@ pub(super) fn record(file: &Utf8Path, name: &str, port: u16, key: &[u8]) -> Resu
     let failed = |error: std::io::Error| {
         TransportError::unreachable(Explanation::new(
             format!("cannot record a host key in {file}"),
-            "make the file writable, or name another one with `known_hosts`",
+            "make the file writable, or set `known_hosts` to another file",
         ))
         .caused_by(error)
     };
