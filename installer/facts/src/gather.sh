@@ -171,7 +171,7 @@ flush
 regular='' digests=''
 [ -z "$all_file" ] || regular=$(exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
 [ -z "$regular" ] || digests=$(exec timeout 60 sha256sum -- $regular 2>/dev/null)
-[ $? -ne 124 ] || { echo 'reading the managed files took longer than a minute: look at the disk' >&2; exit 1; }
+[ $? -ne 124 ] || { echo 'reading the managed files timed out after 60s: check the disk' >&2; exit 1; }
 small=''
 for line in $digests; do
     path=${line#*  }

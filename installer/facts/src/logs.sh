@@ -20,7 +20,7 @@ done
 excerpt() {
     local kind=$1 name=$2 limit=$3 encoded
     shift 3
-    encoded=$("$@" </dev/null 2>/dev/null | tail -c "$limit" | base64 -w0) || record missing "$name could not be read in full"
+    encoded=$("$@" </dev/null 2>/dev/null | tail -c "$limit" | base64 -w0) || record missing "$name could not be read completely"
     printf '%s\t=%s\t%s\t=%s\n' "$kind" "$(printf %s "$name" | base64 -w0)" "$limit" "$encoded"
     left=$((left - ${#encoded} * 3 / 4))
     left=$((left < 0 ? 0 : left))
@@ -35,9 +35,9 @@ journal() { timeout 120 journalctl --no-pager --quiet --all --output=short-iso -
 
 read -r begins _ < <(timeout 60 journalctl --no-pager --quiet --output=short-iso 2>/dev/null)
 if [ -n "$begins" ] && [ "$(date -d "$begins" +%s)" -gt $(($(date +%s) - seconds)) ]; then
-    remedy='If the host is older, raise SystemMaxUse in /etc/systemd/journald.conf'
-    [ -d /var/log/journal ] || remedy='It is lost at each reboot; to keep it, run: mkdir /var/log/journal && journalctl --flush'
-    record missing "the journal begins at $begins, later than asked. $remedy"
+    remedy='If older entries were rotated out, increase SystemMaxUse in /etc/systemd/journald.conf'
+    [ -d /var/log/journal ] || remedy='The journal is lost at each reboot; to keep it, run: mkdir /var/log/journal && journalctl --flush'
+    record missing "the journal begins at $begins, later than requested. $remedy"
 fi
 
 for path in "${configs[@]}"; do
@@ -48,7 +48,7 @@ done
 files=()
 if [ ${#places[@]} -gt 0 ]; then
     while IFS= read -r -d '' file; do
-        [ ${#files[@]} -lt "$most_files" ] || { record missing "only the newest $most_files log files were taken" && break; }
+        [ ${#files[@]} -lt "$most_files" ] || { record missing "only the newest $most_files log files were collected" && break; }
         files+=("$file")
     done < <(find -H "${places[@]}" -type f -newermt "$seconds seconds ago" \
         ! -regex '.*\.\(gz\|xz\|bz2\|zst\|zip\|lz4\)' -printf '%T@ %s %p\0' 2>/dev/null | sort -z -r -u)

@@ -7,7 +7,7 @@
 # cannot be entered, `refused` contains the reason; it is empty if the folder does not exist.
 # shellcheck disable=SC2034 # the scripts that this one is put before read them
 enter() {
-    refused='its folder cannot be entered' ours=yes above=yes is_open=yes links=0 rest=$1
+    refused='cannot enter the directory' ours=yes above=yes is_open=yes links=0 rest=$1
     cd / || return
     while rest=${rest#"${rest%%[!/]*}"} && [ -n "$rest" ]; do
         part=${rest%%/*}
@@ -18,7 +18,7 @@ enter() {
         esac
         if [ -L "$part" ]; then
             links=$((links + 1))
-            refused="$(pwd -P)/$part on the way to it is a link, in a folder that others than root can write"
+            refused="$(pwd -P)/$part in the path is a symbolic link in a directory that non-root users can write to"
             if [ "$ours" = no ] || [ "$links" -gt 40 ]; then return 1; fi
             rest=$(readlink -- "$part")$rest || return
             case $rest in /*) cd / || return ;; esac
@@ -34,10 +34,10 @@ enter() {
             # The folder may be replaced by a link between the check and `cd`; then its parent is another one.
             before=$(stat -c %d:%i .)
             cd -P "./$part" || return
-            refused="$part on the way to it was replaced meanwhile, in a folder that others than root can write"
+            refused="$part in the path was replaced during the operation, in a directory that non-root users can write to"
             [ "$(stat -c %d:%i ..)" = "$before" ] || return 1
         fi
-        above=$ours refused='its folder cannot be entered'
+        above=$ours refused='cannot enter the directory'
         access=$(stat -c '%u %A' .)
         case $access in *x) ;; *) is_open=no ;; esac
         case $access in

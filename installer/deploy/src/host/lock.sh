@@ -11,7 +11,7 @@ flock -w "$5" 9 || { cat -- "$1/holder" >&2; exit 75; }
 
 # A command continues after its run has lost the connection, see work.sh.
 said() {
-    printf '%s' "\`$(head -n 1 -- "$1/work.what" 2>/dev/null | head -c 500)\`, begun by $(head -n 1 -- "$1/holder" 2>/dev/null)"
+    printf '%s' "\`$(head -n 1 -- "$1/work.what" 2>/dev/null | head -c 500)\`, started by $(head -n 1 -- "$1/holder" 2>/dev/null)"
     printf ', whose connection was lost, %s\n' "$2"
     tail -q -c 2000 -- "$1/work.out" "$1/work.err" 2>/dev/null | tail -n 12
 }
@@ -19,14 +19,14 @@ exec 8>>"$1/work.lock" || exit 1
 waited=0
 until flock -w 1 8; do
     waited=$((waited + 1))
-    if [ "$waited" -gt "$4" ]; then said "$1" 'is still at work' >&2; exit 75; fi
+    if [ "$waited" -gt "$4" ]; then said "$1" 'is still running' >&2; exit 75; fi
     # Without output the session would be taken for dead.
     printf .
 done
 left=
 if [ -f "$1/work.what" ]; then
-    ended='was cut off'
-    if [ -s "$1/work.status" ]; then ended="went on by itself and ended with status $(head -n 1 -- "$1/work.status")"; fi
+    ended='was interrupted'
+    if [ -s "$1/work.status" ]; then ended="kept running and exited with status $(head -n 1 -- "$1/work.status")"; fi
     left=$(said "$1" "$ended")
     rm -f -- "$1/work.what" "$1/work.out" "$1/work.err" "$1/work.status" || exit 1
 fi
@@ -53,10 +53,10 @@ settle() {
     confirm "$1"
 }
 case $(settle "$1" "$2") in
-undoing) echo 'the host itself, which undoes changes of an earlier run' >&2; exit 75 ;;
+undoing) echo 'the host itself, which is rolling back changes from an earlier run' >&2; exit 75 ;;
 undone)
     left="${left:+$left
-}the host has undone changes of an earlier run, which were not confirmed"
+}the host rolled back unconfirmed changes from an earlier run"
     ;;
 esac
 

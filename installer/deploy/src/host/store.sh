@@ -10,8 +10,8 @@ store() {
     umask "$mask"
     case $said in
     '1+0 records in'*) mv -fT -- "$new" "$1" && dd if=/dev/null conv=fsync status=none 1<"${1%/*}" && return ;;
-    failed*) printf '%s: it cannot be written: %s\n' "$1" "${said#failed: }" | head -n 1 >&2 ;;
-    *) printf '%s: its content did not arrive whole\n' "$1" >&2 ;;
+    failed*) printf '%s: cannot write the file: %s\n' "$1" "${said#failed: }" | head -n 1 >&2 ;;
+    *) printf '%s: the upload is incomplete\n' "$1" >&2 ;;
     esac
     rm -f -- "$new"
     return 1

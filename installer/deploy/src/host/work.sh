@@ -8,13 +8,13 @@
 work=$1/work apart=$2 what=$3 pause=$4 id=$5 size=$6
 shift 6
 exec 8>>"$work.lock" || exit
-flock -w 10 8 || { echo "another command of this tool is still at work on the host" >&2; exit 75; }
+flock -w 10 8 || { echo "another command from this tool is still running on the host" >&2; exit 75; }
 exec 3</dev/null
 if [ "$size" != 0 ]; then
     (umask 077 && exec head -c "$size" >"$work.in") || exit
     arrived=$(stat -c %s -- "$work.in")
     exec 3<"$work.in" || exit
-    [ "$arrived" = "$size" ] || { echo "its input did not arrive whole: the connection was lost" >&2; exit 74; }
+    [ "$arrived" = "$size" ] || { echo "the command's input is incomplete: connection lost" >&2; exit 74; }
 fi
 { [ ! -e "$work.in" ] && [ ! -e "$work.status" ]; } || rm -f -- "$work.in" "$work.status" || exit
 (umask 077 && printf '%s\n%s\n' "$what" "$id" >"$work.what" && : >"$work.out" && : >"$work.err") || exit

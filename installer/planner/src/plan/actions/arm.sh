@@ -20,7 +20,7 @@ keep_file() {
 }
 while read -r kind what; do
     case $kind in
-    file) keep_file "$what" || fail "$what cannot be copied" ;;
+    file) keep_file "$what" || fail "cannot copy $what" ;;
     sysctl) if value=$(sysctl -n "$what" 2>/dev/null); then printf '%s=%s\n' "$what" "$value" >>"$new/sysctls"; fi ;;
     unit)
         active=$(systemctl is-active -- "$what") enabled=$(systemctl is-enabled -- "$what" 2>/dev/null)
@@ -28,15 +28,15 @@ while read -r kind what; do
         ;;
     firewall)
         if firewall-cmd -q --state 2>/dev/null; then
-            { keep_file /etc/firewalld && : >"$new/firewall"; } || fail 'the configuration of firewalld cannot be copied'
+            { keep_file /etc/firewalld && : >"$new/firewall"; } || fail 'cannot copy the firewalld configuration'
         fi
         ;;
-    *) fail "the record \`$kind\` is unknown" ;;
+    *) fail "unknown record \`$kind\`" ;;
     esac
 done
 
-printf '%s\n' "$3" >"$guard/undo" || fail "$guard/undo cannot be written"
-cat >"/etc/systemd/system/$unit" <<UNIT || fail "/etc/systemd/system/$unit cannot be written"
+printf '%s\n' "$3" >"$guard/undo" || fail "cannot write $guard/undo"
+cat >"/etc/systemd/system/$unit" <<UNIT || fail "cannot write /etc/systemd/system/$unit"
 [Unit]
 Description=Undo changes of calico-mesos-install that were not confirmed
 
@@ -51,4 +51,4 @@ UNIT
 {
     mv -- "$new" "$guard/armed" && { sync -f "$guard" 2>/dev/null || sync; } && systemctl enable -q --no-reload "$unit" && systemctl daemon-reload &&
         systemd-run --quiet --on-active="$2" --timer-property=AccuracySec=1s --unit="$unit"
-} || fail 'systemd has no timer that would undo the changes'
+} || fail 'cannot start the systemd timer that rolls back the changes'

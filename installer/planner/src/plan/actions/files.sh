@@ -20,8 +20,8 @@ state=$1 run=$2
 shift 2
 if [ $# -gt 0 ]; then
     path=$state/pending
-    mkdir -p -- "$path" || fail 'it cannot be made'
-    for unit in "$@"; do : >"$path/$unit" || fail 'it cannot be written'; done
+    mkdir -p -- "$path" || fail 'cannot create the directory'
+    for unit in "$@"; do : >"$path/$unit" || fail 'cannot write to the directory'; done
 fi
 # The arguments collect the files and folders to sync at the end.
 set --
@@ -43,7 +43,7 @@ keep_original() {
     {
         (umask 077 && mkdir -p -- "${copy%/*}") && rm -rf -- "$copy~" && cp -pPRT -- "$name" "$copy~" &&
             { [ -L "$copy~" ] || [ ! -f "$copy~" ] || on_disk "$copy~"; } && mv -T -- "$copy~" "$copy" && on_disk "${copy%/*}"
-    } || fail "its original cannot be kept as $copy"
+    } || fail "cannot save the original file as $copy"
 }
 
 # Copies the current file to this run's backups.
@@ -58,7 +58,7 @@ keep_backup() {
     if [ -d "$name" ] && [ ! -L "$name" ]; then keep='mv -T'; fi
     # shellcheck disable=SC2086 # a command with its options
     if ! { mkdir -p -- "${copy%/*}" && chmod 0700 "$state/backup" && $keep -- "$name" "$copy"; }; then
-        fail "the backup $copy cannot be written"
+        fail "cannot write the backup $copy"
     fi
 }
 
@@ -80,7 +80,7 @@ stage() {
     # No program is needed for that, and a host of many files would start hundreds.
     umask "${1:-077}"
     set -C
-    true >"$new" || fail "no file can be made in $place"
+    true >"$new" || fail "cannot create a file in $place"
     set +C
     umask 022
 }
@@ -88,7 +88,7 @@ stage() {
 note() {
     case ${places-} in
     *"$tab$1$tab"*) ;;
-    *) places="${places-}$tab$1$tab"; printf '%s\n' "$1" >>"$state/places" || fail "$state/places cannot be written" ;;
+    *) places="${places-}$tab$1$tab"; printf '%s\n' "$1" >>"$state/places" || fail "cannot write $state/places" ;;
     esac
 }
 
@@ -98,17 +98,17 @@ put() {
         # The label is determined by the final path, and set before the file is moved into a
         # folder that others can change.
         if [ -e /sys/fs/selinux/enforce ] && context=$(matchpathcon -n -m file "$path" 2>/dev/null); then
-            chcon -h -- "$context" "$new" || fail "SELinux's label $context cannot be given"
+            chcon -h -- "$context" "$new" || fail "cannot set the SELinux label $context"
         fi
-        [ -L "$new" ] || on_disk "$new" || fail 'it cannot be written to the disk'
+        [ -L "$new" ] || on_disk "$new" || fail 'cannot sync the file to disk'
         if [ "$place" = "$state" ]; then
             # `mv` copies to another file system, into a file that it creates itself.
             note "$(pwd -P)"
-            mv -fT -- "$new" ./.calico-mesos-install.new || fail 'it cannot be copied to its folder'
+            mv -fT -- "$new" ./.calico-mesos-install.new || fail 'cannot copy the file to its directory'
             new=./.calico-mesos-install.new
         fi
     fi
-    mv -fT -- "$new" "$name" || fail 'it cannot be put in place'
+    mv -fT -- "$new" "$name" || fail 'cannot move the file into place'
     new=
     [ "$ours" = yes ] || return 0
     ! command -v restorecon >/dev/null || restorecon -- "$path" 2>/dev/null
@@ -138,17 +138,17 @@ with_block() {
 
 put_block() {
     go make || fail "$refused"
-    [ "$ours" = yes ] || fail 'others than root can write in its folder, so no block is put into it'
+    [ "$ours" = yes ] || fail 'cannot add the managed block: non-root users can write to the directory'
     keep_backup
     stage
-    with_block "$1" >"$new.text" || fail 'it cannot be written'
+    with_block "$1" >"$new.text" || fail 'cannot write the file'
     # Owner, mode and other attributes are kept.
     if [ -f "$name" ]; then
-        cp -p -- "$name" "$new" || fail 'it cannot be copied'
+        cp -p -- "$name" "$new" || fail 'cannot copy the file'
     else
-        chmod 0644 "$new" || fail 'mode 0644 cannot be given'
+        chmod 0644 "$new" || fail 'cannot set mode 0644'
     fi
-    cat "$new.text" >"$new" || fail 'it cannot be written'
+    cat "$new.text" >"$new" || fail 'cannot write the file'
     rm -f -- "$new.text"
     put
 }
@@ -188,16 +188,16 @@ delete() {
 # purge EXPECTED: deletes the directory $name, or empties it if it is a mount point. Mounts below it stay untouched, and are an error
 # unless they are among the lines of EXPECTED.
 purge() {
-    mounts=$(sed -e 's/^[^ ]* [^ ]* [^ ]* [^ ]* \([^ ]*\) .*/\1/' -e 's/\\/\\0/g' /proc/self/mountinfo) || fail 'the mounts cannot be listed'
+    mounts=$(sed -e 's/^[^ ]* [^ ]* [^ ]* [^ ]* \([^ ]*\) .*/\1/' -e 's/\\/\\0/g' /proc/self/mountinfo) || fail 'cannot list the mounts'
     mounts=$newline$(printf %b "$mounts")$newline real=$(pwd -P)
     real=${real%/}${name#.}
-    delete "$name" "$real" || fail 'it cannot be deleted'
+    delete "$name" "$real" || fail 'cannot delete this path'
     while case $mounts in *"$newline$real/"*) true ;; *) false ;; esac; do
         mounts=${mounts#*"$newline$real/"}
         point=$real/${mounts%%"$newline"*}
         case $newline$1$newline in
         *"$newline$point$newline"*) ;;
-        *) fail "$point is still mounted, and its content was not deleted. Unmount it, and run again" ;;
+        *) fail "$point is still mounted, so its content was not deleted. Unmount it, and run the command again" ;;
         esac
     done
 }
@@ -213,15 +213,15 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         [ "$mode $ours $is_open" != '0644 yes yes' ] || mask=022
         stage $mask
         if [ "$size" != 0 ]; then
-            said=$(LC_ALL=C exec dd of="$new" bs="$size" count=1 iflag=fullblock 2>&1) || fail "it cannot be written: ${said%%[![:print:]]*}"
-            case $said in '1+0 records in'*) ;; *) fail 'its content did not arrive whole' ;; esac
+            said=$(LC_ALL=C exec dd of="$new" bs="$size" count=1 iflag=fullblock 2>&1) || fail "cannot write the file: ${said%%[![:print:]]*}"
+            case $said in '1+0 records in'*) ;; *) fail 'the upload is incomplete' ;; esac
         fi
         # New files of one place are alike.
         [ "${looked_at-}" = "$mask $place" ] || about=$(stat -c '0%a %u:%g' -- "$new") looked_at="$mask $place"
         if [ "$owner:$group ${about#* }" != 'root:root 0:0' ]; then
-            chown -- "$owner:$group" "$new" || fail "owner $owner and group $group cannot be given"
+            chown -- "$owner:$group" "$new" || fail "cannot set owner $owner and group $group"
         fi
-        [ "${about% *}" = "$mode" ] || chmod -- "$mode" "$new" || fail "mode $mode cannot be given"
+        [ "${about% *}" = "$mode" ] || chmod -- "$mode" "$new" || fail "cannot set mode $mode"
         put
         ;;
     restore)
@@ -229,14 +229,14 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         if exists "$state/original$path"; then
             keep_backup
             stage
-            cp -pPRT --remove-destination -- "$state/original$path" "$new" || fail 'its original cannot be copied'
+            cp -pPRT --remove-destination -- "$state/original$path" "$new" || fail 'cannot copy the original file'
             put
         fi
         ;;
     block)
-        piece=$(umask 077; mktemp "$state/block.XXXXXX") || fail 'no file can be made for its block'
+        piece=$(umask 077; mktemp "$state/block.XXXXXX") || fail 'cannot create a temporary file for the managed block'
         head -c "$size" >"$piece"
-        [ "$(stat -c %s -- "$piece")" = "$size" ] || { rm -f -- "$piece"; fail 'its block did not arrive whole'; }
+        [ "$(stat -c %s -- "$piece")" = "$size" ] || { rm -f -- "$piece"; fail 'the upload of the managed block is incomplete'; }
         put_block "$piece"
         rm -f -- "$piece"
         ;;
@@ -246,17 +246,17 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         if go; then
             if [ "$verb" = purge ]; then
                 purge "$expected"
-                drop_users "$path" || fail 'its user cannot be removed'
+                drop_users "$path" || fail 'cannot remove the system user whose home directory this was'
             else
                 keep_backup
-                rm -f -- "$name" || fail 'it cannot be removed'
+                rm -f -- "$name" || fail 'cannot remove the file'
                 if [ "$ours" = yes ] && [ -z "$(ls -A)" ]; then emptied="${emptied-}${path%/*}$tab"; fi
             fi
         elif [ -n "$refused" ]; then
             fail "$refused"
         fi
         ;;
-    *) fail "the record \`$verb\` is unknown" ;;
+    *) fail "unknown record \`$verb\`" ;;
     esac
     if [ -n "$entered" ] && [ "$ours" = yes ]; then
         case " $* " in *" $entered "*) ;; *) set -- "$@" "$entered" ;; esac
@@ -264,8 +264,8 @@ while IFS=$tab read -r verb size mode owner group backup path; do
     fi
     echo "$verb"
 done
-path='what was written'
-[ $# = 0 ] || on_disk "$@" || fail 'it cannot be kept on the disk'
+path='the written files'
+[ $# = 0 ] || on_disk "$@" || fail 'cannot sync to disk'
 # A folder that was made for a file goes with it; one that a package has stays.
 [ -z "${emptied-}" ] || printf '%s' "$emptied" | tr '\t' '\n' | while read -r folder; do
     while ! rpm -qf -- "$folder" >/dev/null 2>&1 && rmdir -- "$folder" 2>/dev/null; do
@@ -274,5 +274,5 @@ path='what was written'
         case $folder in /etc/?*) ;; *) break ;; esac
     done
 done
-rm -f -- "$state/places" || fail "$state/places cannot be removed"
+rm -f -- "$state/places" || fail "cannot remove $state/places"
 exit 0

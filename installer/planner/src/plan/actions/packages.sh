@@ -15,7 +15,7 @@ state=$1
 shift
 tab=$(printf '\t')
 fail() { printf '%s\n' "$1" >&2; exit "${2:-1}"; }
-manager=$(command -v dnf || command -v yum) || fail 'neither dnf nor yum is there' 127
+manager=$(command -v dnf || command -v yum) || fail 'neither dnf nor yum is installed' 127
 
 # The process that holds the lock of rpm's database, which any user can. Without a terminal rpm does not wait for it.
 lock=$(rpm --eval '%_dbpath')/.rpm.lock
@@ -23,12 +23,12 @@ holder() { inode=$(stat -c %i -- "$lock" 2>/dev/null) && awk -v lock=":$inode\$"
 # dnf and yum would wait silently for the processes in their own lock files.
 for pid in $(holder; grep -hsx '[0-9][0-9]*' /var/lib/dnf/rpmdb_lock.pid /var/cache/dnf/*_lock.pid /var/run/yum.pid); do
     name=$(tr -cd ' -~' 2>/dev/null <"/proc/$pid/comm") || continue
-    fail "process $pid ($name) of the user $(stat -c %U "/proc/$pid") holds the package manager's lock" 75
+    fail "process $pid ($name) of user $(stat -c %U "/proc/$pid") holds the package manager's lock" 75
 done
 
 if [ $# -gt 0 ]; then
-    mkdir -p -- "$state/pending" || fail "$state cannot be written"
-    for unit in "$@"; do : >"$state/pending/$unit" || fail "$state/pending cannot be written"; done
+    mkdir -p -- "$state/pending" || fail "cannot write to $state"
+    for unit in "$@"; do : >"$state/pending/$unit" || fail "cannot write to $state/pending"; done
 fi
 
 set --
@@ -39,7 +39,7 @@ while IFS=$tab read -r verb a b; do
     verify)
         has_digest "$a" "$b" && continue
         rm -f -- "$b"
-        fail "the uploaded file $b was damaged, and was deleted" 65
+        fail "the uploaded file $b was corrupt and has been deleted" 65
         ;;
     install)
         installs="$installs $a"
@@ -54,7 +54,7 @@ while IFS=$tab read -r verb a b; do
     end) whole=yes ;;
     esac
 done
-[ -n "$whole" ] || fail 'the connection was lost before it was known what to do'
+[ -n "$whole" ] || fail 'connection lost before the complete package list was received'
 
 # The new build of a package may lack configuration of the old one, which is in use. rpm would remove or rename it.
 kept=$state/configuration
@@ -64,16 +64,16 @@ put_back() {
         file=${file#.} name=./${file##*/}
         enter "${file%/*}" make && [ "$ours" = yes ] || continue
         [ -e "$name" ] || { cp -a -- "$kept$file" "$name" && rm -f -- "$name.rpmsave"; } || exit
-    done || fail "configuration of the old packages cannot be put back; it is in $kept"
+    done || fail "cannot restore the configuration files of the old packages; they are in $kept"
     rm -rf -- "$kept"
 }
 # After an interrupted run.
 put_back
-(umask 077 && mkdir -p -- "$kept") || fail "$kept cannot be written"
+(umask 077 && mkdir -p -- "$kept") || fail "cannot write to $kept"
 printf '%s' "$expected" | while read -r name _; do rpm -q --configfiles "$name" 2>/dev/null; done | while read -r file; do
     enter "${file%/*}" && [ "$ours" = yes ] && [ -f "./${file##*/}" ] || continue
     mkdir -p -- "$kept${file%/*}" && cp -a -- "./${file##*/}" "$kept$file" || exit
-done || fail "$kept cannot be written"
+done || fail "cannot write to $kept"
 
 # note_requirements SINCE BEFORE: records for `reset` the packages that were installed besides the expected ones. They are not
 # in the list BEFORE and replace none of it, and were installed after the time SINCE in the same transaction as an expected package.
@@ -121,7 +121,7 @@ install_all() {
     rpm -q $(rpm -qp --nodigest --nosignature $older) >/dev/null || { echo "yum's transaction failed" >&2 && return 1; }
 }
 
-lifted=$(lift_hold "$state/unheld.conf") || fail "$state cannot be written"
+lifted=$(lift_hold "$state/unheld.conf") || fail "cannot write to $state"
 [ -z "$lifted" ] || set -- "$@" "$lifted"
 
 # Names and paths of uploads contain no blanks.
@@ -145,7 +145,7 @@ rm -f -- "$state/unheld.conf"
 put_back
 if [ "$status" != 0 ]; then
     holder=$(holder)
-    [ -z "$holder" ] || echo "process $holder of the user $(stat -c %U "/proc/$holder") holds the lock of rpm's database" >&2
+    [ -z "$holder" ] || echo "process $holder of user $(stat -c %U "/proc/$holder") holds the rpm database lock" >&2
     exit "$status"
 fi
 
@@ -161,4 +161,4 @@ done)
 for name in $removes; do
     ! rpm -q "$name" >/dev/null 2>&1 || wrong="$wrong $name"
 done
-[ -z "$wrong" ] || fail "the package manager said that all was done, but these are not what was asked for:$wrong"
+[ -z "$wrong" ] || fail "the package manager reported success, but these packages do not match the requested ones:$wrong"

@@ -96,7 +96,7 @@ require_room() {
     in_each_folder add_size
     free=$(free_kibibytes "$work")
     [ "$free" -gt $((2 * kibibytes)) ] ||
-        fail "${work%/*} has $((free / 1024)) MiB free, and a copy of the data with its archive needs up to $((kibibytes / 512)) MiB"
+        fail "${work%/*} has $((free / 1024)) MiB free, but a copy of the data and its archive need up to $((kibibytes / 512)) MiB"
 }
 
 copy_folder() {
@@ -123,7 +123,7 @@ remove() { rm -rf -- "$work"; }
 
 # unpack DIGEST: the tool has checked the paths in the archive with this digest.
 unpack() {
-    [ "$(sha256sum <"$work/part.tar.gz")" = "$1  -" ] || fail 'the data has arrived damaged, or the backup was changed during the run'
+    [ "$(sha256sum <"$work/part.tar.gz")" = "$1  -" ] || fail 'the data was corrupted in transfer, or the backup changed during the run'
     rm -rf -- "$work/data" && mkdir -- "$work/data" || exit
     extract "$work/part.tar.gz" "$work/data" && rm -- "$work/part.tar.gz"
 }
@@ -142,7 +142,7 @@ set_aside() {
     device=$(stat -c %d -- "$place/") free=$(free_kibibytes "$place/")
     in_each_folder add_size_if_elsewhere
     [ "$free" -ge "$kibibytes" ] ||
-        fail "$place has $((free / 1024)) MiB free, and the data to be kept there has $((kibibytes / 1024)) MiB: make room, and run \`restore\` again"
+        fail "$place has $((free / 1024)) MiB free, but the data to be kept there needs $((kibibytes / 1024)) MiB: free up space, and run \`restore\` again"
     in_each_folder move_entries
 }
 
@@ -162,7 +162,7 @@ load_folder() {
     local saved=$1
     shift
     while [ $# -gt 0 ] && [ "$1" != "${saved##*/}" ]; do shift 2; done
-    [ $# -gt 0 ] || fail "the backup has the folder ${saved##*/}, which the role's \`data\` lacks now: name it there again"
+    [ $# -gt 0 ] || fail "the backup contains the directory ${saved##*/}, which is no longer in the role's \`data\`: add it there again"
     enter "$2" make || fail "$2: ${refused-}"
     # Until the copy gives the folder its owner, no other user can put a link in the way.
     chown root . && chmod 700 . && copy "$saved/." . || exit

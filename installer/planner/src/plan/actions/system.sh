@@ -11,8 +11,8 @@ fail() { printf '%s\n' "$1" >&2; exit 1; }
 
 # Changes the permanent and the runtime configuration. An existing setting is a success for firewall-cmd.
 firewall() {
-    zone=${zone:-$(zone_of "$address")} || fail 'firewalld does not say which zone the host is in'
-    firewall-cmd -q --permanent --zone="$zone" "--$1-$2=$3" || fail "firewall-cmd could not $1 $2 $3 for good"
+    zone=${zone:-$(zone_of "$address")} || fail 'cannot determine the firewalld zone of the host'
+    firewall-cmd -q --permanent --zone="$zone" "--$1-$2=$3" || fail "firewall-cmd could not $1 $2 $3 permanently"
     firewall-cmd -q --zone="$zone" "--$1-$2=$3" || fail "firewall-cmd could not $1 $2 $3"
 }
 
@@ -22,10 +22,10 @@ relabel() {
     path=$1
     shift
     if ! enter "${path%/*}"; then
-        [ -z "$refused" ] || fail "$path cannot be labelled: $refused"
+        [ -z "$refused" ] || fail "cannot label $path: $refused"
         return 0
     fi
-    [ "$ours" = yes ] || fail "$path cannot be labelled: others than root can write in its folder"
+    [ "$ours" = yes ] || fail "cannot label $path: non-root users can write to its directory"
     [ -e "./${path##*/}" ] || return 0
     find "$path" -print0 -type d '(' ! -uid 0 -o -perm /022 ')' -prune | xargs -0 "$@" --
 }
@@ -75,24 +75,24 @@ pattern() { printf '%s(/.*)?' "$(printf '%s' "$1" | sed 's/[].^$*+?(){}|[\\]/\\&
 address=$1 zone='' ours='' refused=''
 while IFS=$tab read -r verb a b; do
     case $verb in
-    module) modprobe -- "$a" || fail "the kernel module $a cannot be loaded: install the kernel's package that has it" ;;
+    module) modprobe -- "$a" || fail "cannot load the kernel module $a: install the kernel package that provides it" ;;
     sysctl)
         # Until the next boot, `reset` returns to what it was: see forget.sh.
         kept=/run/calico-mesos-install/sysctl
-        [ -e "$kept/$a" ] || { mkdir -p "$kept" && sysctl -n "$a" >"$kept/$a"; } || fail "$kept/$a cannot be written"
-        sysctl -q -w "$a=$b" || fail "the kernel parameter $a cannot be set to $b"
+        [ -e "$kept/$a" ] || { mkdir -p "$kept" && sysctl -n "$a" >"$kept/$a"; } || fail "cannot write $kept/$a"
+        sysctl -q -w "$a=$b" || fail "cannot set the kernel parameter $a to $b"
         ;;
-    access) access "$a" || fail "firewalld cannot have the set $access_set of the cluster's networks: see \`firewall-cmd --state\`" ;;
-    no-access) no_access || fail "firewalld keeps the set $access_set" ;;
+    access) access "$a" || fail "cannot configure the firewalld ipset $access_set with the cluster's networks: check \`firewall-cmd --state\`" ;;
+    no-access) no_access || fail "cannot remove the firewalld ipset $access_set" ;;
     open) firewall add "$a" "$b" ;;
     close) firewall remove "$a" "$b" ;;
     label)
         if command -v semanage >/dev/null; then
             semanage fcontext -a -t "$a" "$(pattern "$b")" 2>/dev/null ||
-                semanage fcontext -m -t "$a" "$(pattern "$b")" || fail "semanage refuses the type $a for $b"
+                semanage fcontext -m -t "$a" "$(pattern "$b")" || fail "semanage rejects the type $a for $b"
             relabel "$b" restorecon || fail "restorecon cannot label $b"
         else
-            relabel "$b" chcon -h -t "$a" || fail "$b cannot get the type $a"
+            relabel "$b" chcon -h -t "$a" || fail "cannot set the SELinux type $a on $b"
         fi
         ;;
     unlabel)
@@ -102,10 +102,10 @@ while IFS=$tab read -r verb a b; do
         relabel "$b" restorecon || fail "restorecon cannot label $b"
         ;;
     permissive)
-        setenforce 0 || fail 'SELinux cannot be set to permissive'
-        sed -i 's/^SELINUX=enforcing/SELINUX=permissive/' /etc/selinux/config || fail '/etc/selinux/config cannot be written'
+        setenforce 0 || fail 'cannot set SELinux to permissive mode'
+        sed -i 's/^SELINUX=enforcing/SELINUX=permissive/' /etc/selinux/config || fail 'cannot write /etc/selinux/config'
         ;;
-    *) fail "the record \`$verb\` is unknown" ;;
+    *) fail "unknown record \`$verb\`" ;;
     esac
     echo "$verb"
 done

@@ -38,7 +38,7 @@ require_stopped() {
     local process until=$((SECONDS + 20))
     while process=$(grep -lsazxF "MESOS_TASK_ID=$1" /proc/[0-9]*/environ | sed 's/environ$/comm/' |
         xargs -r grep -lsvx mesos-health-ch | cut -d / -f 3 | head -n 1); [ -n "$process" ]; do
-        [ $SECONDS -lt $until ] || fail "the task $1 still runs, as the process $process: stop that"
+        [ $SECONDS -lt $until ] || fail "the task $1 is still running as process $process: kill that process"
         sleep 0.5
     done
 }
@@ -120,7 +120,7 @@ await() {
 has_exited() { [ -e "$spool/status" ]; }
 has_chunk() { [ -e "$spool/$1" ] || has_exited; }
 has_room_for() { [ ! -e "$spool/$(($1 - 4))" ] || has_exited; }
-require_success() { ! has_exited || [ "$(<"$spool/status")" = 0 ] || fail "the copy has failed: $(tail -n 5 "$spool/errors")"; }
+require_success() { ! has_exited || [ "$(<"$spool/status")" = 0 ] || fail "the copy failed: $(tail -n 5 "$spool/errors")"; }
 
 produce() {
     pack "$1" | for ((number = 0; ; number++)); do
@@ -161,7 +161,7 @@ measure() {
 # require_room KIBIBYTES
 require_room() {
     free=$(df -Pk -- "$work/volumes" | awk 'END { print $4 }')
-    [ "$free" -gt "$1" ] || fail "$work/volumes has $((free / 1024)) MiB free, and the copy needs $(($1 / 1024)) MiB: make room"
+    [ "$free" -gt "$1" ] || fail "$work/volumes has $((free / 1024)) MiB free, but the copy needs $(($1 / 1024)) MiB: free up space"
 }
 
 # state OLD
@@ -183,7 +183,7 @@ read_chunk() {
     spool=$recovered/.spool-$1
     [ "$2" != 0 ] || start_job "$spool" produce "$directory"
     rm -f -- "$spool/$(($2 - 1))"
-    await 240 has_chunk "$2" || fail 'the data could not be read in time'
+    await 240 has_chunk "$2" || fail 'timed out reading the data'
     require_success
     [ ! -e "$spool/$2" ] || cat -- "$spool/$2"
 }
@@ -195,8 +195,8 @@ end_reading() { rm -rf -- "$recovered/.spool-$1" && { rmdir -- "$recovered" "${r
 write_chunk() {
     spool=$recovered/$1/.spool-$2
     head -c "$4" >"$spool/next" || exit
-    [ "$(stat -c %s -- "$spool/next")" = "$4" ] || fail 'a chunk did not arrive whole'
-    await 240 has_room_for "$3" || fail 'the data could not be written in time'
+    [ "$(stat -c %s -- "$spool/next")" = "$4" ] || fail 'the upload of a chunk is incomplete'
+    await 240 has_room_for "$3" || fail 'timed out writing the data'
     require_success
     mv -- "$spool/next" "$spool/$3"
 }
