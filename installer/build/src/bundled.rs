@@ -22,13 +22,13 @@ struct Entry {
 /// # Errors
 /// The text is not such a list, or a licence is not an SPDX expression.
 pub(super) fn parse(text: &str) -> Result<Vec<Bundled>, Explanation> {
-    const HELP: &str = "Write a line for each library: NAME = { version = \"1.2\", license = \"MIT\" }";
+    const HELP: &str = "Write one line per library: NAME = { version = \"1.2\", license = \"MIT\" }";
     let entries: BTreeMap<String, Entry> =
         toml::from_str(text).map_err(|error| Explanation::new(error.to_string().trim_end(), HELP))?;
     let library = |(name, Entry { version, license, subpackage })| {
         if let Some(license) = license.as_ref().filter(|license| spdx::Expression::parse(license).is_err()) {
             return Err(Explanation::new(
-                format!("the licence `{license}` of `{name}` is not an SPDX expression"),
+                format!("the licence `{license}` of `{name}` is not a valid SPDX expression"),
                 HELP,
             ));
         }

@@ -57,15 +57,18 @@ fn missing_program(line: &str) -> Option<&str> {
 
 fn other(line: &str) -> Option<String> {
     if line.contains("No space left on device") {
-        return Some("the disk is full: free some space, or build on another one with --out".to_owned());
+        return Some(
+            "the disk is full: free some space, or pass --out with a directory on another disk".to_owned(),
+        );
     }
     if line.contains("Killed signal terminated program") || line.contains("virtual memory exhausted") {
         return Some(
-            "a compiler ran out of memory: give --jobs 1, or --memory with less than there is".to_owned(),
+            "a compiler ran out of memory: pass --jobs 1, or set --memory below the available memory"
+                .to_owned(),
         );
     }
     let error = line.strip_prefix("configure: error: ")?;
-    Some(format!("configure says: {}", error.trim()))
+    Some(format!("configure failed: {}", error.trim()))
 }
 
 /// Returns a hint for a missing file: the command that installs its package if the profile lists one, or otherwise a
@@ -80,13 +83,15 @@ fn install(distro: &Distro, what: &str, path: &str) -> String {
         file || require.program.as_deref() == Some(what)
     };
     match distro.build_requires.values().find(|require| brings(require)) {
-        Some(require) => format!("`{what}` is missing; install: {} {}", distro.install, require.package),
+        Some(require) => {
+            format!("`{what}` is missing; install it with: {} {}", distro.install, require.package)
+        }
         None => {
             let search = match distro.package_manager {
                 PackageManager::Rpm => format!("dnf provides '*/{suffix}'"),
                 PackageManager::Dpkg => format!("apt-file search {suffix}"),
             };
-            format!("`{what}` is missing; find the package that brings it: {search}")
+            format!("`{what}` is missing; find the package that provides it: {search}")
         }
     }
 }
@@ -109,7 +114,7 @@ impl<'a> Patch<'a> {
         let hunk = line.strip_prefix("Hunk #")?.split_once(" FAILED at ");
         let (number, at) = hunk?;
         Some(format!(
-            "the patch {} does not apply: its hunk {number} does not fit {} at line {}",
+            "the patch {} does not apply: hunk {number} failed in {} at line {}",
             self.name.unwrap_or("(see the log)"),
             self.file.unwrap_or("the file"),
             at.trim_end_matches('.')

@@ -156,8 +156,11 @@ impl Distro {
             if require.program.is_some() == require.file.is_some() {
                 let place = document.place(&["build_requires", name]);
                 document.push(
-                    Diagnostic::new(place, format!("`{name}` is neither a program nor a file, or both"))
-                        .help("give either `program` or `file`"),
+                    Diagnostic::new(
+                        place,
+                        format!("build requirement `{name}` must have exactly one of `program` and `file`"),
+                    )
+                    .help("set either `program` or `file`"),
                 );
             }
         }
@@ -165,8 +168,11 @@ impl Distro {
             if profile.build_requires.contains_key(name) {
                 let place = document.place(&["lacks", name]);
                 document.push(
-                    Diagnostic::new(place, format!("`{name}` is in `[build_requires]`, too"))
-                        .help("remove it from one of them"),
+                    Diagnostic::new(
+                        place,
+                        format!("`{name}` is listed in both `lacks` and `[build_requires]`"),
+                    )
+                    .help("remove it from one of them"),
                 );
             }
         }
@@ -175,7 +181,7 @@ impl Distro {
                 let place = document.place(&["has", package.as_str(), name]);
                 let known = profile.build_requires.keys().map(String::as_str);
                 document.push(
-                    Diagnostic::new(place, format!("`[build_requires]` does not say what `{name}` is"))
+                    Diagnostic::new(place, format!("`{name}` is not defined in `[build_requires]`"))
                         .help(suggestion(name, "build requirements", known)),
                 );
             }

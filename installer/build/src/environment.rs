@@ -31,7 +31,7 @@ impl Installed {
     pub(super) fn ask(manager: PackageManager) -> Result<Self, BuildError> {
         let (program, arguments) = question(manager);
         let mut command = program::command(program);
-        let text = program::capture(command.args(arguments), "asking for the versions of what is installed")?;
+        let text = program::capture(command.args(arguments), "querying the installed package versions")?;
         Ok(Self::read(manager, &text))
     }
 

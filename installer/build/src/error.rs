@@ -13,7 +13,7 @@ use model::diagnostic::{Diagnostic, Diagnostics, Explanation, suggestion, with_c
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// An unknown name.
-    #[error("there is no {kind} `{name}`\n{help}")]
+    #[error("unknown {kind} `{name}`\n{help}")]
     Unknown {
         /// The kind of item that was looked up.
         kind: &'static str,
@@ -24,8 +24,8 @@ pub enum BuildError {
     },
     /// No distribution profile matches this machine.
     #[error(
-        "no distribution profile matches this machine (ID `{id}`, VERSION_ID `{version_id}` in /etc/os-release)\n\
-         Give --distro with one of: {known}."
+        "no distribution profile matches this machine (ID `{id}`, VERSION_ID `{version_id}` in \
+         /etc/os-release)\nPass --distro with one of: {known}."
     )]
     UnknownMachine {
         /// `ID` of `/etc/os-release`.
@@ -51,8 +51,9 @@ pub enum BuildError {
     },
     /// The distribution's profile declares that it has no package for a build requirement.
     #[error(
-        "{file}: {distro} has no package for `{name}`, which this release is built with\n\
-         build it for another distribution, or say in [build_requires] what `{name}` is if you have it"
+        "{file}: {distro} has no package for `{name}`, which is required to build this release\nbuild the \
+         release for another distribution, or define `{name}` in [build_requires] if you have a package \
+         for it"
     )]
     UnpackagedRequirement {
         /// The profile's file.
@@ -64,8 +65,8 @@ pub enum BuildError {
     },
     /// The distribution's profile does not mention a build requirement.
     #[error(
-        "{file}: [build_requires] does not say what `{name}` is\n\
-         add `{name} = {{ program = …, package = … }}`, or correct the name in the release"
+        "{file}: `{name}` is not defined in [build_requires]\nadd `{name} = {{ program = …, package = … \
+         }}`, or correct the name in the release"
     )]
     UndefinedRequirement {
         /// The profile's file.
@@ -74,7 +75,7 @@ pub enum BuildError {
         name: String,
     },
     /// Programs or files are missing on the build machine.
-    #[error("this machine lacks what the build needs: {missing}\n{remedy}")]
+    #[error("build requirements are missing on this machine: {missing}\n{remedy}")]
     MissingTools {
         /// The missing programs and files.
         missing: String,
@@ -83,7 +84,8 @@ pub enum BuildError {
     },
     /// The build machine has an architecture that is not supported.
     #[error(
-        "this machine is {found}, and only x86-64 is supported\nBuild on an x86-64 machine, for x86-64 hosts."
+        "this machine's architecture is {found}, but only x86-64 is supported\nBuild on an x86-64 \
+         machine, for x86-64 hosts."
     )]
     Architecture {
         /// The architecture, as `uname -m` prints it.
@@ -105,7 +107,8 @@ pub enum BuildError {
     },
     /// The chosen back end is not installed.
     #[error(
-        "--backend {backend} needs {programs}, which is not here\n{remedy}, or build with --backend host."
+        "--backend {backend} requires {programs}, which is not installed\n{remedy}, or build with \
+         --backend host."
     )]
     NoBackend {
         /// The back end.
@@ -117,8 +120,8 @@ pub enum BuildError {
     },
     /// There is not enough disk space.
     #[error(
-        "{directory} has room for {}, and the build may need {}\n\
-         Free some space, or give a folder on another disk with {option}.",
+        "{directory} has {} free, but the build may need {}\nFree some space, or pass {option} with a \
+         directory on another disk.",
         bytesize::ByteSize(*free).display(),
         bytesize::ByteSize(*needed).display()
     )]
@@ -133,7 +136,7 @@ pub enum BuildError {
         option: &'static str,
     },
     /// The signing key is unusable.
-    #[error("nothing can be signed with the key `{key}`: {problem}")]
+    #[error("cannot sign with the key `{key}`: {problem}")]
     Key {
         /// The key as given.
         key: String,
@@ -142,8 +145,8 @@ pub enum BuildError {
     },
     /// The repository is signed, and this build is not.
     #[error(
-        "the packages in {directory} are signed by {fingerprint}, and packages without a signature cannot be among them\n\
-         Give --sign {fingerprint}, or another folder with --out."
+        "cannot add unsigned packages to {directory}: its packages are signed by {fingerprint}\nPass \
+         --sign {fingerprint}, or choose another directory with --out."
     )]
     Unsigned {
         /// The repository.
@@ -152,7 +155,7 @@ pub enum BuildError {
         fingerprint: String,
     },
     /// The build to verify cannot be read.
-    #[error("{directory} holds no build that could be verified\n{problem}")]
+    #[error("cannot find a build to verify in {directory}\n{problem}")]
     Verify {
         /// The directory.
         directory: Utf8PathBuf,
@@ -174,14 +177,18 @@ pub enum BuildError {
         total: usize,
     },
     /// Another build is using the output directory.
-    #[error("another build is writing to {directory}\nWait for it, or give another folder with --out.")]
+    #[error(
+        "another build is writing to {directory}\nWait for it to finish, or choose another directory with \
+         --out."
+    )]
     Locked {
         /// The directory.
         directory: Utf8PathBuf,
     },
     /// The directory's path contains characters that rpmbuild does not support.
     #[error(
-        "rpmbuild cannot work below {directory}: its name has a blank, a quote or one of `%\\$,` in it\nGive another folder with --out."
+        "rpmbuild cannot build in {directory}: the path contains whitespace, a quote or one of \
+         `%\\$,`\nChoose another directory with --out."
     )]
     DirectoryName {
         /// The directory.
@@ -197,7 +204,7 @@ pub enum BuildError {
 
 /// Why the build of a package failed.
 #[derive(Debug, thiserror::Error)]
-#[error("building `{package}` failed{step} ({status}); the last lines of {log}:\n{tail}{hints}")]
+#[error("building `{package}` failed{step} ({status}); last lines of {log}:\n{tail}{hints}")]
 pub struct FailedPackage {
     /// The package.
     pub package: PackageName,

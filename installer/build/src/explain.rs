@@ -48,8 +48,8 @@ impl std::fmt::Display for Difference {
         let Self { input, old, new } = self;
         match (old.as_deref().map(short), new.as_deref().map(short)) {
             (Some(old), Some(new)) => write!(f, "{input}: {old} → {new}"),
-            (None, Some(new)) => write!(f, "{input}: new, {new}"),
-            (Some(old), None) => write!(f, "{input}: gone, was {old}"),
+            (None, Some(new)) => write!(f, "{input}: added ({new})"),
+            (Some(old), None) => write!(f, "{input}: removed (was {old})"),
             (None, None) => f.write_str(input),
         }
     }

@@ -66,7 +66,7 @@ pub(super) fn save(
         }
         fs::rename(&scratch, directory)
     };
-    save().map_err(|source| BuildError::io(format!("keeping what was built in {directory}"), source))?;
+    save().map_err(|source| BuildError::io(format!("saving the build results in {directory}"), source))?;
     remove(topdir)
 }
 

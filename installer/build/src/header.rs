@@ -46,7 +46,7 @@ pub(super) fn read(files: &[Utf8PathBuf]) -> Result<Vec<Header>, BuildError> {
         headers.push(parse().ok_or_else(|| ProgramError::Failed {
             program: "rpm".to_owned(),
             doing: DOING.to_owned(),
-            status: "an answer that was not understood".to_owned(),
+            status: "unexpected output".to_owned(),
             stderr: line.to_owned(),
         })?);
     }
@@ -82,7 +82,7 @@ pub(super) fn describe(directory: &Utf8Path) -> Result<Vec<BuiltPackage>, BuildE
 fn programs(file: &Utf8Path) -> Result<Vec<String>, BuildError> {
     let mut rpm = program::command("rpm");
     rpm.args(["-qp", "--nosignature", "--qf", "[%{FILEMODES:perms} %{FILENAMES}\\n]"]).arg(file);
-    let text = program::capture(&mut rpm, "reading which files the built RPMs have")?;
+    let text = program::capture(&mut rpm, "listing the files in the built RPMs")?;
     let named = text.lines().filter_map(|line| {
         let (mode, path) = line.split_once(' ')?;
         let is_program = mode.starts_with('l') || (mode.starts_with('-') && mode.contains('x'));

@@ -214,5 +214,5 @@ fn load(
 /// The file cannot be read.
 pub fn os_release() -> Result<String, BuildError> {
     fs_err::read_to_string("/etc/os-release")
-        .map_err(|source| BuildError::io("recognising this machine's distribution", source))
+        .map_err(|source| BuildError::io("detecting this machine's distribution", source))
 }

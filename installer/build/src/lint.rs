@@ -19,7 +19,8 @@ pub(super) fn lint(data: &Data, rpms: &[Utf8PathBuf]) -> Result<Option<String>, 
         return Ok(None);
     }
     // Do not use the build directory as `HOME`: the build could have left macros there that run commands.
-    let home = tempfile::tempdir().map_err(|source| BuildError::io("making a folder for rpmlint", source))?;
+    let home = tempfile::tempdir()
+        .map_err(|source| BuildError::io("creating a temporary directory for rpmlint", source))?;
     let config =
         Utf8Path::from_path(home.path()).unwrap_or(Utf8Path::new("/nonexistent")).join("rpmlint.toml");
     fs_err::write(&config, data.bytes(CONFIG)?)

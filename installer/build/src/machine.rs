@@ -52,10 +52,8 @@ pub(super) fn check_in_advance(
     }));
     for (name, path) in &options.overrides {
         if !path.exists() && wanted.iter().any(|source| source.name == name) {
-            let problem = Explanation::new(
-                "there is no such file or folder",
-                "Correct the path, or leave the option out.",
-            );
+            let problem =
+                Explanation::new("no such file or directory", "Correct the path, or omit the option.");
             results.push(Err(BuildError::File { file: format!("--source {name}={path}"), problem }));
         }
     }
@@ -96,7 +94,7 @@ fn check_prerequisites(
 
 /// Checks the architecture that the kernel reports, which is also the one that rpmbuild uses for its packages.
 fn architecture() -> Result<(), BuildError> {
-    let answer = program::capture(program::command("uname").arg("-m"), "asking for the architecture");
+    let answer = program::capture(program::command("uname").arg("-m"), "detecting the architecture");
     match answer.as_deref().map_or(std::env::consts::ARCH, str::trim) {
         ARCHITECTURE => Ok(()),
         other => Err(BuildError::Architecture { found: other.to_owned() }),

@@ -27,8 +27,8 @@ pub(super) fn exclude_if_unsupported(
         return Ok(None);
     };
     let problem = format!(
-        "{name} is not built, since this program needs {unmet_requirement}, which {} does not have; to have it: \
-         build with the program that scripts/build-portable makes",
+        "skipped {name}: this executable requires {unmet_requirement}, which {} does not provide; to \
+         build the package, use the executable that scripts/build-portable produces",
         distro.name
     );
     // An empty request would mean all packages.
@@ -43,7 +43,7 @@ pub(super) fn exclude_if_unsupported(
 fn requirements() -> Option<String> {
     let mut elfdeps = program::command("/usr/lib/rpm/elfdeps");
     elfdeps.arg("--requires").arg(std::env::current_exe().ok()?);
-    program::capture(&mut elfdeps, "reading which libraries this program needs").ok()
+    program::capture(&mut elfdeps, "listing the libraries that this executable requires").ok()
 }
 
 /// Returns the requirement that the distribution does not meet: the newest required glibc version, or else libssl.

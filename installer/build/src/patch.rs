@@ -39,14 +39,14 @@ pub(super) fn patches(data: &Data, package: &PackageName, recipe: &Recipe) -> Re
         let source = data.text(format!("{directory}/{name}.patch"))?;
         let fail = |problem: &str| BuildError::File {
             file: source.name().to_owned(),
-            problem: Explanation::new(problem, "Begin it with `Why: …` and `Versions: FIRST to LAST`."),
+            problem: Explanation::new(problem, "Start the file with `Why: …` and `Versions: FIRST to LAST`."),
         };
-        let (head, _) = source.text().split_once("\n--- ").ok_or_else(|| fail("is not a patch"))?;
+        let (head, _) = source.text().split_once("\n--- ").ok_or_else(|| fail("not a valid patch"))?;
         if !head.starts_with("Why: ") {
-            return Err(fail("does not say why it is there"));
+            return Err(fail("the `Why:` header is missing"));
         }
         let range = head.lines().find_map(|line| line.strip_prefix("Versions: ")?.split_once(" to "));
-        let (first, last) = range.ok_or_else(|| fail("does not say for which versions it is"))?;
+        let (first, last) = range.ok_or_else(|| fail("the `Versions:` header is missing or invalid"))?;
         let parse = |text: &str| text.parse::<Version>().map_err(|error| fail(&error.to_string()));
         let (first, version, last) = (parse(first)?, parse(&recipe.version)?, parse(last)?);
         let with = head.lines().find_map(|line| line.strip_prefix("With: "));

@@ -261,7 +261,10 @@ fn packages_provide_the_owners_of_their_files() {
         for attributes in spec.text.split("%attr(").skip(1).filter_map(|rest| rest.split(')').next()) {
             let names = ["user", "group"].into_iter().zip(attributes.split(',').skip(1).map(str::trim));
             for (kind, name) in names.filter(|(_, name)| !["root", "-"].contains(name)) {
-                assert!(provides.contains(&format!("{kind}({name})")), "{package} lacks {kind}({name})");
+                assert!(
+                    provides.contains(&format!("{kind}({name})")),
+                    "{package} does not provide {kind}({name})"
+                );
                 owners += 1;
             }
         }
@@ -280,11 +283,7 @@ fn an_update_of_the_distribution_does_not_replace_packages_with_its_own() {
     };
     assert!(epoch("el7", "docker") > 2, "CentOS 7 has 2:docker-1.13.1");
     assert!(epoch("fedora", "etcd") > 0);
-    assert_eq!(
-        epoch(FIRST, "docker"),
-        0,
-        "an epoch can never be taken back, so it is only where it is needed"
-    );
+    assert_eq!(epoch(FIRST, "docker"), 0, "an epoch can never be removed, so it is set only where needed");
 }
 
 /// rpm 6 has its own default format, and the macros of Enterprise Linux 7 repack jars unless `__jar_repack` is defined.
@@ -299,6 +298,6 @@ fn packages_have_format_4_and_jars_stay_as_they_are() {
         }
         let repack = if distro.id == "el7" { "%{!?__jar_repack:, and jars are repacked}" } else { "" };
         rpm.args(["--eval", &format!("format %_rpmformat{repack}")]);
-        assert_eq!(program::capture(&mut rpm, "asking rpm").unwrap().trim(), "format 4", "{}", distro.id);
+        assert_eq!(program::capture(&mut rpm, "querying rpm").unwrap().trim(), "format 4", "{}", distro.id);
     }
 }

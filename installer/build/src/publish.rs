@@ -59,7 +59,7 @@ impl OutputDirectory {
         // A build treats an unreadable package set as damaged and replaces it, so stop here if the set has a newer
         // format.
         if let Err(repository::RepositoryError::Later { file, later }) = PackageSet::open(&place.directory) {
-            return Err(BuildError::File { file: file.into(), problem: format!("it {later}").into() });
+            return Err(BuildError::File { file: file.into(), problem: format!("the file {later}").into() });
         }
         fs::create_dir_all(&place.logs).map_err(io)?;
         Ok(place)

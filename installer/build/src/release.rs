@@ -133,13 +133,13 @@ impl Release {
     fn migrate_deprecated_names(&mut self, data: &Data, file: &Document) {
         for (name, recipe) in self.packages.iter_mut().filter(|(_, recipe)| recipe.stand_in) {
             recipe.tag.get_or_insert_with(|| STAND_IN.to_owned());
-            let note = format!("`stand_in = true` is a former name of `tag = \"{STAND_IN}\"`");
+            let note = format!("`stand_in = true` is a deprecated alias for `tag = \"{STAND_IN}\"`");
             self.notes.push(Diagnostic::new(file.place(&["packages", name.as_str(), "stand_in"]), note));
         }
         let templates = data.below("specs").filter(|path| path.extension() == Some("tera"));
         for template in templates.filter_map(|path| data.text(path).ok()) {
             let Some((at, name)) = template.text().match_indices("package.stand_in").next() else { continue };
-            let note = format!("`{name}` is a former name of `package.tag == \"{STAND_IN}\"`");
+            let note = format!("`{name}` is a deprecated alias for `package.tag == \"{STAND_IN}\"`");
             self.notes.push(Diagnostic::new(&template.place(at..at + name.len()), note));
         }
     }
@@ -177,8 +177,8 @@ impl Release {
             });
             for (source, key) in recipe.exclusion_keys().filter(|(_, key)| !preferred.contains(*key)) {
                 let path = ["packages", name.as_str(), "sources", source, "exclude_with", key];
-                let message = format!("no package of this release prefers `{key}`");
-                let help = "add it to the `prefers` of the package that uses it, or correct the name";
+                let message = format!("no package in this release lists `{key}` in `prefers`");
+                let help = "add it to `prefers` in the package that uses it, or correct the name";
                 diagnostics.push(Diagnostic::new(file.place(&path), message).help(help));
             }
             for missing in recipe.needs.iter().filter(|need| !self.packages.contains_key(*need)) {
@@ -195,8 +195,8 @@ impl Release {
             && let Some(first) = ring.first()
         {
             let place = file.place(&["packages", first.as_str(), "needs"]);
-            let message = format!("{} need each other, so none can be built first", list(&ring));
-            diagnostics.push(Diagnostic::new(place, message).help("remove one of their `needs`"));
+            let message = format!("dependency cycle involving {}", list(&ring));
+            diagnostics.push(Diagnostic::new(place, message).help("remove one of their `needs` entries"));
         }
         diagnostics
     }
@@ -250,7 +250,7 @@ impl Recipe {
         for (key, text) in own.into_iter().chain(tag).chain(former) {
             let valid = |c: char| c.is_ascii_alphanumeric() || "._+~^".contains(c);
             if text.is_empty() || !text.chars().all(valid) {
-                let message = format!("{text:?} cannot be a {key} in RPM");
+                let message = format!("{text:?} is not a valid RPM {key}");
                 wrong(&key.split(' ').collect::<Vec<_>>(), message, "use letters, digits and `._+~^`");
             }
         }
@@ -258,7 +258,7 @@ impl Recipe {
         let variants = variants.chain(self.former.iter().map(|former| &former.sources));
         for name in std::iter::once(&self.sources).chain(variants).flat_map(BTreeMap::keys) {
             if !is_file_name(name) {
-                let message = format!("{name:?} cannot be the name of a source");
+                let message = format!("{name:?} is not a valid source name");
                 wrong(
                     &["sources", name],
                     message,

@@ -24,7 +24,7 @@ pub(super) fn requires(
     rpm.args(["-qp", "--nosignature", "--qf"])
         .arg("[provides %{PROVIDENAME}\\n][requires %{REQUIRENAME}\\n]\\n")
         .args(files);
-    Ok(among(&program::capture(&mut rpm, "reading what the built RPMs require")?, names))
+    Ok(among(&program::capture(&mut rpm, "reading the dependencies of the built RPMs")?, names))
 }
 
 /// Parses the output of rpm, which has a paragraph for each package.

@@ -175,7 +175,9 @@ fn source_rpm(job: &Job, macros: &[(String, String)], site: &Site<'_>) -> Result
         .current_dir(site.topdir);
     program::capture(&mut command, &format!("writing the source RPM of {}", job.package))?;
     let result = site.topdir.join("SRPMS");
-    collect(&result)?.pop().ok_or_else(|| BuildError::io(format!("looking into {result}"), no_rpm()))
+    collect(&result)?
+        .pop()
+        .ok_or_else(|| BuildError::io(format!("looking for the source RPM in {result}"), no_rpm()))
 }
 
 /// Lists the RPMs below a directory, sorted.

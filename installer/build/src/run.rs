@@ -267,8 +267,9 @@ impl<'a> Run<'a> {
             }
             if !reused.is_empty() {
                 let message = format!(
-                    "other contents are published under the same name: {}. `dnf upgrade` will not install them: raise \
-                     `revision` in [packages.{package}] of specs/releases/{}.toml (docs/building.md#revisions)",
+                    "rebuilt RPMs differ from the published ones with the same name: {}. `dnf upgrade` \
+                     will not install the new builds: increase `revision` in [packages.{package}] of \
+                     specs/releases/{}.toml (docs/building.md#revisions)",
                     reused.join(", "),
                     self.setting.release.name
                 );
@@ -322,12 +323,12 @@ fn reason(job: &Job, old: Option<&PackageSet>) -> Option<(Reason, Vec<Difference
     }
     let mut damage = Vec::new();
     let mut look = |file: &Utf8Path, problem: Option<String>| {
-        let (input, old) = (format!("file {file}"), Some("as it was built".to_owned()));
+        let (input, old) = (format!("file {file}"), Some("as built".to_owned()));
         damage.extend(problem.map(|problem| Difference { input, old, new: Some(problem) }));
     };
     for file in &build.rpms {
         let package = set.manifest.packages.iter().find(|package| package.file == *file);
-        let missing = || Some("not in build.json".to_owned());
+        let missing = || Some("not listed in build.json".to_owned());
         look(file, package.map_or_else(missing, |package| Some(set.verify(package).err()?.to_string())));
     }
     match &build.source_rpm {
@@ -335,7 +336,7 @@ fn reason(job: &Job, old: Option<&PackageSet>) -> Option<(Reason, Vec<Difference
             let verified = set.verify_file(&source.file, source.size, source.sha256);
             look(&source.file, verified.err().map(|error| error.to_string()));
         }
-        None => look(Utf8Path::new("SRPMS"), Some("not there".to_owned())),
+        None => look(Utf8Path::new("SRPMS"), Some("missing".to_owned())),
     }
     for difference in &mut damage {
         let first = difference.new.as_deref().and_then(|text| text.lines().next()).map(str::to_owned);

@@ -24,8 +24,12 @@ impl Release {
                 return Err(BuildError::File {
                     file: format!("--source {name}=…"),
                     problem: Explanation::new(
-                        format!("release {} takes `{name}` from this program or the distribution", self.name),
-                        "leave the option out, or take a release that builds it from upstream's source",
+                        format!(
+                            "cannot override `{name}`: release {} takes it from this tool or from the \
+                             distribution",
+                            self.name
+                        ),
+                        "omit the option, or use a release that builds it from upstream source",
                     ),
                 });
             }
@@ -49,13 +53,14 @@ impl Release {
         for (package, recipe) in &self.packages {
             let missing = recipe.sources.iter().find_map(|(name, source)| {
                 let remedy = match source {
-                    Source::Given { file, how } => format!("{how}; then --source {name}={file}"),
+                    Source::Given { file, how } => format!("{how}; then pass --source {name}={file}"),
                     // Hosts can pull the image themselves, so the lock file does not have to include it.
                     Source::Image { path: None, .. }
                         if !is_pinned(source, options) && !options.overrides.contains_key(name) =>
                     {
                         format!(
-                            "calico-mesos-install sources lock --release {}, or --source {name}=ARCHIVE",
+                            "calico-mesos-install sources lock --release {}, or pass --source \
+                             {name}=ARCHIVE",
                             self.name
                         )
                     }
@@ -68,7 +73,7 @@ impl Release {
             match missing {
                 None => requested.push(package.to_string()),
                 Some(remedy) => left_out.push(format!(
-                    "{package} is not built, since its source is not given; to have it: {remedy}"
+                    "skipped {package}: its source was not supplied; to build it, run: {remedy}"
                 )),
             }
         }

@@ -41,7 +41,8 @@ impl Signer {
             Err(ProgramError::Failed { .. }) => {
                 return Err(fail(Explanation::new(
                     "gpg has no such secret key",
-                    "Import it (gpg --import), or set GNUPGHOME to the folder that has it. `gpg --list-secret-keys` shows them.",
+                    "Import the key (gpg --import), or set GNUPGHOME to the directory that contains it. \
+                     `gpg --list-secret-keys` lists the available keys.",
                 )));
             }
             Err(other) => return Err(other.into()),
@@ -52,10 +53,10 @@ impl Signer {
         });
         match usable(&listing).as_slice() {
             [fingerprint] => unusable.map_or_else(|| Self::load(fingerprint), Err),
-            [] => Err(fail("it has expired, was revoked, or is not for signing".into())),
-            several => {
-                Err(fail(format!("several keys fit; give one fingerprint: {}", several.join(", ")).into()))
-            }
+            [] => Err(fail("the key has expired, was revoked, or is not a signing key".into())),
+            several => Err(fail(
+                format!("several keys match; pass one of these fingerprints: {}", several.join(", ")).into(),
+            )),
         }
     }
 
@@ -80,7 +81,7 @@ impl Signer {
     pub(super) fn try_signing(&self) -> Result<(), BuildError> {
         let mut gpg = program("gpg");
         gpg.args(["--batch", "--armor", "--detach-sign", "--local-user", &self.fingerprint]);
-        program::capture(&mut gpg, "making a trial signature").map(drop).map_err(|error| BuildError::Key {
+        program::capture(&mut gpg, "creating a test signature").map(drop).map_err(|error| BuildError::Key {
             key: self.fingerprint.clone(),
             problem: Explanation::new(
                 error.to_string(),

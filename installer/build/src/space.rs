@@ -77,16 +77,14 @@ fn is_writable(directory: &Utf8Path, option: &str) -> Result<(), BuildError> {
     {
         return Ok(());
     }
-    let problem = Explanation::new(
-        "this is no folder that you can write to",
-        format!("Give another one with {option}."),
-    );
+    let problem =
+        Explanation::new("not a writable directory", format!("Choose another directory with {option}."));
     Err(BuildError::File { file: directory.to_string(), problem })
 }
 
 fn has_room(directory: &Utf8Path, needed: u64, option: &'static str) -> Result<(), BuildError> {
     let stat = rustix::fs::statvfs(directory.as_std_path())
-        .map_err(|error| BuildError::io(format!("asking how much room {directory} has"), error.into()))?;
+        .map_err(|error| BuildError::io(format!("checking the free space in {directory}"), error.into()))?;
     let free = stat.f_bavail.saturating_mul(stat.f_frsize);
     if free >= needed {
         return Ok(());

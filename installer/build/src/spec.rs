@@ -100,7 +100,7 @@ pub fn render(
     let template = data.text(format!("specs/{package}.spec.tera"))?;
     let fail = |problem: Explanation| BuildError::File { file: template.name().to_owned(), problem };
     let Some(recipe) = release.packages.get(package) else {
-        return Err(fail(format!("release {} has no {package}", release.name).into()));
+        return Err(fail(format!("release {} has no package {package}", release.name).into()));
     };
     let patches = patch::patches(data, package, recipe)?;
     let suffix = recipe.tag.as_ref().map(|tag| format!(".{tag}")).unwrap_or_default();
@@ -153,8 +153,8 @@ pub fn render(
     let named: Vec<&str> = source_names(&text).collect();
     if let Some(unused) = patches.iter().find(|patch| !named.contains(&&*patch.name)) {
         return Err(fail(Explanation::new(
-            format!("applies no patches, and there is specs/patches/{package}/{}", unused.name),
-            "name `package.patches` as sources and apply them in %prep, or remove the patch",
+            format!("the spec does not apply the patch specs/patches/{package}/{}", unused.name),
+            "list `package.patches` as sources and apply them in %prep, or remove the patch",
         )));
     }
     let mut beside: BTreeMap<_, _> =
@@ -165,7 +165,9 @@ pub fn render(
         }
         let bytes = templates.source_file(name, package, &plain)?.ok_or_else(|| {
             fail(Explanation::new(
-                format!("names the source `{name}`, which neither the release nor specs/files/ has"),
+                format!(
+                    "the spec lists the source `{name}`, which is in neither the release nor specs/files/"
+                ),
                 "add it to one of them, or correct the name",
             ))
         })?;
@@ -246,7 +248,7 @@ impl<'a> Templates<'a> {
         if name.ends_with(".json")
             && let Err(error) = serde_json::from_str::<serde::de::IgnoredAny>(&text)
         {
-            let problem = format!("does not render to JSON for package `{package}`: {error}").into();
+            let problem = format!("the output for package `{package}` is not valid JSON: {error}").into();
             return Err(BuildError::File { file: source.name().to_owned(), problem });
         }
         Ok(Some(text.into_bytes()))
@@ -273,7 +275,8 @@ fn escape_macros(value: serde_json::Value) -> Result<serde_json::Value, String> 
     Ok(match value {
         Value::String(text) if text.chars().any(char::is_control) => {
             return Err(format!(
-                "the value {text:?} has a line break or control character in it, which a spec cannot hold"
+                "the value {text:?} contains a line break or control character, which is not allowed in a \
+                 spec"
             ));
         }
         Value::String(text) => Value::String(text.replace('%', "%%")),

@@ -49,8 +49,8 @@ fn container(
     let mut packages: Vec<String> = recipes.flat_map(|recipe| job::packages_of(recipe, distro)).collect();
     packages.sort();
     packages.dedup();
-    let scratch =
-        tempfile::tempdir().map_err(|source| BuildError::io("making a folder for an image", source))?;
+    let scratch = tempfile::tempdir()
+        .map_err(|source| BuildError::io("creating a temporary directory for the build image", source))?;
     let directory = Utf8Path::from_path(scratch.path()).unwrap_or(Utf8Path::new("/nonexistent"));
     let user = (rustix::process::getuid().as_raw(), rustix::process::getgid().as_raw());
     let (image, inspect, make) = prepare_image(&engine, distro, container, &packages, user, directory);
@@ -58,8 +58,8 @@ fn container(
         if let Some((path, text)) = &make.file {
             fs_err::write(path, text).map_err(|source| BuildError::io(format!("writing {path}"), source))?;
         }
-        let doing = format!("making the image {image} to build in");
-        observe(BuildEvent::Note { message: format!("{doing}, which can take some minutes") });
+        let doing = format!("creating the build image {image}");
+        observe(BuildEvent::Note { message: format!("{doing}, which can take several minutes") });
         let made = program::capture(&mut make.command(), &doing);
         if request.cancel.load(Ordering::SeqCst) {
             return Err(BuildError::Interrupted);
@@ -70,7 +70,7 @@ fn container(
     let (program, arguments) = environment::question(distro.package_manager);
     let mut ask = engine.command(&["run", "--rm", "--network=none", &image, program], directory);
     ask.arguments.extend(arguments.iter().map(|argument| (*argument).to_owned()));
-    let text = program::capture(&mut ask.command(), "asking what the image has installed")?;
+    let text = program::capture(&mut ask.command(), "querying the packages installed in the image")?;
     Ok((builder, Some(Installed::read(distro.package_manager, &text))))
 }
 
@@ -97,14 +97,15 @@ pub(super) fn warn(builder: &Builder, observe: &(dyn Fn(BuildEvent) + Sync)) {
     let warn = |message: &str| observe(BuildEvent::Warning { message: message.to_owned() });
     if rustix::process::geteuid().is_root() {
         warn(
-            "packages are built as root on this machine, so a spec or makefile can change anything here: \
-             build as another user, or with --backend mock or container",
+            "building as root, so a spec or makefile can change anything on this machine: build as \
+             another user, or with --backend mock or container",
         );
     }
     if *isolation == Isolation::None {
         warn(
-            "the kernel allows no namespaces here, or util-linux is too old for `setpriv --pdeathsig`, so builds can reach \
-             the network, and their processes may outlive an interrupted run: build with --backend mock or container",
+            "builds are not isolated, because namespaces are unavailable or util-linux is too old for \
+             `setpriv --pdeathsig`; they can reach the network, and their processes may outlive an \
+             interrupted run: build with --backend mock or container",
         );
     }
 }

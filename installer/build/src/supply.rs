@@ -53,7 +53,7 @@ pub(super) fn obtain<'a>(
             supply.missing.insert(name.clone(), error.clone());
             events.push(BuildEvent::PackageFailed { package: name, error, log: None, duration_ms: 0 });
         } else if let Some(need) = recipe.needs.iter().find(|need| supply.missing.contains_key(*need)) {
-            supply.missing.insert(name.clone(), format!("it needs {need}"));
+            supply.missing.insert(name.clone(), format!("it depends on {need}"));
             events.push(BuildEvent::PackageSkipped { package: name, failed: need.clone() });
         } else {
             supply.ready.push((package, files));

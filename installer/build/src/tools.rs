@@ -76,9 +76,9 @@ pub(super) fn check(
         _ if is_foreign => {
             format!("This machine does not run {}: build with --backend container.", distro.name)
         }
-        Some(here) => format!("Install it: {} {packages}", here.install),
+        Some(here) => format!("Install with: {} {packages}", here.install),
         None => {
-            format!("Install it with this machine's package manager. {} has it in: {packages}", distro.name)
+            format!("Use this machine's package manager. On {}, the packages are: {packages}", distro.name)
         }
     };
     Err(BuildError::MissingTools { missing: missing.join(", "), remedy })
@@ -128,7 +128,7 @@ pub(super) fn mock() -> Result<(), BuildError> {
     Err(BuildError::NoBackend {
         backend: "mock",
         programs: "mock".to_owned(),
-        remedy: "Install it (dnf install mock, and put yourself into the group mock)".to_owned(),
+        remedy: "Install it (dnf install mock, then add your user to the mock group)".to_owned(),
     })
 }
 

@@ -21,7 +21,7 @@ pub fn verify(
 ) -> Result<Summary, BuildError> {
     let old = open(directory, request)?;
     let scratch = tempfile::Builder::new().prefix("calico-mesos-install-verify-").tempdir();
-    let scratch = scratch.map_err(|source| BuildError::io("making a folder to build in", source))?;
+    let scratch = scratch.map_err(|source| BuildError::io("creating a temporary build directory", source))?;
     let out = Utf8PathBuf::from_path_buf(scratch.path().to_owned()).map_err(|path| {
         BuildError::DirectoryName { directory: path.to_string_lossy().into_owned().into() }
     })?;
@@ -81,12 +81,16 @@ fn open(directory: &Utf8Path, request: &Request<'_>) -> Result<PackageSet, Build
     }
     match found.as_slice() {
         [only] => PackageSet::open(only).map_err(|error| fail(error.to_string())),
-        [] => {
-            Err(fail("There is no build.json in it. Give the folder that `build --out` wrote to.".to_owned()))
-        }
+        [] => Err(fail(
+            "The directory contains no build.json. Pass the directory that `build --out` wrote to."
+                .to_owned(),
+        )),
         several => {
             let names: Vec<_> = several.iter().map(|path| format!("  {path}")).collect();
-            Err(fail(format!("There are several; give one of them:\n{}", names.join("\n"))))
+            Err(fail(format!(
+                "The directory contains several builds; pass one of them:\n{}",
+                names.join("\n")
+            )))
         }
     }
 }
@@ -114,11 +118,11 @@ fn compare(
         let mut found = match (&before, &after) {
             (Some(before), Some(after)) if before == after => Vec::new(),
             (_, Some(_)) => rpm_differences(&old.directory.join(file), &new.directory.join(file))?,
-            (_, None) => vec!["was not built again".to_owned()],
+            (_, None) => vec!["the rebuild did not produce this file".to_owned()],
         };
         if !found.is_empty() {
             let inputs = built.map(|built| differences(build, built)).unwrap_or_default();
-            found.extend(inputs.iter().map(|input| format!("built from another {input}")));
+            found.extend(inputs.iter().map(|input| format!("changed build input: {input}")));
         }
         // The manifest is not trusted: the file itself must match it.
         let damaged = old.manifest.packages.iter().find(|package| package.file == *file);
@@ -134,7 +138,7 @@ fn rpm_differences(old: &Utf8Path, new: &Utf8Path) -> Result<Vec<String>, BuildE
     let tags = differ("tag ", &tags(old)?, &tags(new)?);
     let found: Vec<String> = files.into_iter().chain(tags).collect();
     // If all tags are equal although the headers differ, only the order of entries can differ.
-    Ok(if found.is_empty() { vec!["the header".to_owned()] } else { found })
+    Ok(if found.is_empty() { vec!["the headers differ".to_owned()] } else { found })
 }
 
 fn differ(kind: &str, old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> Vec<String> {

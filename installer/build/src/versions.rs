@@ -26,14 +26,15 @@ impl Release {
             let claim = claim(name.as_str(), &former.version, &former.sources, options, &built);
             let Some(claim) = claim.filter(|claim| Some(*claim) >= present) else { continue };
             let reason = match claim {
-                Evidence::Given => "the name of the file of --source shows no version".to_owned(),
-                Evidence::InUse if built.contains(&former.version) => format!("{out} has it"),
-                Evidence::InUse => "it is locked".to_owned(),
-                Evidence::Named => "--source names it".to_owned(),
-                Evidence::Chosen => "--package-version names it".to_owned(),
+                Evidence::Given => "the file name passed to --source contains no version".to_owned(),
+                Evidence::InUse if built.contains(&former.version) => format!("{out} contains that version"),
+                Evidence::InUse => "the lock file pins that version".to_owned(),
+                Evidence::Named => "--source selects that version".to_owned(),
+                Evidence::Chosen => "--package-version selects that version".to_owned(),
             };
             notes.push(format!(
-                "{name} stays at version {}, since {reason}; for that of new clusters: --package-version {name}={}",
+                "{name} stays at version {}, because {reason}; to use the default for new clusters, pass \
+                 --package-version {name}={}",
                 former.version, recipe.version
             ));
             (recipe.version, recipe.sources) = (former.version, former.sources);
@@ -57,7 +58,7 @@ impl Release {
                     file: format!("--package-version {package}={version}"),
                     problem: Explanation::new(
                         format!("release {} has no such version", self.name),
-                        format!("Give {}.", known.join(" or ")),
+                        format!("Use {}.", known.join(" or ")),
                     ),
                 });
             }

@@ -53,12 +53,15 @@ impl Engine {
     /// Checks that the caller can use the engine.
     pub(crate) fn check(&self) -> Result<(), BuildError> {
         let mut info = self.command(&["info"], Utf8Path::new("/")).command();
-        program::capture(&mut info, "checking that you can use it").map(drop).map_err(|error| {
+        program::capture(&mut info, "checking that it is usable").map(drop).map_err(|error| {
             BuildError::File {
                 file: "--backend container".to_owned(),
                 problem: Explanation::new(
                     error.to_string(),
-                    format!("Set it up so that `{} info` works for your user.", self.program),
+                    format!(
+                        "Configure the container engine so that `{} info` works for your user.",
+                        self.program
+                    ),
                 ),
             }
         })
@@ -73,8 +76,8 @@ pub(crate) fn container_of(distro: &Distro) -> Result<&Container, BuildError> {
     distro.container.as_ref().ok_or_else(|| BuildError::File {
         file: distro.file.clone(),
         problem: Explanation::new(
-            "has no `[container]` with an `image` to build in",
-            "add it, or build with --backend host or mock",
+            "the profile has no `[container]` table with a build `image`",
+            "add the table, or build with --backend host or mock",
         ),
     })
 }

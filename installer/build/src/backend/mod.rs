@@ -158,7 +158,7 @@ impl Builder {
             // Ignore errors: any remaining files are reported when the directory is removed.
             let _ = program::run(
                 &mut container::empty_command(engine, image, topdir).command(),
-                "emptying a folder",
+                "emptying a directory",
             );
         }
     }
@@ -181,8 +181,8 @@ pub(super) fn mock_config(distro: &Distro, arch: &str) -> Result<String, BuildEr
     let name = distro.mock.as_ref().ok_or_else(|| BuildError::File {
         file: distro.file.clone(),
         problem: Explanation::new(
-            "has no `mock`, the name of the distribution in /etc/mock",
-            "add it, or build with --backend host or container",
+            "`mock` (the distribution's name in /etc/mock) is missing",
+            "set `mock`, or build with --backend host or container",
         ),
     })?;
     Ok(format!("{name}-{arch}"))

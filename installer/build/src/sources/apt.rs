@@ -51,13 +51,13 @@ pub(super) fn obtain(
 ) -> Result<Result<Vec<Deb>, Explanation>, SourceError> {
     let directory = cache.join("debs");
     fs_err::create_dir_all(&directory)
-        .map_err(|source| SourceError::io(format!("making {directory}"), source))?;
+        .map_err(|source| SourceError::io(format!("creating {directory}"), source))?;
     let candidates = candidates(packages, cache)?;
     let unknown: Vec<_> = packages.iter().filter(|name| !candidates.contains_key(*name)).cloned().collect();
     if !unknown.is_empty() {
         return Ok(Err(Explanation::new(
             format!("apt has no package {}", unknown.join(", ")),
-            "Refresh its lists: apt-get update",
+            "Update the package lists: apt-get update",
         )));
     }
     let debs: Vec<_> = candidates.iter().map(|(name, version)| Deb::new(name, version, &directory)).collect();
@@ -65,7 +65,7 @@ pub(super) fn obtain(
     if offline && let Some(deb) = missing.first() {
         let file = deb.file_name();
         return Ok(Err(format!(
-            "{file} is not in the store {directory}, and --offline keeps it from being fetched"
+            "{file} is not in the cache {directory}, and --offline prevents downloading it"
         )
         .into()));
     }
@@ -75,7 +75,7 @@ pub(super) fn obtain(
         return match error {
             SourceError::Process(ProgramError::Failed { stderr, .. }) => Ok(Err(Explanation::new(
                 format!("apt could not download it: {stderr}"),
-                "Refresh apt's lists (apt-get update), or look at the network.",
+                "Update the package lists (apt-get update), or check the network.",
             ))),
             other => Err(other),
         };
@@ -101,10 +101,10 @@ fn candidates(
 ) -> Result<BTreeMap<String, String>, SourceError> {
     let directory = cache.join("apt");
     fs_err::create_dir_all(&directory)
-        .map_err(|source| SourceError::io(format!("making {directory}"), source))?;
+        .map_err(|source| SourceError::io(format!("creating {directory}"), source))?;
     let mut policy = program("apt-cache", cache);
     policy.args(["policy", "--"]).args(packages);
-    Ok(parse_policy(&program::capture(&mut policy, "asking for the versions of Debian packages")?))
+    Ok(parse_policy(&program::capture(&mut policy, "querying Debian package versions")?))
 }
 
 fn parse_policy(text: &str) -> BTreeMap<String, String> {
@@ -122,7 +122,7 @@ fn parse_policy(text: &str) -> BTreeMap<String, String> {
 
 /// Downloads to a temporary directory first, so that the cache only ever contains complete files.
 fn download(debs: &[&Deb], cache: &Utf8Path, directory: &Utf8Path) -> Result<(), SourceError> {
-    let io = |source| SourceError::io(format!("keeping Debian packages in {directory}"), source);
+    let io = |source| SourceError::io(format!("saving Debian packages in {directory}"), source);
     let scratch = tempfile::Builder::new().prefix(".download-").tempdir_in(directory).map_err(io)?;
     let mut apt = program("apt-get", cache);
     // apt's sandbox user cannot write to another user's cache.
@@ -140,7 +140,7 @@ fn download(debs: &[&Deb], cache: &Utf8Path, directory: &Utf8Path) -> Result<(),
         }
     }
     match debs.iter().find(|deb| !deb.path.exists()) {
-        Some(deb) => Err(io(std::io::Error::other(format!("apt-get did not deliver {}", deb.package)))),
+        Some(deb) => Err(io(std::io::Error::other(format!("apt-get did not download {}", deb.package)))),
         None => Ok(()),
     }
 }

@@ -41,7 +41,7 @@ impl<W: Write> Archive<W> {
     pub(super) fn add<R: Read>(&mut self, path: &Utf8Path, entry: Entry<R>) -> io::Result<()> {
         // The `tar` crate does not validate long paths.
         if path.components().any(|part| !matches!(part, Utf8Component::Normal(_))) {
-            let why = format!("{path} leads out of the archive");
+            let why = format!("{path} points outside the archive");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
         }
         let mut header = tar::Header::new_gnu();

@@ -76,7 +76,7 @@ impl WantedCommit<'_> {
             ENDINGS.into_iter().filter(|ending| path.as_str().ends_with(ending)).max_by_key(|e| e.len());
         let Some(ending) = ending.filter(|_| path.is_file()) else {
             return Err(wanted.unavailable(format!(
-                "{path} is neither a git repository nor a folder nor an archive ({})",
+                "{path} is not a git repository, a directory or an archive ({})",
                 ENDINGS.join(", ")
             )));
         };
@@ -90,7 +90,7 @@ impl WantedCommit<'_> {
         };
         if let Some(name) = listing.lines().find(|name| !inside(name)) {
             return Err(wanted.unavailable(format!(
-                "{path} has {name} in it, but everything in it must be below one folder {top}"
+                "{path} contains {name}, but all its entries must be under the directory {top}"
             )));
         }
         Ok(Obtained::one(
@@ -133,7 +133,7 @@ impl WantedCommit<'_> {
                 return self.archive(&repository, SourceLocation::Mirror);
             }
             Some(_) => format!("{path} has no commit {}", self.commit),
-            None => format!("{directory} has no {file}"),
+            None => format!("{directory} does not contain {file}"),
         };
         Err(self.context.wanted.unavailable(problem))
     }
@@ -186,8 +186,8 @@ impl WantedCommit<'_> {
                 let _ = fs_err::remove_file(path);
                 let _ = fs_err::remove_file(&note);
                 Err(self.context.wanted.unavailable(Explanation::new(
-                    format!("{path} was damaged: its SHA-256 was {}, and is {digest}", text.trim()),
-                    "It was deleted; the next run makes it again.",
+                    format!("{path} is damaged: expected SHA-256 {}, found {digest}", text.trim()),
+                    "The file was deleted; the next run recreates it.",
                 )))
             }
             Ok(_) => Ok(digest),
@@ -205,7 +205,7 @@ impl WantedCommit<'_> {
 
     fn directory(&self) -> Result<Utf8PathBuf, SourceError> {
         let store = &self.context.options.store;
-        self.store.git().map_err(|source| SourceError::io(format!("making a folder in {store}"), source))
+        self.store.git().map_err(|source| SourceError::io(format!("creating a directory in {store}"), source))
     }
 
     fn error(&self, error: GitError, repository: &Utf8Path) -> SourceError {
@@ -213,7 +213,7 @@ impl WantedCommit<'_> {
             GitError::Problem(problem) => self.context.wanted.unavailable(problem),
             GitError::Process(error) => error.into(),
             GitError::Io(error) => {
-                SourceError::io(format!("making an archive of {} of {repository}", self.commit), error)
+                SourceError::io(format!("archiving commit {} of {repository}", self.commit), error)
             }
         }
     }

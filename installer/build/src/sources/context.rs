@@ -97,7 +97,7 @@ impl Context<'_> {
             |last: Explanation| Explanation { cause: [failed, vec![last.cause]].concat().join("; "), ..last };
         if *offline {
             return Err(self.wanted.unavailable(all(format!(
-                "{what} is not in the store {store}, and --offline keeps it from being fetched"
+                "{what} is not in the cache {store}, and --offline prevents downloading it"
             )
             .into())));
         }

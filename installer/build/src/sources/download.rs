@@ -21,10 +21,10 @@ pub(super) enum DownloadError {
     #[error("{0}")]
     Unreachable(String),
     /// The server responded with an error status.
-    #[error("the server answers {0}")]
+    #[error("the server responded with {0}")]
     Status(StatusCode),
     /// The file is longer than expected.
-    #[error("it has more than {0} bytes")]
+    #[error("the file is larger than {0} bytes")]
     TooLong(u64),
     /// A local I/O error.
     #[error("{0}")]
@@ -35,7 +35,7 @@ pub(super) enum DownloadError {
 pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
     let scheme = if url.starts_with("https://") { "https" } else { "http" };
     // The address is not shown, since it can contain a password.
-    let invalid = |_| DownloadError::Unreachable(format!("{scheme}_proxy is not the address of a proxy"));
+    let invalid = |_| DownloadError::Unreachable(format!("{scheme}_proxy is not a valid proxy address"));
     let proxy =
         proxy::address(scheme).map(|address| with_exceptions(&address)).transpose().map_err(invalid)?;
     let tls =
@@ -144,7 +144,7 @@ fn attempt(
             // The server sent another range; the next attempt starts from the beginning.
             fs_err::remove_file(&tag_file)?;
             return Err(DownloadError::Unreachable(
-                "the server does not go on where the file ended".to_owned(),
+                "the server did not resume the download at the requested offset".to_owned(),
             ));
         }
         status => return Err(DownloadError::Status(status)),
@@ -166,7 +166,7 @@ fn attempt(
     }
     match total {
         Some(total) if total != there => {
-            Err(DownloadError::Unreachable(format!("it ended after {there} of {total} bytes")))
+            Err(DownloadError::Unreachable(format!("the download stopped after {there} of {total} bytes")))
         }
         _ => Ok(()),
     }

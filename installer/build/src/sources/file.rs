@@ -94,13 +94,14 @@ impl SourceFile {
                     .map_err(|source| SourceError::io(format!("copying {path} to {target}"), source))?;
                 // Verify the copy, because other users may have write access to the original's directory.
                 if digest_of(&target)? != self.digest {
-                    let changed = io::Error::other("it changed after its verification: run again");
+                    let changed =
+                        io::Error::other("the file changed after it was verified: run the command again");
                     return Err(SourceError::io(format!("reading {path}"), changed));
                 }
             }
             Content::Tree { top, files } => {
                 write_tree(&target, top, files, epoch)
-                    .map_err(|source| SourceError::io(format!("making {target}"), source))?;
+                    .map_err(|source| SourceError::io(format!("creating {target}"), source))?;
             }
         }
         Ok(())

@@ -59,7 +59,7 @@ pub(super) fn verify(
         return Ok(());
     }
     Err(wanted.unavailable(Explanation::new(
-        format!("{path} was damaged\n  expected SHA-256 {expected}\n  found    SHA-256 {}", found.digest),
+        format!("{path} is damaged\n  expected SHA-256 {expected}\n  found    SHA-256 {}", found.digest),
         "Fetch it again: calico-mesos-install sources fetch",
     )))
 }
@@ -94,11 +94,12 @@ impl<'a> WantedFile<'a> {
         }
         Err(self.context.wanted.unavailable(Explanation::new(
             format!(
-                "nothing says what {} must be: the release has no checksum, and none is locked",
+                "cannot verify {}: neither the release nor the lock file has a checksum for it",
                 self.url
             ),
             format!(
-                "Record what is there, once you trust it: calico-mesos-install sources lock --release {} {}",
+                "If you trust the current file, record its checksum: calico-mesos-install sources lock \
+                 --release {} {}",
                 self.context.wanted.release, self.context.wanted.package
             ),
         )))
@@ -121,8 +122,8 @@ impl<'a> WantedFile<'a> {
         let path = if path.is_dir() { &inside } else { path };
         if !path.is_file() {
             return Err(self.context.wanted.unavailable(Explanation::new(
-                format!("there is no file {path}"),
-                format!("Name the file, or the folder that {} is in.", self.name),
+                format!("no such file: {path}"),
+                format!("Pass the path of the file, or of the directory that contains {}.", self.name),
             )));
         }
         let given = describe(path).map_err(|error| self.io(error))?;
@@ -163,7 +164,10 @@ impl<'a> WantedFile<'a> {
     fn copied(&self, directory: &Utf8Path) -> Result<Obtained, SourceError> {
         let path = directory.join(self.name);
         if !path.is_file() {
-            return Err(self.context.wanted.unavailable(format!("{directory} has no {}", self.name)));
+            return Err(self
+                .context
+                .wanted
+                .unavailable(format!("{directory} does not contain {}", self.name)));
         }
         let copy = || {
             let partial = self.store.partial(path.as_str())?;
@@ -221,10 +225,11 @@ impl<'a> WantedFile<'a> {
         let Some(expected) = self.expected.filter(|expected| *expected != file.digest) else { return Ok(()) };
         let StoredFile { digest, size, .. } = file;
         let cause = format!(
-            "{from} is not the file that is pinned: its SHA-256 is {digest} ({size} bytes) instead of {expected}"
+            "{from} does not match the pinned checksum: its SHA-256 is {digest} ({size} bytes) instead of \
+             {expected}"
         );
-        let help =
-            "If upstream replaced it and you trust the new one, change what the release or the lock says.";
+        let help = "If upstream replaced the file and you trust the new one, update the checksum in the release \
+             or the lock file.";
         let help = (!matches!(how, SourceLocation::Mirror)).then(|| help.to_owned());
         Err(self.context.wanted.unavailable(Explanation { cause, help }))
     }
@@ -238,6 +243,6 @@ impl<'a> WantedFile<'a> {
     }
 
     pub(super) fn io(&self, error: io::Error) -> SourceError {
-        SourceError::io(format!("keeping {} in {}", self.url, self.context.options.store), error)
+        SourceError::io(format!("saving {} in {}", self.url, self.context.options.store), error)
     }
 }

@@ -114,7 +114,7 @@ impl<'a> Repository<'a> {
             files.retain(|file| !file.path.starts_with(path));
             if files.len() == before {
                 return Err(GitError::Problem(Explanation::new(
-                    format!("commit {commit} has no {path}, which the release excludes"),
+                    format!("the release excludes {path}, which does not exist in commit {commit}"),
                     "Remove it from `exclude`.",
                 )));
             }
@@ -152,7 +152,7 @@ impl<'a> Repository<'a> {
         let found = tree.map(ToOwned::to_owned).zip(time);
         found.ok_or_else(|| {
             GitError::Problem(
-                format!("commit {commit} of {} does not say its files and its time", self.path).into(),
+                format!("commit {commit} in {} has no valid tree or commit time", self.path).into(),
             )
         })
     }
@@ -259,10 +259,10 @@ wait $!"#;
 pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &str, commit: &str) -> Result<Repository<'a>, GitError> {
     if Repository::open(path)?.is_none() {
         fs_err::create_dir_all(path)?;
-        program::capture(git(&["init", "--quiet", "--bare"]).arg(path), &format!("making {path}"))?;
+        program::capture(git(&["init", "--quiet", "--bare"]).arg(path), &format!("creating {path}"))?;
     }
     let repository = Repository::open(path)?
-        .ok_or_else(|| GitError::Problem(format!("{path} is no git repository").into()))?;
+        .ok_or_else(|| GitError::Problem(format!("{path} is not a git repository").into()))?;
     // git would leave an incomplete pack behind. Receive it in a temporary directory, which is always deleted.
     let received = tempfile::tempdir_in(path)?;
     let packs = received.path().join("pack");
@@ -276,12 +276,12 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &str, commit: &str) -> Result<R
         .env("GIT_ALTERNATE_OBJECT_DIRECTORIES", &repository.objects)
         .env("GIT_HTTP_LOW_SPEED_LIMIT", SLOWEST.to_string())
         .env("GIT_HTTP_LOW_SPEED_TIME", TIMEOUT.as_secs().to_string());
-    match program::capture(&mut fetch, &format!("fetching {commit} of {url}")) {
+    match program::capture(&mut fetch, &format!("fetching {commit} from {url}")) {
         Ok(_) => {}
         Err(ProgramError::Failed { stderr, .. }) => {
             let last = stderr.lines().find_map(|line| line.strip_prefix("fatal: "));
             return Err(GitError::Problem(
-                last.or(stderr.lines().last()).unwrap_or("git does not say why").into(),
+                last.or(stderr.lines().last()).unwrap_or("git printed no error message").into(),
             ));
         }
         Err(error) => return Err(error.into()),
@@ -313,7 +313,7 @@ impl<'r> Objects<'r> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut git = command.spawn()?;
         let (Some(mut questions), Some(answers)) = (git.stdin.take(), git.stdout.take()) else {
-            return Err(io::Error::other("git has no streams").into());
+            return Err(io::Error::other("cannot open pipes to git").into());
         };
         let names: String = names.into_iter().map(|name| format!("{}\n", name.as_ref())).collect();
         // Write the requests from a separate thread, because git starts responding before it has read all of them.
@@ -345,17 +345,17 @@ impl<'r> Objects<'r> {
         let repository = self.repository;
         let wrong = |has: &str| {
             GitError::Problem(Explanation::new(
-                format!("{repository} {has} content of {what} ({name}): it is a partial copy, or damaged"),
-                "Fetch all of it, or name another copy.",
+                format!("{repository} is a partial clone or damaged: the content of {what} ({name}) {has}"),
+                "Fetch the complete repository, or pass another clone.",
             ))
         };
-        let Some(size) = size else { return Err(wrong("lacks the")) };
+        let Some(size) = size else { return Err(wrong("is missing")) };
         let sum = Sha1::new_with_prefix(format!("{kind} {size}\0"));
         let mut content = Hashed { content: self.answers.by_ref().take(size), sum };
         take(size, &mut content)?;
         io::copy(&mut content, &mut io::sink())?;
         if hex::encode(content.sum.finalize()) != name {
-            return Err(wrong("has not the right"));
+            return Err(wrong("does not match its ID"));
         }
         let mut end = [0];
         Ok(self.answers.read_exact(&mut end)?)

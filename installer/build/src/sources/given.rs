@@ -13,8 +13,8 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
     let (wanted, options) = (context.wanted, context.options);
     let path = given_path(wanted, file, options).ok_or_else(|| {
         wanted.unavailable(format!(
-            "upstream offers no such file, so it has to be given. Make it and name it:\n  {how}\n  \
-                 --source {}={file}",
+            "upstream does not publish this file, so you must supply it. Create it, then pass it with \
+             --source:\n  {how}\n  --source {}={file}",
             wanted.name
         ))
     })?;
@@ -22,7 +22,8 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
     let key = given_key(file);
     if let Some(before) = options.lock.get(&key).filter(|before| before.sha256 != digest) {
         let cause = format!(
-            "{path} differs from the file that was used first\n  expected SHA-256 {}\n  found    SHA-256 {digest}",
+            "{path} differs from the file that was recorded at first use\n  expected SHA-256 {}\n  \
+             found    SHA-256 {digest}",
             before.sha256
         );
         let help = format!(

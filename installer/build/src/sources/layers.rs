@@ -58,10 +58,18 @@ impl<'a> ImageArchive<'a> {
         }
         let Some(listed) = listed else { return Ok(None) };
         let [image] = listed.as_slice() else {
-            return Err(io::Error::other(format!("it contains {} images instead of one", listed.len())));
+            return Err(io::Error::other(format!(
+                "the archive contains {} images instead of one",
+                listed.len()
+            )));
         };
         let place = |layer: &PathBuf| {
-            let lacking = || io::Error::other(format!("it lacks its layer {:?}", layer.to_string_lossy()));
+            let lacking = || {
+                io::Error::other(format!(
+                    "the layer {:?} is missing from the archive",
+                    layer.to_string_lossy()
+                ))
+            };
             find(&members, layer).ok_or_else(lacking)
         };
         Ok(Some(Self { path, layers: image.layers.iter().map(place).collect::<Result<_, _>>()? }))
@@ -78,10 +86,10 @@ impl<'a> ImageArchive<'a> {
         self.read(layer, |mut entries| {
             let mut entry = entries.nth(number).ok_or_else(missing)??;
             if entry.size() > LARGEST {
-                return Err(io::Error::other(format!("{inner} has more than {LARGEST} bytes")));
+                return Err(io::Error::other(format!("{inner} is larger than {LARGEST} bytes")));
             }
             if io::copy(&mut entry, &mut fs_err::File::create(target)?)? != entry.size() {
-                return Err(io::Error::other(format!("it ends in the middle of {inner}")));
+                return Err(io::Error::other(format!("the archive is truncated in the middle of {inner}")));
             }
             Ok(())
         })

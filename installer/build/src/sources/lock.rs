@@ -83,7 +83,10 @@ impl Locked {
 
 /// A file has changed since it was recorded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{url} is not what it was: its SHA-256 was {was} ({was_size} bytes), and is {is} ({is_size} bytes)")]
+#[error(
+    "{url} has changed since it was locked: its SHA-256 was {was} ({was_size} bytes), and is now {is} \
+     ({is_size} bytes)"
+)]
 pub struct Changed {
     /// The URL.
     pub url: String,

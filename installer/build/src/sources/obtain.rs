@@ -91,8 +91,8 @@ pub(crate) fn replacement(wanted: &SourceRequest<'_>, options: &Options) -> Opti
     };
     (digest != *known).then(|| {
         format!(
-            "the {how} file of source `{}` is not the one that upstream is known to publish: \
-             its SHA-256 is {digest} instead of {known}",
+            "the {how} file for source `{}` differs from the known upstream file: its SHA-256 is {digest} \
+             instead of {known}",
             wanted.name
         )
     })
@@ -186,7 +186,7 @@ impl Context<'_> {
     fn directory(&self, data: &Data, path: &Utf8Path) -> Result<SourceFile, SourceError> {
         let files = tree::of_data_below(data, &format!("specs/{path}"))?;
         if files.is_empty() {
-            return Err(self.wanted.unavailable(format!("there are no files below specs/{path}")));
+            return Err(self.wanted.unavailable(format!("there are no files in specs/{path}")));
         }
         Ok(self.archive_of(files, format!("specs/{path}")))
     }

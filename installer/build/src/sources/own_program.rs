@@ -17,13 +17,13 @@ pub(super) fn obtain(context: &Context<'_>, data: &Data) -> Result<Obtained, Sou
     let (name, version) = ("calico-mesos-install", env!("CARGO_PKG_VERSION"));
     if wanted.version != version {
         return Err(wanted.unavailable(Explanation::new(
-            format!("the release pins version {}, and this program is version {version}", wanted.version),
-            format!("Pin {version} in the release file, or build with the other program."),
+            format!("the release pins version {}, but this tool is version {version}", wanted.version),
+            format!("Pin {version} in the release file, or build with the pinned version of the tool."),
         )));
     }
     let program = std::env::current_exe().ok().and_then(|path| Utf8PathBuf::try_from(path).ok());
     let Some(program) = program else {
-        return Err(wanted.unavailable("this system does not tell where the running program is"));
+        return Err(wanted.unavailable("cannot determine the path of the running executable"));
     };
     let license = TreeContent::Bytes { executable: false, bytes: LICENSE.to_vec() };
     let mut files = vec![TreeFile { path: "LICENSE".into(), content: license }];

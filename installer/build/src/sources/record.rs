@@ -60,8 +60,8 @@ pub fn record(
         recorded.failed += 1;
         let name = source.name.to_owned();
         let error = format!(
-            "its URL does not use TLS, so the download could be modified on the way\n\
-             Download and verify the file yourself, then pass it: --source {name}=FILE"
+            "the URL does not use TLS, so the download could be modified in transit\nDownload and verify \
+             the file yourself, then pass it: --source {name}=FILE"
         );
         observe(SourceEvent::SourceFailed { source: name, error });
     }

@@ -25,8 +25,8 @@ pub(super) fn pull(
 ) -> Result<Digest, SourceError> {
     if program::find("skopeo").is_none() {
         return Err(wanted.unavailable(Explanation::new(
-            format!("{image} is fetched with skopeo, which this machine lacks"),
-            "Install the package skopeo.",
+            format!("cannot fetch {image}: skopeo is not installed on this machine"),
+            "Install the skopeo package.",
         )));
     }
     let (directory, file) = (archive.parent().unwrap_or(archive), archive.file_name().unwrap_or_default());

@@ -125,70 +125,70 @@ impl Source {
     pub fn check(&self, mut wrong: impl FnMut(&'static str, String, &str)) {
         match self {
             Self::Deb { packages, .. } if packages.iter().any(|name| !is_file_name(name)) => {
-                wrong("packages", "not all of these are names of packages".to_owned(), "give names only");
+                wrong(
+                    "packages",
+                    "`packages` contains an invalid package name".to_owned(),
+                    "list only package names",
+                );
             }
             Self::Deb { packages, version_of: Some(version_of) } if !packages.contains(version_of) => {
-                let message = format!("{version_of:?} is not among the `packages` of this source");
-                wrong("version_of", message, "name one of them");
+                let message = format!("{version_of:?} is not listed in this source's `packages`");
+                wrong("version_of", message, "use one of the listed packages");
             }
             Self::Directory { path } if !is_inside(path) => {
-                let message = format!("{path:?} leaves the folder `specs`");
-                wrong("path", message, "give a path relative to `specs`, without `..`");
+                let message = format!("{path:?} is not inside the `specs` directory");
+                wrong("path", message, "use a path relative to `specs`, without `..`");
             }
             Self::Git { commit, .. }
                 if commit.len() != 40 || !commit.bytes().all(|byte| byte.is_ascii_hexdigit()) =>
             {
-                let message = format!("{commit:?} is not a commit");
-                wrong("commit", message, "give all 40 hexadecimal digits");
+                let message = format!("{commit:?} is not a valid commit ID");
+                wrong("commit", message, "use all 40 hexadecimal digits");
             }
             Self::Git { url, .. } if url.starts_with('-') => {
-                wrong("url", format!("{url:?} is not an address"), "give the address of a git repository");
+                wrong("url", format!("{url:?} is not a valid URL"), "use the URL of a git repository");
             }
             Self::Git { exclude, exclude_with, .. }
                 if !exclude.iter().chain(exclude_with.values().flatten()).all(is_inside) =>
             {
                 let key = if exclude.iter().all(is_inside) { "exclude_with" } else { "exclude" };
-                let message = "not all of these are paths inside the repository".to_owned();
-                wrong(key, message, "give paths relative to its top, without `..`");
+                let message = "an excluded path is not inside the repository".to_owned();
+                wrong(key, message, "use paths relative to the repository root, without `..`");
             }
             Self::Download { url, .. } if !["http://", "https://"].iter().any(|s| url.starts_with(s)) => {
-                let message = format!("{url:?} is not an address of a file");
-                wrong(
-                    "url",
-                    message,
-                    "begin it with `https://`; a file on this machine is given with --source",
-                );
+                let message = format!("{url:?} is not a valid download URL");
+                wrong("url", message, "use an `https://` URL; for a local file, pass --source");
             }
             Self::Download { url, file, .. } if !is_file_name(file_name(url, file.as_deref())) => {
-                let message = "the file has no name that can be used here".to_owned();
+                let message = "the download has no valid file name".to_owned();
                 wrong(
                     "url",
                     message,
-                    "give a name in `file`: letters, digits and `-._+~`, beginning with a letter or digit",
+                    "set `file` to a name of letters, digits and `-._+~`, beginning with a letter or digit",
                 );
             }
             Self::Given { file, .. } if !is_file_name(file) => {
-                let message = format!("{file:?} cannot be the name of a file here");
+                let message = format!("{file:?} is not a valid file name");
                 wrong("file", message, "use letters, digits and `-._+~`, beginning with a letter or digit");
             }
             Self::Image { image, .. } if image_name::split(image).is_none() => {
-                let help =
-                    "give registry, name and tag, as in `example.org/site/web:v1`; the lock has the digest";
-                wrong("image", format!("{image:?} is not the full name of an image"), help);
+                let help = "include the registry, name and tag, as in `example.org/site/web:v1`; the lock file \
+                     records the digest";
+                wrong("image", format!("{image:?} is not a fully qualified image name"), help);
             }
             Self::Image { path: Some(path), .. }
                 if !path.strip_prefix('/').is_some_and(|path| is_inside(&path.into())) =>
             {
                 wrong(
                     "path",
-                    format!("{path:?} is not a path in an image"),
-                    "give an absolute path without `..`",
+                    format!("{path:?} is not a valid path in an image"),
+                    "use an absolute path without `..`",
                 );
             }
             Self::Image { .. } if !self.file().is_some_and(|file| is_file_name(&file)) => {
                 let help =
-                    "give a name in `file`: letters, digits and `-._+~`, beginning with a letter or digit";
-                wrong("image", "the file has no name that can be used here".to_owned(), help);
+                    "set `file` to a name of letters, digits and `-._+~`, beginning with a letter or digit";
+                wrong("image", "the download has no valid file name".to_owned(), help);
             }
             Self::Given { .. }
             | Self::Image { .. }
@@ -243,11 +243,12 @@ impl SourceRequest<'_> {
         match (self.source, self.source.file()) {
             (Source::Git { .. }, _) => {
                 format!(
-                    "\nTo do without upstream, supply a clone: --source {name}=DIR, or {name}.git in a folder of --mirror"
+                    "\nTo avoid the download, supply a clone: --source {name}=DIR, or {name}.git in a \
+                     --mirror directory"
                 )
             }
             (Source::Download { .. } | Source::Image { .. }, Some(file)) => {
-                format!("\nTo do without upstream, supply a copy of {file}: --source {name}=FILE")
+                format!("\nTo avoid the download, supply a copy of {file}: --source {name}=FILE")
             }
             _ => String::new(),
         }

@@ -34,7 +34,7 @@ pub(super) fn of_directory(directory: &Utf8Path) -> io::Result<Vec<TreeFile>> {
     for entry in entries.filter_entry(|entry| entry.file_name() != ".git") {
         let entry = entry.map_err(io::Error::other)?;
         let path = Utf8PathBuf::from_path_buf(entry.path().to_owned())
-            .map_err(|path| io::Error::other(format!("{} is no text", path.display())))?;
+            .map_err(|path| io::Error::other(format!("the path {} is not valid UTF-8", path.display())))?;
         let content = if entry.file_type().is_symlink() {
             TreeContent::Link(path.read_link_utf8()?.into_string())
         } else if entry.file_type().is_file() {
