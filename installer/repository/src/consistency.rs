@@ -19,10 +19,15 @@ impl Manifest {
         for (package, build) in &self.builds {
             for (need, key) in &build.needs {
                 match self.builds.get(need) {
-                    None => return Some(format!("{package} was built with {need}, which is not among them")),
+                    None => {
+                        return Some(format!(
+                            "{package} was built against {need}, which is missing from the repository"
+                        ));
+                    }
                     Some(other) if other.key != *key => {
                         return Some(format!(
-                            "{package} was built with another {need} ({}) than the one beside it ({})",
+                            "{package} was built against a different {need} ({}) than the one in the \
+                             repository ({})",
                             key.short(),
                             other.key.short()
                         ));
@@ -35,11 +40,11 @@ impl Manifest {
         // Manifests of old versions of the tool contain no builds to compare.
         let stray = self.packages.iter().find(|package| !self.builds.is_empty() && !owned(&package.file));
         if let Some(stray) = stray {
-            return Some(format!("no build says that it made {}", stray.file));
+            return Some(format!("{} does not belong to any build in build.json", stray.file));
         }
         let identity = self.identity.filter(|identity| *identity != self.identify())?;
         Some(format!(
-            "its builds are {}, but it says that it is {}",
+            "the builds in build.json have the digest {}, but its recorded identity is {}",
             self.identify().short(),
             identity.short()
         ))

@@ -10,9 +10,9 @@ use local::program::ProgramError;
 pub enum RepositoryError {
     /// The repository does not contain the release.
     #[error(
-        "{directory} has no packages of release `{release}`\n\
-         Build them: calico-mesos-install build --release {release} --out {directory}\n\
-         If they are in another folder, name it as `repo` under [packages]."
+        "{directory} has no packages for release `{release}`\nBuild them: calico-mesos-install build \
+         --release {release} --out {directory}\nIf they are in another directory, set `repo` under \
+         [packages]."
     )]
     Empty {
         /// The repository.
@@ -21,7 +21,7 @@ pub enum RepositoryError {
         release: String,
     },
     /// A file cannot be read.
-    #[error("reading {file} failed\nBuild the packages again if it is damaged: calico-mesos-install build")]
+    #[error("cannot read {file}\nIf it is damaged, rebuild the packages: calico-mesos-install build")]
     Read {
         /// The file.
         file: Utf8PathBuf,
@@ -38,7 +38,7 @@ pub enum RepositoryError {
         later: model::LaterFormat,
     },
     /// A manifest is invalid.
-    #[error("{file} is not a build manifest\nDelete its folder and build the packages again.")]
+    #[error("{file} is not a valid build manifest\nDelete its directory and rebuild the packages.")]
     Manifest {
         /// The file.
         file: Utf8PathBuf,
@@ -48,8 +48,8 @@ pub enum RepositoryError {
     },
     /// A `build.json` refers to a file outside its directory.
     #[error(
-        "{file} names `{named}`, which is not below its folder\n\
-         Build the packages again, or copy the repository again from the machine that built it."
+        "{file} lists `{named}`, which is outside its directory\nRebuild the packages, or copy the \
+         repository again from the machine that built it."
     )]
     Outside {
         /// The manifest.
@@ -59,8 +59,8 @@ pub enum RepositoryError {
     },
     /// A `build.json` is missing the digests of the metadata that mirrors serve.
     #[error(
-        "build.json in {directory} does not list the metadata that mirrors serve\n\
-         Run the same `calico-mesos-install build --sign` again, which adds it."
+        "build.json in {directory} does not list the repository metadata that mirrors serve\nRun the same \
+         `calico-mesos-install build --sign` command again to add it."
     )]
     NoRepodata {
         /// The package set's directory.
@@ -68,8 +68,8 @@ pub enum RepositoryError {
     },
     /// A package set is in the directory of another release, distribution or architecture.
     #[error(
-        "the packages in {directory} were built for {built_for}\n\
-         Copy the repository again from the machine that built it, or build the packages again into that folder."
+        "the packages in {directory} were built for {built_for}\nCopy the repository again from the \
+         machine that built it, or rebuild the packages into that directory."
     )]
     Misplaced {
         /// The package set's directory.
@@ -79,8 +79,8 @@ pub enum RepositoryError {
     },
     /// A key file contains no key.
     #[error(
-        "{file} contains no OpenPGP public key\n\
-         Export the key of `build --sign`: gpg --armor --export KEY >{file}"
+        "{file} contains no OpenPGP public key\nExport the key that was passed to `build --sign`: gpg \
+         --armor --export KEY >{file}"
     )]
     NoKey {
         /// The file.
@@ -101,12 +101,12 @@ pub enum RepositoryError {
         keys: String,
     },
     /// gpg or rpm is missing on this machine.
-    #[error("verifying signatures failed\nInstall gpg and rpm on this machine: apt-get install gnupg rpm")]
+    #[error("cannot verify signatures\nInstall gpg and rpm on this machine: apt-get install gnupg rpm")]
     Verifier(#[source] ProgramError),
     /// An RPM differs from the one that was built.
     #[error(
-        "{file} is not the package that was built: its {what} is {found}, but build.json says {expected}\n\
-         Build it again, or copy the repository again from the machine that built it."
+        "{file} is not the package that was built: its {what} is {found}, but build.json lists \
+         {expected}\nRebuild it, or copy the repository again from the machine that built it."
     )]
     Differs {
         /// The RPM.
@@ -120,9 +120,9 @@ pub enum RepositoryError {
     },
     /// The packages of a set are from different builds.
     #[error(
-        "the packages in {directory} are not from one build: {problem}\n\
-         Build them again into that folder, or copy the repository again from the machine that built it.\n\
-         To install them anyway, pass --allow-mixed-builds."
+        "the packages in {directory} are not from the same build: {problem}\nRebuild them into that \
+         directory, or copy the repository again from the machine that built it.\nTo install them anyway, \
+         pass --allow-mixed-builds."
     )]
     Mixed {
         /// The package set's directory.
@@ -132,9 +132,9 @@ pub enum RepositoryError {
     },
     /// No package set fits the host.
     #[error(
-        "release `{release}` in {directory} has no packages for {host}; there are packages for {known}\n\
-         Build them with the profile of that distribution: calico-mesos-install build --release {release} \
-         --distro PROFILE --out {directory}"
+        "release `{release}` in {directory} has no packages for {host}, only for {known}\nBuild them with \
+         that distribution's profile: calico-mesos-install build --release {release} --distro PROFILE \
+         --out {directory}"
     )]
     NoSet {
         /// The repository.

@@ -188,7 +188,7 @@ fn gpg_supports(option: &str) -> bool {
 }
 
 fn names(keys: &[PackageKey]) -> String {
-    let name = |key: &PackageKey| format!("{} of {}", key.fingerprint, key.owner);
+    let name = |key: &PackageKey| format!("{} ({})", key.fingerprint, key.owner);
     keys.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
