@@ -93,7 +93,7 @@ impl Table {
         if rows.is_empty() {
             return vec![Incompatibility {
                 package: self.package.clone(),
-                problem: format!("{of} is in no known combination"),
+                problem: format!("{of} is not in any known compatible combination"),
                 help: self.help(&self.rows.iter().collect::<Vec<_>>()),
             }];
         }
@@ -111,14 +111,14 @@ impl Table {
         wrong
             .map(|(name, version)| Incompatibility {
                 package: (*name).clone(),
-                problem: format!("{name} {version} is not known to go with {of}"),
+                problem: format!("{name} {version} is not known to be compatible with {of}"),
                 help: self.help(&rows),
             })
             .collect()
     }
 
     fn help(&self, rows: &[&Row]) -> String {
-        let mut text = format!("these are known ({FILE}):");
+        let mut text = format!("known combinations ({FILE}):");
         for row in rows {
             let _ = write!(text, "\n    {} {}", self.package, row.versions.join(" or "));
             for (name, versions) in &row.with {
@@ -126,7 +126,7 @@ impl Table {
             }
             let _ = write!(text, "\n      ({})", row.source);
         }
-        text.push_str("\n  say `compatibility = \"unchecked\"` in a release of your own if you know better");
+        text.push_str("\n  to skip this check, set `compatibility = \"unchecked\"` in your own release file");
         text
     }
 }

@@ -28,7 +28,8 @@ impl Data {
             .filter(|(path, file, original)| original.is_some() && is_released(path, file));
         let note = |(path, file, _): (&Utf8PathBuf, &File, Option<File>)| {
             let message = format!(
-                "this is an unchanged copy of {path} of an earlier release, and may not work with this version"
+                "this is an unchanged copy of {path} from an earlier release, and may not work with this \
+                 version"
             );
             Diagnostic::new(&Source::new(&file.name, "").place(0..0), message)
                 .help("delete it to use the built-in file")
@@ -93,7 +94,7 @@ impl Data {
 /// The error for an incompatible copy: all errors in the copy, and the first few that it causes in other files.
 fn incompatible_copy(path: &Utf8PathBuf, copy: &File, caused: Vec<Diagnostic>) -> Diagnostic {
     let help = format!(
-        "delete this copy to use the built-in {path}, or make your changes in a new copy of that of version {}",
+        "delete this copy to use the built-in {path}, or redo your changes in a fresh copy from version {}",
         env!("CARGO_PKG_VERSION")
     );
     let (mut inside, elsewhere): (Vec<_>, Vec<_>) =
@@ -104,7 +105,7 @@ fn incompatible_copy(path: &Utf8PathBuf, copy: &File, caused: Vec<Diagnostic>) -
         return only.clone().help(help);
     }
     let start = Source::new(&copy.name, model::text::decode(&copy.bytes)).place(0..0);
-    let message = format!("this copy of the built-in {path} does not fit this version of the tool");
+    let message = format!("this copy of the built-in {path} is incompatible with this version of the tool");
     let shown = inside.into_iter().chain(elsewhere.into_iter().take(SHOWN));
     shown.fold(Diagnostic::new(&start, message).help(help), |all, one| {
         let help = one.help.map(|help| format!(" ({help})")).unwrap_or_default();

@@ -42,21 +42,19 @@ struct File {
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
     /// The directory contains no data files.
-    #[error(
-        "{0} contains none of the folders `roles`, `templates` and `specs`\nname the folder that contains them"
-    )]
+    #[error("{0} has no `roles`, `templates` or `specs` directory\nspecify the directory that contains them")]
     NotData(Utf8PathBuf),
     /// The directory contains no role files.
-    #[error("{0} has no role files\nname the folder that holds files such as `web.toml`")]
+    #[error("{0} has no role files\nspecify the directory that contains files such as `web.toml`")]
     NoRoles(Utf8PathBuf),
     /// The data file does not exist.
-    #[error("there is no data file {0}")]
+    #[error("the data file {0} does not exist")]
     Missing(Utf8PathBuf),
     /// The file is not text.
     #[error("{0} is not UTF-8 text\nsave it as UTF-8")]
     NotText(String),
     /// An I/O error.
-    #[error("cannot read the data files in {directory}\nname an existing folder that you may read")]
+    #[error("cannot read the data files in {directory}\nspecify an existing, readable directory")]
     Unreadable {
         /// The directory.
         directory: Utf8PathBuf,

@@ -50,9 +50,9 @@ impl Releases {
         }
         let Some(source) = self.files.get(release) else { return Ok(Packages::new()) };
         toml::from_str(source.text()).map(|file: File| file.packages).map_err(|error| {
-            let message = format!("the release cannot be read: {}", error.message());
+            let message = format!("cannot parse the release file: {}", error.message());
             Diagnostic::new(&source.place(error.span().unwrap_or(0..0)), message)
-                .help(format!("correct it: `sources list --release {release}` reports all its mistakes"))
+                .help(format!("fix the file; `sources list --release {release}` reports all its errors"))
         })
     }
 

@@ -192,12 +192,12 @@ fn delimiters() -> Delimiters {
 /// The filter `json`: formats any value as JSON on one line.
 fn json(value: Value, _: Kwargs, _: &State) -> TeraResult<String> {
     serde_json::to_string(&value)
-        .map_err(|error| Error::message(format!("cannot be written as JSON: {error}")))
+        .map_err(|error| Error::message(format!("cannot convert the value to JSON: {error}")))
 }
 
 /// The filter `entries`: converts a table to a list of records with the strings `key` and `value`.
 fn entries(table: Value, _: Kwargs, _: &State) -> TeraResult<Value> {
-    let table = table.as_map().ok_or_else(|| Error::message("only a table has entries"))?;
+    let table = table.as_map().ok_or_else(|| Error::message("the `entries` filter requires a table"))?;
     let entries = table
         .iter()
         .map(|(key, value)| serde_json::json!({"key": key.to_string(), "value": value.to_string()}));
@@ -245,7 +245,8 @@ fn settings(words: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<Value> {
 /// The test `having(package, min, below, supports)`: whether `cluster.packages` fulfils a [`PackageCondition`].
 fn having(packages: Value, kwargs: Kwargs, _: &State) -> TeraResult<bool> {
     let packages = serde_json::to_value(&packages).and_then(serde_json::from_value);
-    let packages = packages.map_err(|_| Error::message("`having` is a test of `cluster.packages`"))?;
+    let packages =
+        packages.map_err(|_| Error::message("the `having` test applies only to `cluster.packages`"))?;
     Ok(kwargs.deserialize::<PackageCondition>()?.holds(&packages))
 }
 
@@ -297,7 +298,7 @@ fn rendezvous_hash(records: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<V
     let key = kwargs.must_get::<&str>("key")?;
     let named: Option<Vec<(&str, &Value)>> =
         records.iter().map(|record| Some((record.get_from_path("name")?.as_str()?, record))).collect();
-    let named = named.ok_or_else(|| Error::message("each of the records must have a `name`"))?;
+    let named = named.ok_or_else(|| Error::message("each record must have a `name`"))?;
     let heaviest = named.into_iter().max_by_key(|(name, _)| Digest::of(format!("{key}\0{name}")));
     Ok(heaviest.map_or_else(Value::none, |(_, record)| record.clone()))
 }
@@ -333,9 +334,10 @@ impl Texts {
             return self.parse_error_text(&error.to_string());
         };
         let help = if matches!(error.kind(), ErrorKind::SyntaxError(_)) {
-            "values are written `{{ name }}`, blocks `[% if … %]` … `[% endif %]`, comments `[# … #]`"
+            "write values as `{{ name }}`, blocks as `[% if … %]` … `[% endif %]`, and comments as `[# … \
+             #]`"
         } else {
-            "use a name of the context, with filters that fit its type"
+            "use a defined variable, with filters that accept its type"
         };
         let place = self.named(report.filename()).place(report.span().range.clone());
         Diagnostic::new(&place, format!("template: {}", report.message())).help(help)
@@ -351,7 +353,7 @@ impl Texts {
             at(self.named(words.next()?), line, column)
         });
         Diagnostic::new(&place.unwrap_or_else(|| self.main.place(0..0)), format!("template: {message}"))
-            .help("use a name that Tera knows, with the arguments that it takes")
+            .help("use a name that Tera defines, with the arguments that it accepts")
     }
 }
 

@@ -387,7 +387,7 @@ impl<'a> Checker<'a> {
                 &self.source.place(token.span.clone()),
                 format!("template: unknown name `{name}`"),
             )
-            .help(suggestion(name, "names here", known)),
+            .help(suggestion(name, "available names", known)),
         );
     }
 }

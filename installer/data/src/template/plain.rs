@@ -68,7 +68,7 @@ impl PlainScript {
         match wrong {
             _ if declarations.is_empty() => Ok(None),
             None => Ok(Some(Self { source: source.clone(), declarations })),
-            Some(line) => Err(Diagnostic::new(&source.place(line), "this declaration cannot be read").help(
+            Some(line) => Err(Diagnostic::new(&source.place(line), "invalid or misplaced declaration").help(
                 "write `# input: UPPER_CASE_NAME = {{ value }}` or `# when: {{ condition }}`, above the first command",
             )),
         }
@@ -107,9 +107,11 @@ impl PlainScript {
         if rendered.matches(SEPARATOR).count() != 2 * self.declarations.len() {
             return Err(Diagnostic::new(
                 &self.source.place(0..0),
-                "the inputs of this script cannot be told apart",
+                "cannot separate this script's inputs after rendering",
             )
-            .help("end each block on the line on which it begins, and use no value with a zero byte"));
+            .help(
+                "close each block on the line that opens it, and do not use values that contain a NUL byte",
+            ));
         }
         let (text, mut script, mut done) = (self.source.text(), String::new(), 0);
         for (Declaration { name, line, .. }, value) in self.declarations.iter().zip(values(rendered)) {
