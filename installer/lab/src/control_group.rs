@@ -33,7 +33,7 @@ pub(super) fn make(id: &LabId, host: &str) -> Result<Vec<Utf8PathBuf>, Error> {
     let mut groups = Vec::new();
     for hierarchy in hierarchies()? {
         let group = hierarchy.own.join(id.control_group()).join(host);
-        fs_err::create_dir_all(&group).map_err(Error::io("making a control group"))?;
+        fs_err::create_dir_all(&group).map_err(Error::io("creating a cgroup"))?;
         if hierarchy.is_v1 {
             inherit_cpuset(&hierarchy.own, &group)?;
         }
@@ -49,7 +49,7 @@ fn inherit_cpuset(from: &Utf8Path, to: &Utf8Path) -> Result<(), Error> {
     for group in all.into_iter().rev() {
         for file in ["cpuset.cpus", "cpuset.mems"] {
             let (path, above) = (group.join(file), group.parent().map(|parent| parent.join(file)));
-            let doing = || Error::io("allotting processors to a control group");
+            let doing = || Error::io("assigning CPUs to a cgroup");
             let is_empty =
                 |path: &Utf8Path| fs_err::read_to_string(path).is_ok_and(|text| text.trim().is_empty());
             if let Some(above) = above.filter(|_| is_empty(&path)) {
@@ -100,8 +100,8 @@ fn remove_below(id: &LabId, below: &str) -> Result<(), Error> {
 
 /// Removes a cgroup once its last process has exited, which takes a moment after a kill.
 fn remove_when_empty(group: &std::path::Path) -> Result<(), Error> {
-    let what = format!("the last process of {} to end", group.display());
-    let remedy = "its number is in the file cgroup.procs there; run the command again when it has ended";
+    let what = format!("the last process in {} to exit", group.display());
+    let remedy = "its PID is in that cgroup's cgroup.procs file; run the command again after it has exited";
     wait::until(
         &what,
         remedy,
@@ -111,14 +111,14 @@ fn remove_when_empty(group: &std::path::Path) -> Result<(), Error> {
             Ok(()) => Ok(Seen::Done(())),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Seen::Done(())),
             Err(error) if error.kind() == ErrorKind::ResourceBusy => Ok(Seen::NotYet(error.to_string())),
-            Err(error) => Err(Error::io("removing a control group")(error)),
+            Err(error) => Err(Error::io("removing a cgroup")(error)),
         },
     )
 }
 
 /// Returns all cgroup hierarchies: the unified one and those of v1.
 fn hierarchies() -> Result<Vec<Hierarchy>, Error> {
-    let read = |path| fs_err::read_to_string(path).map_err(Error::io("looking for control groups"));
+    let read = |path| fs_err::read_to_string(path).map_err(Error::io("listing cgroups"));
     Ok(parse(&read("/proc/self/mountinfo")?, &read("/proc/self/cgroup")?))
 }
 

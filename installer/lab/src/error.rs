@@ -17,20 +17,21 @@ pub enum Error {
     #[error("{0}")]
     Missing(Missing),
     /// Another run works on the same lab.
-    #[error("another run is working on the lab in {dir}\nwait for it to end, then try again")]
+    #[error("the lab in {dir} is locked by another run\nwait for that run to finish, then try again")]
     Locked {
         /// The lab directory.
         dir: Utf8PathBuf,
     },
     /// There is no lab in this directory.
-    #[error("there is no lab in {dir}\n`lab up --dir {dir}` makes one")]
+    #[error("there is no lab in {dir}\ncreate one with `lab up --dir {dir}`")]
     NoLab {
         /// The directory.
         dir: Utf8PathBuf,
     },
     /// The directory contains files that the lab would overwrite.
     #[error(
-        "{dir} contains {found}, which is not a lab's and would be overwritten\ngive a folder of its own with --dir"
+        "{dir} contains {found}, which does not belong to a lab and would be overwritten\npass --dir with \
+         a dedicated directory"
     )]
     NotEmpty {
         /// The directory.
@@ -49,7 +50,7 @@ pub enum Error {
         help: String,
     },
     /// The command needs a running host.
-    #[error("{name} is not running\n`lab up --dir {dir}` boots it")]
+    #[error("{name} is not running\nboot it with `lab up --dir {dir}`")]
     NotRunning {
         /// The host.
         name: String,
@@ -58,7 +59,8 @@ pub enum Error {
     },
     /// The existing lab has another subnet.
     #[error(
-        "the lab in {dir} has the subnet {is}, not {asked}\ntake it away with `lab down --dir {dir}` first, or give another --dir"
+        "the lab in {dir} has the subnet {is}, not {asked}\nremove the lab with `lab down --dir {dir}` \
+         first, or pass another --dir"
     )]
     OtherSubnet {
         /// The lab directory.
@@ -70,7 +72,8 @@ pub enum Error {
     },
     /// The subnet is in use on this machine.
     #[error(
-        "the subnet {subnet} overlaps {other}, which this machine reaches through {device}\ngive another with --subnet, for example {example}"
+        "the subnet {subnet} overlaps {other}, which this machine reaches through {device}\nchoose \
+         another subnet with --subnet, for example {example}"
     )]
     Overlap {
         /// The requested subnet.
@@ -84,7 +87,8 @@ pub enum Error {
     },
     /// The subnet is too small for the hosts.
     #[error(
-        "{subnet} has no room for {hosts} hosts: the first has the address {first}\ngive a larger one with --subnet"
+        "{subnet} is too small for {hosts} hosts: host addresses start at {first}\nchoose a larger subnet \
+         with --subnet"
     )]
     SubnetTooSmall {
         /// The subnet.
@@ -96,7 +100,9 @@ pub enum Error {
     },
     /// The machine's limit of inotify instances would be exceeded.
     #[error(
-        "{hosts} more hosts exceed a limit of this machine: it allows {limit} inotify instances, of which {used} are in use\nallow more with `sysctl -w fs.inotify.max_user_instances={enough}`, or take another lab away first"
+        "{hosts} more hosts would exceed this machine's limit of {limit} inotify instances, of which \
+         {used} are in use\nraise the limit with `sysctl -w fs.inotify.max_user_instances={enough}`, or \
+         remove another lab first"
     )]
     Inotify {
         /// The number of hosts to boot.
@@ -110,18 +116,20 @@ pub enum Error {
     },
     /// The number of masters is even.
     #[error(
-        "{masters} masters: an even number tolerates no more failures than one less\ngive --masters an odd number, for example 1 or 3"
+        "the number of masters must be odd: {masters} masters tolerate no more failures than one master \
+         fewer\npass an odd number to --masters, for example 1 or 3"
     )]
     EvenMasters {
         /// The number of masters.
         masters: usize,
     },
     /// The lab would have no hosts.
-    #[error("a lab needs at least one host\ngive --masters or --agents")]
+    #[error("a lab needs at least one host\npass --masters or --agents")]
     NoHosts,
     /// The base image of a host was deleted.
     #[error(
-        "the base image {image} of {name} is gone\nRecreate the lab with `lab down --dir {dir}` and `lab up --dir {dir}`."
+        "the base image {image} of {name} no longer exists\nRecreate the lab with `lab down --dir {dir}` \
+         and `lab up --dir {dir}`."
     )]
     ImageGone {
         /// The host.
@@ -133,7 +141,8 @@ pub enum Error {
     },
     /// The base image cannot be created.
     #[error(
-        "making the base image failed; the end of {log}:\n{tail}\ncheck that a Debian mirror can be reached from here (--mirror gives another), and that there is 1 GB free"
+        "building the base image failed; last lines of {log}:\n{tail}\ncheck that a Debian mirror is \
+         reachable (--mirror selects another), and that 1 GB of disk space is free"
     )]
     Image {
         /// The log of the build.
@@ -143,7 +152,7 @@ pub enum Error {
     },
     /// A host terminated during boot.
     #[error(
-        "{name} ended while it was booting; the end of {log}:\n{tail}\ncorrect the cause, then run `lab up` again"
+        "{name} exited during boot; last lines of {log}:\n{tail}\nfix the cause, then run `lab up` again"
     )]
     Ended {
         /// The host.
@@ -154,7 +163,7 @@ pub enum Error {
         tail: String,
     },
     /// A condition was not met in time.
-    #[error("waited {} s for {what}; last: {last}\n{remedy}", limit.as_secs())]
+    #[error("timed out after {}s waiting for {what}; last state: {last}\n{remedy}", limit.as_secs())]
     TimedOut {
         /// The condition.
         what: String,
@@ -173,7 +182,8 @@ pub enum Error {
     Program(#[from] ProgramError),
     /// The lab's record is invalid.
     #[error(
-        "{path} is not a lab's record\nif another version of this program made the lab, take it away with that version"
+        "{path} is not a valid lab state file\nif another version of the tool created the lab, remove the \
+         lab with that version"
     )]
     Record {
         /// The file.
@@ -191,7 +201,7 @@ pub enum Error {
         later: model::LaterFormat,
     },
     /// A path is not UTF-8.
-    #[error("the path {0} is not UTF-8\ngive another with --dir")]
+    #[error("the path {0} is not valid UTF-8\nchoose another directory with --dir")]
     Path(String),
     /// An I/O error.
     #[error("{doing}")]
@@ -216,7 +226,7 @@ pub struct Missing {
 
 impl fmt::Display for Missing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a lab cannot be run here:")?;
+        write!(f, "cannot run a lab on this machine:")?;
         if !self.programs.is_empty() {
             write!(f, "\n  missing: {}", self.programs.join(", "))?;
         }
@@ -224,7 +234,7 @@ impl fmt::Display for Missing {
             write!(f, "\n  not root: booting hosts needs namespaces, mounts and a bridge")?;
         }
         if let Some(install) = &self.install {
-            write!(f, "\ninstall what is missing: {install}")?;
+            write!(f, "\ninstall the missing packages: {install}")?;
         }
         if self.root {
             write!(f, "\nrun the same command as root, for example with sudo")?;

@@ -128,12 +128,12 @@ impl Layout {
         let (key, public) = (self.key(), self.0.join("id_ed25519.pub"));
         if !(key.exists() && public.exists()) {
             for half in [&key, &public].into_iter().filter(|path| path.exists()) {
-                fs_err::remove_file(half).map_err(Error::io("removing half a key pair"))?;
+                fs_err::remove_file(half).map_err(Error::io("removing an incomplete key pair"))?;
             }
             let mut keygen = program::command("ssh-keygen");
             keygen.args(["-q", "-t", "ed25519", "-N", ""]);
             keygen.args(["-C", "calico-mesos-install lab", "-f", key.as_str()]);
-            program::capture(&mut keygen, "making the key of the lab")?;
+            program::capture(&mut keygen, "generating the lab's SSH key")?;
         }
         let text = fs_err::read_to_string(&public).map_err(Error::io("reading the public key"))?;
         Ok(text.trim().to_owned())
@@ -206,7 +206,11 @@ impl Layout {
 /// The directory cannot be created.
 pub(super) fn private_directory(path: &Utf8Path) -> Result<(), Error> {
     let mut builder = std::fs::DirBuilder::new();
-    builder.recursive(true).mode(0o700).create(path).map_err(Error::io(format!("making the folder {path}")))
+    builder
+        .recursive(true)
+        .mode(0o700)
+        .create(path)
+        .map_err(Error::io(format!("creating the directory {path}")))
 }
 
 /// Replaces a file atomically.

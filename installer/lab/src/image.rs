@@ -61,14 +61,14 @@ fn path(cache: &Utf8Path, release: &str) -> Utf8PathBuf {
 ///
 /// The cache is not writable, or [`Error::Image`].
 pub(super) fn ensure(options: &ImageOptions, progress: &dyn Progress) -> Result<Utf8PathBuf, Error> {
-    let cache = &camino::absolute_utf8(&options.cache).map_err(Error::io("resolving the cache's folder"))?;
+    let cache = &camino::absolute_utf8(&options.cache).map_err(Error::io("resolving the cache directory"))?;
     let image = path(cache, options.release);
     if image.is_dir() {
         return Ok(image);
     }
     // The image contains set-user-ID programs and gets no security updates, so other users must not reach it.
     files::private_directory(cache)?;
-    let (file, failed) = (cache.join("lock"), Error::io("locking the image's folder"));
+    let (file, failed) = (cache.join("lock"), Error::io("locking the image cache"));
     let _lock = match Lock::try_take(&file) {
         Ok(None) => {
             progress.event(LabEvent::WaitingForImage);
@@ -104,7 +104,7 @@ fn remove_partial(cache: &Utf8Path) -> Result<(), Error> {
     for entry in cache.read_dir_utf8().map_err(Error::io(format!("reading {cache}")))? {
         let entry = entry.map_err(Error::io(format!("reading {cache}")))?;
         if entry.file_name().starts_with(PARTIAL) {
-            fs_err::remove_dir_all(entry.path()).map_err(Error::io("removing a half-made image"))?;
+            fs_err::remove_dir_all(entry.path()).map_err(Error::io("removing an incomplete image"))?;
         }
     }
     Ok(())
@@ -112,10 +112,10 @@ fn remove_partial(cache: &Utf8Path) -> Result<(), Error> {
 
 fn build(cache: &Utf8Path, image: &Utf8Path, release: &str, mirror: &str) -> Result<(), Error> {
     let partial = cache.join(format!("{PARTIAL}{}", std::process::id()));
-    fs_err::create_dir(&partial).map_err(Error::io("making a folder for the base image"))?;
+    fs_err::create_dir(&partial).map_err(Error::io("creating a directory for the base image"))?;
     let log = cache.join("build.log");
-    let output = fs_err::File::create(&log).map_err(Error::io("making the log of the image"))?;
-    let errors = output.try_clone().map_err(Error::io("making the log of the image"))?;
+    let output = fs_err::File::create(&log).map_err(Error::io("creating the image build log"))?;
+    let errors = output.try_clone().map_err(Error::io("creating the image build log"))?;
     // No build process can outlive this process: `setpriv` sets a parent-death signal, and when the first process in a
     // PID namespace exits, the kernel kills all others.
     let status = Command::new("setpriv")
@@ -142,8 +142,8 @@ fn build(cache: &Utf8Path, image: &Utf8Path, release: &str, mirror: &str) -> Res
         return Err(Error::Image { log, tail });
     }
     fs_err::rename(partial.join("upper"), image)
-        .map_err(Error::io("putting the base image into the cache"))?;
-    fs_err::remove_dir(&partial).map_err(Error::io("tidying up after the base image"))
+        .map_err(Error::io("moving the base image into the cache"))?;
+    fs_err::remove_dir(&partial).map_err(Error::io("cleaning up after the base image build"))
 }
 
 #[cfg(test)]

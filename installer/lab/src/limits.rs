@@ -20,7 +20,7 @@ const LIMIT: &str = "/proc/sys/fs/inotify/max_user_instances";
 ///
 /// [`Error::Inotify`], or the limit cannot be read.
 pub(super) fn check(hosts: usize) -> Result<(), Error> {
-    let text = fs_err::read_to_string(LIMIT).map_err(Error::io("looking at this machine's limits"))?;
+    let text = fs_err::read_to_string(LIMIT).map_err(Error::io("reading this machine's inotify limit"))?;
     let limit = text.trim().parse().unwrap_or(usize::MAX);
     compare(hosts, used(), limit)
 }

@@ -64,11 +64,11 @@ pub(super) fn prepare(
     // Like the image, the host's files must not be accessible to other users of this machine.
     files::private_directory(&directory)?;
     for part in ["upper", "work", "root"] {
-        fs_err::create_dir_all(directory.join(part)).map_err(Error::io("making a host's folders"))?;
+        fs_err::create_dir_all(directory.join(part)).map_err(Error::io("creating a host's directories"))?;
     }
     // The host's `/` must be accessible to its users, independent of this process's umask.
     fs_err::set_permissions(directory.join("upper"), std::fs::Permissions::from_mode(0o755))
-        .map_err(Error::io("making a host's folders"))?;
+        .map_err(Error::io("creating a host's directories"))?;
     let link = directory.join("image");
     if link.symlink_metadata().is_err() {
         fs_err::os::unix::fs::symlink(image, &link).map_err(Error::io("linking the base image"))?;
@@ -77,7 +77,7 @@ pub(super) fn prepare(
     // The PID namespace is killed when this process exits. If this process is killed before the namespace exists, the
     // last argument lets `lab down` find the child.
     let password = fs_err::File::open(layout.password())
-        .map_err(Error::io("reading the password of the hosts' user"))?;
+        .map_err(Error::io("reading the password of the user `operator`"))?;
     let mut prepare = program::command("setpriv");
     prepare
         .args(["--pdeathsig", "KILL", "unshare", "--pid", "--fork", "--kill-child=KILL"])
@@ -124,8 +124,8 @@ fn start(layout: &Layout, record: &Record, host: &Host) -> Result<Child, Error> 
     }
     let machine = record.id.machine(host.name.as_str());
     let console =
-        fs_err::File::create(layout.console(&host.name)).map_err(Error::io("making a console log"))?;
-    let errors = console.try_clone().map_err(Error::io("making a console log"))?;
+        fs_err::File::create(layout.console(&host.name)).map_err(Error::io("creating a console log"))?;
+    let errors = console.try_clone().map_err(Error::io("creating a console log"))?;
     let groups: Vec<Utf8PathBuf> = control_group::make(&record.id, host.name.as_str())?;
     Command::new("setsid")
         // Use a PID namespace, because killing systemd-nspawn alone would leave the host running.
@@ -179,10 +179,12 @@ fn wait_until_up(
     let connected = network::is_connected(record, host)?;
     let what = format!("{} to boot", host.name);
     let remedy =
-        format!("look at {log}, then `lab reboot {name}`, or `lab down` and `lab up`", name = host.name);
+        format!("check {log}, then run `lab reboot {name}`, or `lab down` and `lab up`", name = host.name);
     wait::until(&what, &remedy, INTERVAL, BOOT_LIMIT, || {
         let ended = match child.as_deref_mut() {
-            Some(child) => child.try_wait().map_err(Error::io("looking at systemd-nspawn"))?.is_some(),
+            Some(child) => {
+                child.try_wait().map_err(Error::io("checking whether systemd-nspawn is running"))?.is_some()
+            }
             None => process::of_machine(&machine)?.is_empty(),
         };
         if ended {
@@ -191,14 +193,14 @@ fn wait_until_up(
             return Err(Error::Ended { name: host.name.to_string(), log: log.clone(), tail });
         }
         let Some(leader) = process::leader(&machine)?.filter(|leader| Some(*leader) != old) else {
-            return Ok(Seen::NotYet("its systemd has not started".to_owned()));
+            return Ok(Seen::NotYet("systemd has not started".to_owned()));
         };
         let systemd = query_systemd(leader)?;
         if !systemd.is_settled() {
             return Ok(Seen::NotYet(format!("systemd is `{}`", systemd.state)));
         }
         if connected && !sshd_responds(host) {
-            return Ok(Seen::NotYet("sshd does not answer".to_owned()));
+            return Ok(Seen::NotYet("sshd does not respond".to_owned()));
         }
         Ok(Seen::Done(systemd))
     })
@@ -215,7 +217,7 @@ pub(super) fn systemd(record: &Record, host: &Host) -> Result<Option<Systemd>, E
 
 fn query_systemd(leader: i32) -> Result<Systemd, Error> {
     let script = "systemctl is-system-running; systemctl list-units --failed --plain --no-legend";
-    let output = program::run(inside(leader).args(["sh", "-c", script]), "asking a host's systemd")?;
+    let output = program::run(inside(leader).args(["sh", "-c", script]), "querying a host's systemd")?;
     Ok(parse(&String::from_utf8_lossy(&output.stdout)))
 }
 
@@ -242,9 +244,9 @@ fn inside(leader: i32) -> Command {
 ///
 /// No packet arrived within 15 s.
 pub(super) fn wait_until_reachable(host: &Host) -> Result<(), Error> {
-    let what = format!("packets to reach {}", host.name);
-    let remedy =
-        "its cable is in; see with `lab status` whether it runs, and whether it drops packets to port 22";
+    let what = format!("{} to become reachable", host.name);
+    let remedy = "the host's network link is up; check whether the host is running (`lab status`), and whether it \
+         drops packets to port 22";
     wait::until(&what, remedy, INTERVAL, Duration::from_secs(15), || {
         match TcpStream::connect_timeout(&SocketAddr::from((host.address, 22)), Duration::from_secs(1)) {
             Ok(_) => Ok(Seen::Done(())),

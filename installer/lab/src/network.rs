@@ -60,7 +60,7 @@ fn routes() -> Result<Vec<Route>, Error> {
     for _ in 0..ATTEMPTS {
         let mut ip = program::command("ip");
         ip.args(["-j", "-4", "route", "show", "table", "all"]);
-        let output = program::run(&mut ip, "asking for this machine's routes")?;
+        let output = program::run(&mut ip, "listing this machine's routes")?;
         text = String::from_utf8_lossy(&output.stdout).into_owned();
         // `ip` signals an inconsistent dump through its exit status or standard error.
         if output.status.success() && output.stderr.is_empty() {
@@ -196,7 +196,7 @@ pub(super) fn is_connected(record: &Record, host: &Host) -> Result<bool, Error> 
             Ok(flags.is_ok_and(|flags| flags & IFF_UP != 0))
         }
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(Error::io("looking at a host's cable")(error)),
+        Err(error) => Err(Error::io("reading the state of a host's network link")(error)),
     }
 }
 
@@ -255,7 +255,7 @@ fn parse<'a, T: Deserialize<'a>>(text: &'a str) -> Result<Vec<T>, Error> {
     // Older versions of `ip` print nothing instead of an empty list.
     let text = if text.trim().is_empty() { "[]" } else { text };
     serde_json::from_str(text)
-        .map_err(|error| Error::io("understanding what `ip -j` said")(std::io::Error::other(error)))
+        .map_err(|error| Error::io("parsing the output of `ip -j`")(std::io::Error::other(error)))
 }
 
 #[cfg(test)]

@@ -70,8 +70,8 @@ pub(super) fn leader(machine: &str) -> Result<Option<i32>, Error> {
 /// A process cannot be signalled, or is still present after the timeout.
 pub(super) fn kill(find: impl Fn() -> Result<Vec<Process>, Error>) -> Result<(), Error> {
     wait::until(
-        "processes that were killed to be gone",
-        "look at them with ps, then run the command again",
+        "killed processes to exit",
+        "inspect them with ps, then run the command again",
         Duration::from_millis(50),
         Duration::from_secs(20),
         || {

@@ -85,7 +85,7 @@ impl Record {
                 Ok(Some(Self { format: FORMAT.0, ..record }))
             }
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(Error::io("reading the lab's record")(error)),
+            Err(error) => Err(Error::io("reading the lab's state file")(error)),
         }
     }
 
@@ -171,8 +171,8 @@ impl Record {
 ///
 /// `/proc` is not mounted.
 pub(super) fn random_id() -> Result<String, Error> {
-    let text =
-        fs_err::read_to_string("/proc/sys/kernel/random/uuid").map_err(Error::io("getting random digits"))?;
+    let text = fs_err::read_to_string("/proc/sys/kernel/random/uuid")
+        .map_err(Error::io("generating a random ID"))?;
     Ok(text.chars().filter(char::is_ascii_hexdigit).collect())
 }
 

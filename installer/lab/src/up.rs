@@ -64,7 +64,7 @@ pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Erro
     dry_run(options)?;
     let layout = Layout::of(&options.dir)?;
     let contents = absolute_contents(options)?;
-    fs_err::create_dir_all(layout.dir()).map_err(Error::io("making the lab's folder"))?;
+    fs_err::create_dir_all(layout.dir()).map_err(Error::io("creating the lab directory"))?;
     let _lock = lock(&layout)?;
     let (mut record, new) = recorded(&layout, options)?;
     // Write the record first, so that `lab down` recognises the directory.
@@ -115,7 +115,7 @@ pub fn dry_run(options: &UpOptions) -> Result<String, Error> {
 
 fn absolute_contents(options: &UpOptions) -> Result<Contents, Error> {
     let packages = camino::absolute_utf8(&options.contents.packages);
-    let packages = packages.map_err(Error::io("resolving the packages' folder"))?;
+    let packages = packages.map_err(Error::io("resolving the package directory"))?;
     Ok(Contents { packages, ..options.contents.clone() })
 }
 

@@ -14,13 +14,13 @@ pub(super) enum Seen<T> {
 
 /// Checks a condition every `interval` until it is met, for at most `limit`.
 ///
-/// `what` completes the timeout error, as in "waited 60 s for WHAT; last: …". The argument after it is that error's
+/// `what` completes the timeout error, as in "timed out after 60s waiting for WHAT". The argument after it is that error's
 /// help.
 ///
 /// # Errors
 ///
 /// [`Error::TimedOut`], or the error of the check itself.
-#[allow(clippy::disallowed_methods, reason = "the one place that waits: between two looks at a condition")]
+#[allow(clippy::disallowed_methods, reason = "the only sleep: between two checks of a condition")]
 pub(super) fn until<T>(
     what: &str,
     remedy: &str,
