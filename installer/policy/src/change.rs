@@ -83,10 +83,13 @@ impl Change {
     /// The reasons, if any, why the change cannot be applied.
     pub fn obstacles(&self, stored: &Stored) -> Vec<Obstacle> {
         let in_use = self.removed.iter().filter_map(|group| {
-            let seen = format!("the {group} would be removed, and tasks use it: {}", few(stored.tasks.get(group)?));
+            let seen = format!(
+                "the {group} would be removed, but tasks still use it: {}",
+                few(stored.tasks.get(group)?)
+            );
             let remedy = format!(
-                "Remove these tasks first, or keep the table `{}`. If they have ended already, an `apply` with the table releases \
-                 their leaked addresses.",
+                "Remove these tasks first, or keep the table `{}`. If the tasks have already exited, run \
+                 `apply` with the table in place to release their leaked addresses.",
                 group.header()
             );
             Some(Obstacle { seen, remedy })
@@ -115,7 +118,7 @@ impl Change {
                     .get(group)
                     .into_iter()
                     .flatten()
-                    .map(|part| format!("{part} (not counted in the connections)\n")),
+                    .map(|part| format!("{part} (ignored when comparing connections)\n")),
             );
             let [old, new] = [old, new]
                 .map(|profile| profile.map_or_else(|| "/dev/null".to_owned(), |_| group.to_string()));

@@ -55,7 +55,7 @@ impl fmt::Display for Kind {
 
 /// The error for an invalid group or tag name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a {what} cannot have the name `{name}`")]
+#[error("`{name}` is not a valid {what} name")]
 pub struct NameError {
     what: &'static str,
     name: String,
@@ -69,7 +69,7 @@ fn check_name(what: &'static str, name: &str) -> Result<(), NameError> {
     if (1..=LONGEST_NAME).contains(&name.len()) && name.chars().all(is_allowed) {
         return Ok(());
     }
-    let help = format!("write 1 to {LONGEST_NAME} letters of ASCII, digits, `_` and `-`");
+    let help = format!("use 1 to {LONGEST_NAME} ASCII letters, digits, `_` and `-`");
     Err(NameError { what, name: name.to_owned(), help })
 }
 
@@ -90,12 +90,13 @@ impl Group {
         check_name(kind.keyword(), name)?;
         let help = match kind {
             Kind::Network if RESERVED.contains(&name) => {
-                "choose another name: this one selects a built-in mode of networking"
+                "choose another name: Docker reserves this one for a built-in network mode"
             }
             // Mesos looks up the task's address by a dot-separated path that contains the network name
             // (src/docker/docker.cpp of 0.28).
             Kind::Network if name.contains('.') => {
-                "write `-` or `_` for the dot: the agent would not find the addresses of its tasks"
+                "replace the dot with `-` or `_`: otherwise the agent cannot find the addresses of the \
+                 network's tasks"
             }
             Kind::Network if name.starts_with(['_', '-']) => "begin the name with a letter or a digit",
             _ => return Ok(Self { kind, name: name.into() }),

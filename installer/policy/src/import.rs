@@ -12,16 +12,16 @@ pub fn import(stored: &Stored, kinds: &BTreeSet<Kind>) -> String {
     let mut left_out: Vec<String> = stored
         .others
         .iter()
-        .map(|name| format!("the profile {name}, which belongs to no group that tasks can use"))
+        .map(|name| format!("the profile {name}, which does not belong to any group that tasks can use"))
         .collect();
     let mut declared = BTreeMap::new();
     for (group, profile) in &stored.policy.profiles {
         if let Some(part) = stored.foreign.get(group).and_then(|parts| parts.first()) {
-            left_out.push(format!("the {group}, since a table cannot express this: {part}"));
+            left_out.push(format!("the {group}, because an inventory cannot express this: {part}"));
         } else if !profile.tags.contains(&Tag::Group(group.clone())) {
-            left_out.push(format!("the {group}, whose profile lacks its own tag"));
+            left_out.push(format!("the {group}, whose profile is missing the group's own tag"));
         } else if !kinds.contains(&group.kind()) {
-            left_out.push(format!("the {group}, whose containerizer the cluster lacks"));
+            left_out.push(format!("the {group}, whose containerizer is not enabled in the cluster"));
         } else {
             declared.insert(group, profile);
         }

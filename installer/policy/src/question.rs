@@ -34,17 +34,18 @@ impl Declared {
         let names = parts.next().unwrap_or_default();
         let party = match cidr(names) {
             Some(IpNet::V6(_)) => {
-                return Err(error(format!("`{names}` is IPv6"), "tasks have IPv4 addresses only"));
+                return Err(error(format!("`{names}` is an IPv6 address"), "tasks have only IPv4 addresses"));
             }
             Some(IpNet::V4(address)) if self.site.pool.contains(&address) => {
-                let help = format!("name the group of the task, too: `GROUP@{}`", address.addr());
-                return Err(error(format!("`{names}` is in the pool of tasks"), help));
+                let help = format!("also specify the task's group: `GROUP@{}`", address.addr());
+                return Err(error(format!("`{names}` is in the task IP pool"), help));
             }
             Some(IpNet::V4(address)) => self.site.machine(address),
             None if names.is_empty() => {
                 return Err(error(
-                    format!("`{text}` has no name"),
-                    "name one group, host or address; a selector can stand for several",
+                    format!("`{text}` is missing a group, host or address"),
+                    "specify one group, host or address; selectors are not supported, because they can \
+                     match several hosts",
                 ));
             }
             None if names.contains(',') => self.in_several(names)?,
@@ -93,7 +94,8 @@ impl Declared {
         for name in names.split(',').map(str::trim) {
             let party = self.named(name)?;
             if party.kind != Some(Kind::Netgroup) {
-                let help = "a list stands for one task in several netgroups; ask about the others one by one";
+                let help =
+                    "a list describes one task in several netgroups; query networks and hosts separately";
                 return Err(error(format!("`{name}` is not a netgroup"), help));
             }
             groups.extend(party.groups);
@@ -104,7 +106,7 @@ impl Declared {
     /// Applies the part after an `@`, which is the task's address or host.
     fn placed(&self, task: Party, place: &str) -> Result<Party, PartyError> {
         if !task.is_task() {
-            return Err(error(format!("`@{place}` follows something that is not a group"), "remove it"));
+            return Err(error(format!("`@{place}` is only valid after a group"), "remove the `@` suffix"));
         }
         if let Ok(address) = place.parse::<Ipv4Addr>() {
             let pool = self.site.pool;
@@ -112,7 +114,7 @@ impl Declared {
                 true => Ok(task.at(address)),
                 false => Err(error(
                     format!("no task can have the address {address}"),
-                    format!("write one in the pool {pool}"),
+                    format!("use an address in the IP pool {pool}"),
                 )),
             };
         }

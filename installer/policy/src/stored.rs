@@ -73,7 +73,7 @@ impl Stored {
         let (mut profiles, names, unusable) = match serde_json::from_str(text) {
             Ok(Output::Policy { profiles, networks, unusable }) => (profiles, networks, unusable),
             Ok(Output::Error(cause)) => return Err(beginning(cause)),
-            Err(_) => return Err(beginning(format!("the host answers `{}`", text.trim()))),
+            Err(_) => return Err(beginning(format!("unexpected response from the host: `{}`", text.trim()))),
         };
         let network =
             |(id, name): (&String, &String)| Some((id.clone(), Group::new(Kind::Network, name).ok()?));

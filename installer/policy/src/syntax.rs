@@ -65,7 +65,7 @@ impl FromStr for Rule {
     fn from_str(text: &str) -> Result<Self, SyntaxError> {
         let (written, errors) = WrittenRule::parse(text);
         let of_hosts = written.hosts.into_iter().flatten().map(|(_, span)| {
-            Word { text, span }.error("only an inventory knows the addresses of hosts", "write `cidr`")
+            Word { text, span }.error("`hosts` is only valid in an inventory", "use `cidr` instead")
         });
         errors.into_iter().chain(of_hosts).next().map_or(Ok(written.rule), Err)
     }
@@ -124,17 +124,17 @@ impl Word<'_> {
 
     fn unexpected(&self, expected: &[&str]) -> SyntaxError {
         let message = match self.text {
-            "" => "the rule ends too early".to_owned(),
+            "" => "unexpected end of rule".to_owned(),
             text => format!("unexpected `{text}` in a rule"),
         };
         let help = match closest(self.text, expected.iter().copied()) {
             Some(meant) => format!("did you mean `{meant}`?"),
             None if port_range(self.text).is_some() => {
-                "write ports after `to ports`, with commas between".to_owned()
+                "write ports after `to ports`, separated by commas".to_owned()
             }
             None if cidr(self.text).is_some() => "write an address after `from cidr` or `to cidr`".to_owned(),
             None => format!(
-                "write {} here, as in `allow tcp from netgroup web to ports 80,443`",
+                "expected {}, as in `allow tcp from netgroup web to ports 80,443`",
                 alternatives(expected)
             ),
         };
@@ -149,19 +149,18 @@ impl Word<'_> {
         if self.text.split(',').count() > MOST_PORTS {
             return Err(self.error(
                 format!("the list has more than {MOST_PORTS} ports"),
-                "write ranges, such as `8000:8080`",
+                "use ranges, such as `8000:8080`",
             ));
         }
-        let help = "write ports up to 65535 and rising ranges, with commas between: `80,443,8000:8080`";
-        let wrong = |part: &str| {
-            self.error(format!("`{}` is neither a port nor a range of ports", part.trim()), help)
-        };
+        let help = "use ports up to 65535 and ascending ranges, separated by commas: `80,443,8000:8080`";
+        let wrong =
+            |part: &str| self.error(format!("`{}` is not a valid port or port range", part.trim()), help);
         self.text.split(',').map(|part| port_range(part).ok_or_else(|| wrong(part))).collect()
     }
 
     fn cidr(&self) -> Result<IpNet, SyntaxError> {
-        let help = "write an address, or a network such as `10.9.0.0/16`";
-        cidr(self.text).ok_or_else(|| self.error(format!("`{}` is not a CIDR", self.text), help))
+        let help = "use an address, or a network such as `10.9.0.0/16`";
+        cidr(self.text).ok_or_else(|| self.error(format!("`{}` is not a valid CIDR", self.text), help))
     }
 }
 
@@ -192,9 +191,8 @@ impl<'a> Parser<'a> {
         let separators: &[char] = if keyword.is("ports") { &[',', ':', '-'] } else { &[','] };
         let first = self.peek();
         if first.text.is_empty() {
-            return Err(
-                keyword.error(format!("`{}` lacks its value", keyword.text), "write the value behind it")
-            );
+            return Err(keyword
+                .error(format!("`{}` is missing a value", keyword.text), "add the value after the keyword"));
         }
         self.at = first.span.end;
         loop {
@@ -251,7 +249,7 @@ impl<'a> Parser<'a> {
         match value.text.parse() {
             Ok(number @ 0..=254) => Ok(Some(number)),
             _ => Err(value
-                .error(format!("`{}` is not an ICMP {name}", value.text), "write a number from 0 to 254")),
+                .error(format!("`{}` is not a valid ICMP {name}", value.text), "use a number from 0 to 254")),
         }
     }
 
@@ -274,15 +272,17 @@ impl<'a> Parser<'a> {
         hosts: &mut Option<Selector>,
     ) -> Result<(), SyntaxError> {
         let once = |is_second: bool, what: &str| match is_second {
-            true => Err(keyword
-                .error(format!("one side of a rule can have only one {what}"), "write a rule for each")),
+            true => Err(keyword.error(
+                format!("each side of a rule can have only one {what}"),
+                "write a separate rule for each",
+            )),
             false => Ok(()),
         };
         if keyword.is("ports") {
-            once(!side.ports.is_empty(), "list of ports")?;
+            once(!side.ports.is_empty(), "port list")?;
             if !self.written.rule.protocol.is_some_and(Protocol::has_ports) {
                 let help = "write `tcp` or `udp` as the second word; for both, write two rules";
-                self.errors.push(keyword.error("ports need the protocol `tcp` or `udp`", help));
+                self.errors.push(keyword.error("`ports` requires the protocol `tcp` or `udp`", help));
             }
             side.ports = value.ports()?;
         } else if keyword.is("cidr") || keyword.is("hosts") {

@@ -51,8 +51,8 @@ impl Review<'_> {
         let Some(rule) = rules.first() else {
             return Some(never(
                 place,
-                "its selector has no host",
-                "give a host that role or group, or remove the rule",
+                "its selector matches no host",
+                "assign that role or group to a host, or remove the rule",
             ));
         };
         ipv6(place, rule)
@@ -82,18 +82,21 @@ impl Review<'_> {
             Tag::Group(group) => {
                 let help = format!("{} Otherwise add `{}`", similar(group.name())?, group.header());
                 Some(
-                    Diagnostic::new(place, format!("this rule names the {group}, which has no table"))
-                        .help(help),
+                    Diagnostic::new(
+                        place,
+                        format!("this rule refers to the {group}, which is not declared in the inventory"),
+                    )
+                    .help(help),
                 )
             }
             Tag::Plain(name) => {
                 let help = similar(name).unwrap_or_else(|| {
-                    "declare the network of that name, or add the tag to `tags` of a group".to_owned()
+                    "declare a network with that name, or add the tag to a group's `tags`".to_owned()
                 });
                 Some(
                     Diagnostic::new(
                         place,
-                        format!("this rule can never match a declared group: none has the tag `{name}`"),
+                        format!("this rule can never match a declared group: no group has the tag `{name}`"),
                     )
                     .help(help),
                 )
@@ -113,14 +116,14 @@ impl Review<'_> {
             |side: &Side| side.ipv4().is_some_and(|cidr| !pool.contains(&cidr) && !cidr.contains(&pool));
         if is_outside(own) || own.tag.as_ref().is_some_and(|tag| !self.may_have(tag)) {
             let why = format!("{direction} packets always go {keyword} a task of {group}");
-            return Some(never(place, &why, format!("name the other end after `{other}`")));
+            return Some(never(place, &why, format!("specify the peer after `{other}`")));
         }
         if rule.sides().into_iter().any(|side| side.tag.is_some() && is_outside(side)) {
-            let why = format!("it asks for a task with an address outside of the pool {pool}");
+            let why = format!("it requires a task with an address outside the IP pool {pool}");
             return Some(never(place, &why, "write one rule for the group, and one for the addresses"));
         }
         let has_no_port = rule.sides().into_iter().any(|side| side.ports == [Ports::one(0)]);
-        has_no_port.then(|| never(place, "no connection has the port 0", "for all ports, leave `ports` out"))
+        has_no_port.then(|| never(place, "no connection uses port 0", "to match all ports, omit `ports`"))
     }
 
     /// Whether a member of the group can have `tag`. A netgroup member may get it from another netgroup.
@@ -135,20 +138,21 @@ impl Review<'_> {
         let site = &self.declared.site;
         let is_of_hosts =
             |cidr: Ipv4Net| [cidr.network(), cidr.broadcast()].iter().all(|end| site.hosts.contains_key(end));
-        let why = "with IP-in-IP, the packets of a host come from the address of its tunnel";
-        let help = "write `cidr` with the address that `ip address show tunl0` prints on that host";
+        let why = "with IP-in-IP, packets from a host have its tunnel address as their source";
+        let help = "use `cidr` with the address that `ip address show tunl0` prints on that host";
         (site.has_tunnel && rule.from.ipv4().is_some_and(is_of_hosts)).then(|| never(place, why, help))
     }
 }
 
 fn ipv6(place: &Place, rule: &Rule) -> Option<Diagnostic> {
     if rule.protocol == Some(Protocol::Icmpv6) {
-        return Some(never(place, "tasks have IPv4 addresses only", "write `icmp`, or remove the rule"));
+        return Some(never(place, "tasks have only IPv4 addresses", "use `icmp`, or remove the rule"));
     }
     let cidr =
         rule.sides().into_iter().find_map(|side| side.cidr.filter(|cidr| matches!(cidr, IpNet::V6(_))))?;
-    let message = format!("this rule matches every IPv4 address: Felix ignores `cidr {cidr}` for them");
-    Some(Diagnostic::new(place, message).help("remove the rule: tasks have IPv4 addresses only"))
+    let message =
+        format!("this rule matches every IPv4 address: Felix ignores `cidr {cidr}` for IPv4 packets");
+    Some(Diagnostic::new(place, message).help("remove the rule: tasks have only IPv4 addresses"))
 }
 
 /// The warning for a written rule whose packets are all decided by the `earlier` ones.
@@ -175,8 +179,8 @@ fn shadowed(
     }
     let warning = never(
         place,
-        "earlier rules decide all its packets",
-        "move it up, or remove it: the first rule that matches decides",
+        "earlier rules already match all its packets",
+        "move the rule up, or remove it: the first matching rule applies",
     );
     Some(warning.also(first?, "this rule comes first"))
 }
