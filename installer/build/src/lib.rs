@@ -1,5 +1,3 @@
-//! How do sources become RPMs and a repository?
-//!
 //! Builds RPM packages from specs and sources, and publishes them as a repository.
 //!
 //! ```text

@@ -1,5 +1,3 @@
-//! What does the operator type and see?
-//!
 //! The command-line interface: arguments, commands, output and journals.
 //!
 //! The work is done by the pipeline crates, each of which has an overview like this one: [`config`] → [`facts`] →

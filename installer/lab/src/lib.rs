@@ -1,5 +1,3 @@
-//! Where can a cluster be tried?
-//!
 //! Local hosts for development and tests: containers with systemd, sshd, rpm and dnf, and their own addresses.
 //!
 //! A host is a systemd-nspawn container with a root directory overlaid on a shared base image (`image`), a network

@@ -1,6 +1,4 @@
-//! Which names, paths, digests and versions are valid?
-//!
-//! The shared vocabulary: validated types for names, paths, digests, versions and package identities.
+//! Validated types for names, paths, digests, versions and package identities.
 //!
 //! A value of these types is valid by construction; no other crate validates it again. This is the lowest crate of the
 //! workspace and does no I/O. Start with [`HostName`] and [`HostPath`] for the pattern, and with [`diagnostic`] for

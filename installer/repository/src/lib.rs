@@ -1,5 +1,3 @@
-//! Which packages were built?
-//!
 //! Reads the package repository that `build` writes, and verifies its packages against their expected digests.
 //!
 //! Layout: `<repo>/<release>/<distro>/<arch>/` with RPMs, `repodata/` and `build.json` ([`Manifest`]).
