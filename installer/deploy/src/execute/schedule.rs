@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use planner::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The reason for skipping steps that can never begin.
-const DEADLOCK: &str = "the remaining steps wait for each other, which is a defect of this tool: make the changes of the \
-                        inventory in separate runs, and report it with the plan";
+const DEADLOCK: &str = "the remaining steps have a dependency cycle, which is a bug in this tool: apply the inventory \
+     changes in separate runs, and report the bug with the plan";
 
 /// The result of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -273,10 +273,8 @@ impl<'g> Schedule<'g> {
         let limit = &self.graph.windows[id];
         let failures = self.windows[id].failures;
         if failures > limit.max_failures {
-            let why = format!(
-                "{failures} of the {} restarts before it failed, so this one is left running",
-                limit.name
-            );
+            let why =
+                format!("not restarted, because {failures} of the earlier {} restarts failed", limit.name);
             return self.close(id, &why, turn);
         }
         while self.windows[id].running < limit.at_once {
@@ -323,7 +321,7 @@ impl<'g> Schedule<'g> {
         match node.after.map(|before| self.nodes[before].state) {
             None | Some(State::Over(NodeOutcome::Done)) => {}
             Some(State::Over(_)) => {
-                return Verdict::Never("an earlier step of this host was not completed".to_owned());
+                return Verdict::Never("an earlier step on this host was not completed".to_owned());
             }
             Some(_) => return Verdict::Wait,
         }
@@ -341,7 +339,7 @@ impl<'g> Schedule<'g> {
             Opens::Over | Opens::Done(_) if open > 0 => Verdict::Wait,
             Opens::AllButOne if open > 1 => Verdict::Wait,
             Opens::Role { role, at_least, hosts } if done + open < *at_least => Verdict::Never(format!(
-                "it needs {role}, which is not healthy on a majority of its {hosts} hosts"
+                "this step needs {role}, which is not healthy on a majority of its {hosts} hosts"
             )),
             Opens::Role { at_least, .. } if done < *at_least => Verdict::Wait,
             Opens::Over | Opens::AllButOne | Opens::Done(_) | Opens::Role { .. } => Verdict::Begin,

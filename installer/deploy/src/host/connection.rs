@@ -229,7 +229,8 @@ impl<'a> Connection<'a> {
             // One loss proves nothing: the connection may have died while it was idle.
             if retries > RETRIES || (retries > 1 && advanced.elapsed() > STALL_TIMEOUT) {
                 return Err(TransportError::broken(format!(
-                    "the upload stands still at {farthest} of {size} bytes, on {retries} connections in a row: {cause}"
+                    "the upload stalled at {farthest} of {size} bytes on {retries} consecutive \
+                     connections: {cause}"
                 )));
             }
         }
@@ -315,7 +316,9 @@ fn lock(
             let (line, output) = answer.split_once('\n').unwrap_or((&answer, ""));
             let left = line.split_whitespace().nth(1).unwrap_or_default();
             let left = base64::prelude::BASE64_STANDARD.decode(left).map_err(|_| {
-                TransportError::broken("the result of an earlier run's command cannot be decoded; run again")
+                TransportError::broken(
+                    "cannot decode the result of an earlier run's command; run the command again",
+                )
             })?;
             let left = Some(beginning(String::from_utf8_lossy(&left).trim())).filter(|left| !left.is_empty());
             Ok(Locked { left, output: output.to_owned() })

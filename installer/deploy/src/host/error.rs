@@ -25,9 +25,9 @@ pub enum HostError {
     Transport(#[from] TransportError),
     /// Another run holds the host's lock.
     #[error(
-        "another run holds the host's lock: {holder}\n\
-         Wait for it to end and run again. The lock is released when that run's connection and its last command have ended.\n\
-         More: docs/troubleshooting.md#another-run-holds-the-lock"
+        "another run holds the host's lock: {holder}\nWait for that run to finish, and run the command \
+         again. The lock is released when that run has disconnected and its last command has \
+         exited.\nMore: docs/troubleshooting.md#another-run-holds-the-lock"
     )]
     Locked {
         /// The holder, with the start time.
@@ -35,13 +35,13 @@ pub enum HostError {
     },
     /// The host's response is invalid.
     #[error(
-        "the host's answer about its facts cannot be relied on\n\
-         More: docs/troubleshooting.md#the-hosts-answer-cannot-be-relied-on"
+        "the host returned an invalid response\nMore: \
+         docs/troubleshooting.md#the-hosts-answer-cannot-be-relied-on"
     )]
     Facts(#[source] ParseFactsError),
     /// A remote command failed.
     #[error(
-        "{}\nCorrect the cause on the host and run again.\n\
+        "{}\nFix the cause on the host, and run the command again.\n\
          More: docs/troubleshooting.md#a-command-ended-with-another-status-than-0",
         command_cause(command, *status, output)
     )]
@@ -55,9 +55,9 @@ pub enum HostError {
     },
     /// An uploaded package does not have the expected digest.
     #[error(
-        "{package} arrived damaged: the uploaded file was deleted\n\
-         Run again; if it happens again, look at the host's disk and memory.\n\
-         More: docs/troubleshooting.md#a-package-arrived-damaged"
+        "{package} was damaged during the upload, so the uploaded file was deleted\nRun the command \
+         again. If the error recurs, check the host's disk and memory.\nMore: \
+         docs/troubleshooting.md#a-package-arrived-damaged"
     )]
     Damaged {
         /// The package.
@@ -65,8 +65,8 @@ pub enum HostError {
     },
     /// A unit is not healthy.
     #[error(
-        "{unit} {what}{journal}\nSee all of it with `journalctl -u {unit}` on the host, fix the cause and run again.\n\
-         More: docs/troubleshooting.md#a-service-does-not-become-healthy"
+        "{unit} {what}{journal}\nSee the full log with `journalctl -u {unit}` on the host, fix the cause, \
+         and run the command again.\nMore: docs/troubleshooting.md#a-service-does-not-become-healthy"
     )]
     Unhealthy {
         /// The unit.
@@ -83,9 +83,9 @@ pub enum HostError {
     Stopped(Explanation),
     /// The host rolled back changes because no new connection confirmed them.
     #[error(
-        "no new connection confirmed the changes, so the host undid them after {within} and can be reached as before\n\
-         {why}\n\
-         Correct what cuts the host off, and run again. If the steps only took too long, raise `[rollout] confirm_within`."
+        "the changes were not confirmed over a new connection, so the host reverted them after {within} \
+         and is reachable as before\n{why}\nFix the change that blocks access to the host, and run the \
+         command again. If the steps only took too long, raise `[rollout] confirm_within`."
     )]
     Undone {
         /// The confirmation timeout.
@@ -95,9 +95,9 @@ pub enum HostError {
     },
     /// The host cannot be reached after changes, and has not undone them.
     #[error(
-        "no new connection is possible after these changes, and the host has not undone them after {within}\n\
-         The connection failed: {why}\n\
-         Log in at its console. `systemctl start calico-mesos-install-undo` undoes them."
+        "cannot connect to the host after these changes, and the host has not reverted them after \
+         {within}\nThe connection failed: {why}\nLog in at the host's console, and revert the changes with \
+         `systemctl start calico-mesos-install-undo`."
     )]
     CutOff {
         /// The confirmation timeout.
@@ -107,9 +107,9 @@ pub enum HostError {
     },
     /// The host has not returned from a reboot.
     #[error(
-        "it has not returned with a new boot after {within}: {why}\n\
-         Look at its console. Once it is back, reboot the remaining hosts with `--limit`; a slow host needs a longer `--timeout`.\n\
-         More: docs/maintenance.md#when-a-run-stops"
+        "the host has not come back from the reboot after {within}: {why}\nCheck the host's console. Once \
+         it is back, reboot the remaining hosts with `--limit`; for a slow host, pass a longer \
+         `--timeout`.\nMore: docs/maintenance.md#when-a-run-stops"
     )]
     NotBack {
         /// The reboot timeout.
@@ -118,7 +118,10 @@ pub enum HostError {
         why: String,
     },
     /// An internal error.
-    #[error("the tool itself failed here; what it printed says where\nPlease report that, and run again.")]
+    #[error(
+        "internal error; the panic message shows the location\nPlease report this bug, and run the \
+         command again."
+    )]
     Internal,
     /// The run was interrupted.
     #[error("interrupted\nRun the same command again to finish.")]
@@ -141,7 +144,7 @@ impl HostError {
     /// Creates the error for a command that exited with a non-zero status.
     pub(super) fn command(command: impl Into<String>, output: &Output) -> Self {
         let said = if output.stderr.is_empty() { &output.stdout } else { &output.stderr };
-        Self::Command { command: command.into(), status: output.status, output: Tail::of("it said", said) }
+        Self::Command { command: command.into(), status: output.status, output: Tail::of("output", said) }
     }
 
     /// Whether the host was unreachable from the start.
@@ -152,7 +155,7 @@ impl HostError {
 
 /// The cause of [`HostError::Command`], without its help.
 pub(super) fn command_cause(command: &str, status: i32, output: &Tail) -> String {
-    format!("`{command}` ended with status {status}{output}")
+    format!("`{command}` exited with status {status}{output}")
 }
 
 /// The last lines of some output, under a title. Empty if there was no output.
@@ -162,7 +165,7 @@ pub struct Tail(String);
 impl Tail {
     /// The last relevant lines of a journal.
     pub fn of_journal(text: &str) -> Self {
-        Self::of("its journal ends", relevant_lines(text).join("\n"))
+        Self::of("last journal lines", relevant_lines(text).join("\n"))
     }
 
     /// The last lines of `bytes`, under the title `what`.
@@ -197,7 +200,7 @@ pub fn relevant_lines(journal: &str) -> Vec<String> {
     lines.sort_unstable();
     let lines = lines.into_iter().take(TAIL).rev().map(|(_, count, line)| match count {
         1 => line.to_owned(),
-        count => format!("({count} lines like this) {line}"),
+        count => format!("({count} similar lines) {line}"),
     });
     lines.map(|line| line.chars().take(WIDTH).collect()).collect()
 }

@@ -45,7 +45,9 @@ impl Armed {
                 Ok(false) => {
                     let why = match first {
                         Some(error) => format!("New connections failed: {error}"),
-                        None => "The steps took longer, or were interrupted until then.".to_owned(),
+                        None => "The steps took longer than that, or were interrupted until the timeout \
+                             expired."
+                            .to_owned(),
                     };
                     return Err(HostError::Undone { within: write_duration(within), why });
                 }
@@ -71,14 +73,11 @@ fn try_confirm(reconnect: &Reconnect<'_>) -> Result<bool, String> {
         // Empty output means that the changes were already confirmed when a new connection took the lock.
         "" | "confirmed" if output.success() => Ok(true),
         "undone" => Ok(false),
-        _ => Err("the host does not say whether it keeps the changes".to_owned()),
+        _ => Err("cannot determine whether the host kept the changes".to_owned()),
     }
 }
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "a host that cannot be reached gives no sign of when it can be"
-)]
+#[expect(clippy::disallowed_methods, reason = "an unreachable host cannot signal when it is reachable again")]
 pub(super) fn pause(time: Duration) {
     std::thread::sleep(time);
 }

@@ -134,7 +134,7 @@ impl Connect for MemoryHosts {
         let machine = &self.machines[host];
         let mut known = held(machine);
         if known.unreachable {
-            return Err(TransportError::unreachable("nobody answers").into());
+            return Err(TransportError::unreachable("no response").into());
         }
         known.connections += 1;
         Ok(Box::new(MemorySession { machine, life: &self.life, holds: false }))
@@ -202,7 +202,7 @@ impl Host for MemorySession<'_> {
 
     fn test(&mut self, condition: &str) -> Result<bool, HostError> {
         let answer = held(self.machine).conditions.get(condition).copied();
-        answer.ok_or_else(|| HostError::Stopped("it ended with status 127".into()))
+        answer.ok_or_else(|| HostError::Stopped("exited with status 127".into()))
     }
 
     fn perform(
@@ -225,7 +225,7 @@ impl Host for MemorySession<'_> {
                 machine.deaf &= !std::mem::take(&mut machine.is_electing);
             }
             action.kind().in_memory(&mut machine.host).map_err(|error| {
-                let output = Tail::of("it said", error.to_string());
+                let output = Tail::of("output", error.to_string());
                 StepFailed {
                     done,
                     error: HostError::Command { command: action.to_string(), status: 1, output },
@@ -263,7 +263,7 @@ impl Host for MemorySession<'_> {
     fn history(&mut self) -> Result<Vec<StoredRecord>, HostError> {
         let machine = held(self.machine);
         match machine.history_fails {
-            true => Err(TransportError::broken("the connection was lost").into()),
+            true => Err(TransportError::broken("connection lost").into()),
             false => Ok(machine.records.clone()),
         }
     }

@@ -41,7 +41,7 @@ pub(super) fn reboot(
             .and_then(|mut session| Ok((boot_id(&session.run(&ask_boot)?)?, session)));
         let why = match answer {
             Ok((boot, session)) if boot != old_boot => return connection.resume(session),
-            Ok(_) => "it has not shut down".to_owned(),
+            Ok(_) => "the host has not shut down".to_owned(),
             Err(HostError::Transport(error)) => error.explanation().headline().to_owned(),
             Err(HostError::Command { command, status, output }) => {
                 Explanation::from(command_cause(&command, status, &output)).headline().to_owned()
@@ -54,7 +54,7 @@ pub(super) fn reboot(
         if begun.elapsed() >= within {
             return Err(HostError::NotBack { within: write_duration(within), why });
         }
-        progress(Progress::Waits("a new boot", &why));
+        progress(Progress::Waits("the host to reboot", &why));
     }
 }
 

@@ -161,9 +161,11 @@ impl<'c> RemoteHost<'c> {
         let arrived: BTreeSet<Digest> =
             String::from_utf8_lossy(&output.stdout).lines().filter_map(|line| line.parse().ok()).collect();
         if arrived.len() < packages.len() {
-            let said = Tail::of("its package manager said", &output.stderr);
-            self.missed =
-                Some(format!("no mirror delivered all of its packages, so this machine uploaded them{said}"));
+            let said = Tail::of("package manager output", &output.stderr);
+            self.missed = Some(format!(
+                "some packages could not be downloaded from a mirror, so they were uploaded from this \
+                     machine{said}"
+            ));
         }
         Ok(arrived)
     }
@@ -176,8 +178,8 @@ impl<'c> RemoteHost<'c> {
         let (target, part) = (cache_path(&name)?, cache_path(&part_name)?);
         let offset = self.partial.remove(&part_name).filter(|sent| *sent <= size).unwrap_or(0);
         let source = source.open();
-        let source = &source
-            .map_err(|source| HostError::Local { what: format!("opening {package} failed"), source })?;
+        let source =
+            &source.map_err(|source| HostError::Local { what: format!("cannot open {package}"), source })?;
         self.connection.upload(&Upload { source, offset, target: &part }, size, progress)?;
         let arguments = [digest.to_string(), part.to_string(), target.to_string()];
         let script = with_functions(&format!("{ARRIVED_SCRIPT}\narrived \"$@\""));
@@ -238,10 +240,9 @@ impl RemoteHost<'_> {
             _ if output.success() => Ok(()),
             None => Err(HostError::command(what.as_str(), &output)),
             Some(unit) => {
-                let said = Tail::of("it said", &output.stderr);
-                let journal = Tail::of("its journal ends", self.journal(unit).unwrap_or_default());
-                let what =
-                    format!("could not be started: systemctl ended with status {}{said}", output.status);
+                let said = Tail::of("output", &output.stderr);
+                let journal = Tail::of("last journal lines", self.journal(unit).unwrap_or_default());
+                let what = format!("failed to start: systemctl exited with status {}{said}", output.status);
                 Err(HostError::Unhealthy { unit: unit.clone(), what, journal, is_displaced: false })
             }
         }
@@ -278,7 +279,7 @@ impl Host for RemoteHost<'_> {
         let (mut all, mut pause) = (Vec::new(), pause);
         for questions in questions.chunks(QUESTIONS) {
             let nonce = nonce();
-            let output = self.run("ask the host", &Question::command(questions, &nonce, pause))?;
+            let output = self.run("query the host", &Question::command(questions, &nonce, pause))?;
             let answers = Question::answers(&String::from_utf8_lossy(&output.stdout), &nonce, questions);
             all.extend(answers.map_err(HostError::Facts)?);
             pause = Duration::ZERO;
@@ -299,7 +300,7 @@ impl Host for RemoteHost<'_> {
             0 => Ok(true),
             1 => Ok(false),
             status => Err(HostError::Stopped(
-                format!("it ended with status {status}{}", Tail::of("it said", &output.stderr)).into(),
+                format!("exited with status {status}{}", Tail::of("output", &output.stderr)).into(),
             )),
         }
     }
@@ -389,7 +390,7 @@ impl Host for RemoteHost<'_> {
 
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError> {
         self.keep_with_next_change(receipt)?;
-        self.invoke(&Invocation::new("keep the receipt", Command::new("true")))
+        self.invoke(&Invocation::new("store the receipt", Command::new("true")))
     }
 
     fn keep_with_next_change(&mut self, receipt: &Receipt) -> Result<(), HostError> {
@@ -398,13 +399,13 @@ impl Host for RemoteHost<'_> {
     }
 
     fn remember(&mut self, record: &StoredRecord) -> Result<(), HostError> {
-        self.invoke(&Invocation::new("keep the record of the run", store::record(record)))
+        self.invoke(&Invocation::new("store the run record", store::record(record)))
     }
 
     fn history(&mut self) -> Result<Vec<StoredRecord>, HostError> {
         use base64::Engine as _;
         let command = Command::script(HISTORY_SCRIPT, [STATE_DIR]).limit(LOOKUP_LIMIT).long_answer();
-        let output = self.run("look for earlier runs", &command)?;
+        let output = self.run("list earlier runs", &command)?;
         let text = String::from_utf8_lossy(&output.stdout);
         let decode = |line: &str| {
             let (run, record) = line.split_once(' ')?;
@@ -461,7 +462,7 @@ fn cache_path(name: &str) -> Result<HostPath, HostError> {
 /// Parses a path built from constants and digests, which is always valid.
 fn host_path(text: String) -> Result<HostPath, HostError> {
     text.parse().map_err(|error| HostError::Local {
-        what: format!("the path {text} is not one of a host"),
+        what: format!("{text} is not a valid host path"),
         source: std::io::Error::new(std::io::ErrorKind::InvalidInput, error),
     })
 }

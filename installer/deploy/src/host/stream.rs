@@ -69,8 +69,8 @@ impl<'s, 'c> Stream<'s, 'c> {
             if bytes.len() as u64 != self.chunk.min(size - position) {
                 let path = self.path;
                 return Err(HostError::Stopped(Explanation::new(
-                    format!("{path} has changed while it was read"),
-                    "Run again.",
+                    format!("{path} changed while it was being read"),
+                    "Run the command again.",
                 )));
             }
             sink.append(&bytes).map_err(|source| local("writing", source))?;

@@ -97,7 +97,7 @@ fn not_rejoined(host: &mut dyn Host, unit: &ManagedUnit) -> Result<Option<String
         None | Some(Answer::Nothing) => None,
         Some(Answer::Bytes(why)) => Some(String::from_utf8_lossy(&why).trim().chars().take(200).collect()),
         Some(failed @ Answer::Failed { .. }) => {
-            Some(format!("its script `rejoined` gives {}", failed.absence_of_script()))
+            Some(format!("the `rejoined` script failed: {}", failed.absence_of_script()))
         }
     })
 }
@@ -117,7 +117,10 @@ fn port_occupant(host: &mut dyn Host, unit: &ManagedUnit) -> Option<String> {
     let mut others =
         others.filter(|(_, process)| !is_running || process.unit.as_deref().is_some_and(is_foreign));
     others.next().map(|(port, process)| {
-        format!("; the process `{}` ({}) has its port {port}: stop that process", process.name, process.id)
+        format!(
+            "; the process `{}` ({}) is using its port {port}: stop that process",
+            process.name, process.id
+        )
     })
 }
 

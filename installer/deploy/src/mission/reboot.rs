@@ -65,9 +65,9 @@ impl<'a> Reboot<'a> {
                 Ok(true) => {}
                 Ok(false) => drop(self.boots.remove(&host)),
                 Err(error) => {
-                    let seen =
-                        format!("the command of `--if` says neither yes nor no: {}", with_causes(&error));
-                    let remedy = "Let it end with 0 if the host needs its turn, and with 1 if not.";
+                    let seen = format!("cannot evaluate the `--if` command: {}", with_causes(&error));
+                    let remedy = "Make the command exit with status 0 if the host needs a reboot, and with status \
+                         1 if not.";
                     self.undecided.push(
                         Finding::new("condition", Some(&host), Level::Failed, seen).with_remedy(remedy),
                     );

@@ -53,24 +53,27 @@ impl Reset {
         let kept = [
             (
                 commas(plan::found_data(facts, &data)),
-                "it was there before the tool noted the folder as its own",
+                "the data existed before this tool recorded the directory as its own",
             ),
             (
                 commas(requested.iter().filter(|directory| is_top_level(directory))),
-                "a folder at the top level may be shared with other software",
+                "a top-level directory may be shared with other software",
             ),
             (
                 commas(requested.iter().filter(|directory| is_unmounted(desired, facts, directory))),
-                "its disk is not mounted",
+                "the directory's disk is not mounted",
             ),
-            (commas(below.filter(|point| !data.contains(point))), "it is a mount below a data directory"),
+            (
+                commas(below.filter(|point| !data.contains(point))),
+                "the directory is a mount point below a data directory",
+            ),
         ];
         let kept = kept.into_iter().filter(|(directories, _)| !directories.is_empty());
         let kept: Vec<String> =
-            kept.map(|(directories, why)| format!("data stays in {directories}: {why}")).collect();
+            kept.map(|(directories, why)| format!("data is kept in {directories}: {why}")).collect();
         (!kept.is_empty()).then(|| {
             Finding::new("kept-data", Some(host.name()), Level::Warned, kept.join("; "))
-                .with_remedy("If it is this cluster's, delete it on the host after the run.")
+                .with_remedy("If the data belongs to this cluster, delete it on the host after the run.")
         })
     }
 }

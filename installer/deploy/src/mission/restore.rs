@@ -38,7 +38,7 @@ impl Restore<'_> {
         let refusal = |host: &ClusterHost| {
             let why = match in_run.get(&host.name) {
                 Some(in_run) => in_run.report.as_ref()?.error.as_deref()?,
-                None if !self.powered_off.contains(&host.name) => "`--limit` leaves it out",
+                None if !self.powered_off.contains(&host.name) => "it is excluded by `--limit`",
                 None if self.restoration.is_member(host) => "it is powered off",
                 None => return None,
             };

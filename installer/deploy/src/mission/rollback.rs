@@ -59,15 +59,15 @@ pub struct EarlierRun {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoTarget {
     /// No host has a record of the run.
-    #[error("no host has a record of run `{run}`\nSee with `rollback --list` which runs there are.")]
+    #[error("no host has a record of run `{run}`\nList the recorded runs with `rollback --list`.")]
     Unknown {
         /// The requested run name.
         run: String,
     },
     /// There is no earlier run than the latest.
     #[error(
-        "there is no earlier run to return to; nothing was changed\n\
-         Each host stores the last ten runs; `rollback --list` shows them."
+        "there is no earlier run to roll back to; nothing was changed\nEach host stores the last ten \
+         runs; `rollback --list` shows them."
     )]
     None,
 }

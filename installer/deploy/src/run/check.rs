@@ -104,14 +104,14 @@ impl Run<'_> {
 
     /// Reports commands of earlier runs that continued after the connection was lost.
     fn report_orphans(&mut self, operator: &impl Operator) {
-        let remedy = "Nothing: this run's plan contains the remaining steps.";
+        let remedy = "No action is needed: this run's plan contains the remaining steps.";
         self.warn(operator, "earlier-run", remedy, |host| host.connection.as_mut().ok()?.orphan.take());
     }
 
     /// Reports the hosts whose packages were uploaded from the operator's machine although they have mirrors.
     pub(super) fn report_missed_mirrors(&mut self, operator: &impl Operator) {
-        let remedy = "Run `apply` for the mirrors, and see that the host reaches them. A damaged package is sent to a mirror again \
-                      after you delete it from /var/cache/calico-mesos-install there.";
+        let remedy = "Run `apply` for the mirrors, and check that the host can reach them. To upload a damaged \
+             package to a mirror again, delete it from /var/cache/calico-mesos-install on that mirror.";
         self.warn(operator, "mirrors", remedy, |host| host.connection.as_mut().ok()?.host.missed_mirrors());
     }
 

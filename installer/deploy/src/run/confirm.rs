@@ -174,7 +174,7 @@ fn differs(plan: &HostPlan, facts: &Facts) -> String {
     let left: String =
         plan.steps.iter().map(|step| format!("\n    {} ({})", step.action, step.reason)).collect();
     format!(
-        "every step was done, and the host still differs from the inventory:{left}\n\
-         Another program on the host may revert the changes. See them with `calico-mesos-install plan`."
+        "all steps were completed, but the host still differs from the inventory:{left}\nAnother program \
+         on the host may be reverting the changes. See the differences with `calico-mesos-install plan`."
     )
 }

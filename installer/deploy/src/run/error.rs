@@ -32,9 +32,9 @@ pub enum RunError {
     Archive(#[from] ArchiveError),
     /// The plans have a dependency cycle. The text lists steps that are part of the cycle or depend on it.
     #[error(
-        "the plan cannot be executed, because its steps wait for each other: {0}\n\
-         This is a defect of the tool: please report it with the inventory. If the inventory has several changes, separate \
-         runs may avoid it."
+        "cannot execute the plan, because its steps have a dependency cycle: {0}\nThis is a bug in the \
+         tool: please report it with the inventory. If the inventory has several changes, applying them in \
+         separate runs may avoid the cycle."
     )]
     Cycle(String),
     /// Hosts belong to another cluster, or were installed under another name.
@@ -44,10 +44,13 @@ pub enum RunError {
     #[error("{0}")]
     Locked(String),
     /// Changes of an interrupted run could not be undone.
-    #[error("changes of an interrupted run could not be undone")]
+    #[error("cannot undo the changes of an interrupted run")]
     Unfinished(Vec<Finding>),
     /// The operator has rejected the plan, after the changes of an interrupted run were undone.
-    #[error("the new plan was not confirmed, or differs from the saved one\nReview the plan, and run again.")]
+    #[error(
+        "the new plan was not confirmed, or differs from the saved plan\nReview the plan, and run the \
+         command again."
+    )]
     Unconfirmed,
     /// No threads are available.
     #[error(transparent)]

@@ -24,7 +24,8 @@ use repository::{PackageSet, RepositoryError};
 const ERROR_LIMIT: usize = 8000;
 
 /// The help text for queries that got no response.
-pub(super) const UNKNOWN_REMEDY: &str = "`status` shows whether the services that it asks are healthy; if they are, the host may be overloaded. Then run again.";
+pub(super) const UNKNOWN_REMEDY: &str = "Check with `status` that the queried services are healthy; if they are, the host may be overloaded. \
+     Then run the command again.";
 
 /// A host of a run, with everything learned about it.
 pub struct HostRun<'a> {
@@ -161,7 +162,7 @@ impl<'a> HostRun<'a> {
     /// The host has no plan, or no change is known to be pending but a setting is unreadable.
     pub fn known_drift(&self) -> Result<usize, String> {
         let (Some(plan), Some(facts)) = (self.drift(), self.facts()) else {
-            return Err("it was not planned".to_owned());
+            return Err("the host has no plan".to_owned());
         };
         let plan = plan.map_err(|error| with_causes(error))?;
         let unread = plan.steps.iter().filter(|step| step.is_only_unread(self.desired(), facts));
@@ -392,8 +393,9 @@ impl<'a> HostRun<'a> {
     /// Reports that the host has not joined its ensemble.
     pub(super) fn report_not_joined(&mut self) {
         let changes = self.report.take().map_or(0, |report| report.changes.saturating_sub(self.earlier));
-        let why = "it has not joined its ensemble, whose members say that they are not ready for it\n\
-                   Look at them with `calico-mesos-install verify`, and run again.";
+        let why = "the host has not joined its ensemble, because the existing members report that they are not \
+             ready to add it\nCheck the members with `calico-mesos-install verify`, and run the command \
+             again.";
         self.report(Outcome::Skipped, changes, Some(why.to_owned()));
     }
 

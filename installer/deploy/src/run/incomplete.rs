@@ -6,7 +6,7 @@ use model::diagnostic::with_causes;
 use super::{HostRun, Run, RunError};
 use crate::event::Outcome;
 
-const STOPPED: &str = "the run stopped after its earlier changes";
+const STOPPED: &str = "the run stopped after it had already made changes";
 
 impl Run<'_> {
     /// Gives every host a report, at least one of which is a failure.

@@ -43,7 +43,7 @@ impl Run<'_> {
                     steps += &format!("\n{}: {}", next.host, texts.join(", "));
                 }
             }
-            let remedy = format!("Nothing: the run continues with another plan:{steps}");
+            let remedy = format!("No action is needed: the run continues with another plan:{steps}");
             found.push(Finding::new("membership", None, Level::Warned, seen).with_remedy(remedy));
         }
         Ok(found)

@@ -61,11 +61,14 @@ impl Run<'_> {
         problems.retain(|problem| problem.name != CHECK);
         let groups = few(cluster.policy.differing(&stored));
         if !groups.is_empty() {
-            let seen =
-                format!("the cluster has other rules for {groups}, and no agent of the run can apply them");
+            let seen = format!(
+                "the cluster's rules for {groups} differ from the inventory, and this run includes no \
+                     agent that can apply them"
+            );
             let example = few(&cluster.policy.host);
             let remedy = format!(
-                "Add an agent such as {example} to `--limit`, or leave the rules for later with `--skip-check {CHECK}`."
+                "Add an agent such as {example} to `--limit`, or pass `--skip-check {CHECK}` to apply the \
+                 rules later."
             );
             problems.push(Finding::new(CHECK, None, Level::Failed, seen).with_remedy(remedy));
         }

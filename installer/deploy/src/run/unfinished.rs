@@ -165,7 +165,7 @@ impl Run<'_> {
                 }
                 Err(None) => self.interrupted.retain(|finding| !is_own(finding)),
                 Err(Some(why)) => {
-                    let fix = format!("It could not be undone: {why}\nFix that, and run `apply`.");
+                    let fix = format!("Cannot undo the change: {why}\nFix the cause, and run `apply`.");
                     let own = self.interrupted.iter_mut().filter(|finding| is_own(finding));
                     own.for_each(|finding| finding.remedy = Some(fix.clone()));
                 }
@@ -209,8 +209,12 @@ impl Run<'_> {
             host.connected(|connected| {
                 if let Some(agent) = agent {
                     // Ignore the result: the facts gathered next show whether the agent is healthy.
-                    let _ =
-                        connected.await_healthy(owner, &brief_wait(agent, RETURN), "it is started", &events);
+                    let _ = connected.await_healthy(
+                        owner,
+                        &brief_wait(agent, RETURN),
+                        "the agent was just started",
+                        &events,
+                    );
                 }
                 connected.gather(FactsQuery::about, &desired, &events)
             });
@@ -224,7 +228,7 @@ impl Run<'_> {
         let mut notes = Vec::new();
         if !undone.kept.is_empty() {
             notes.push(format!(
-                "scaled or removed since the drain, and left unchanged: {}",
+                "left unchanged, because they were scaled or removed since the drain: {}",
                 few(&undone.kept)
             ));
         }

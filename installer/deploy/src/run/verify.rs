@@ -191,7 +191,7 @@ impl Run<'_> {
     /// Waits for quorum members that may recover by themselves, even if the plan restarts them. Returns whether there
     /// were any.
     pub(crate) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
-        self.await_unhealthy(mission, RECOVERY, "a change of members needs it", is_up)
+        self.await_unhealthy(mission, RECOVERY, "required for a membership change", is_up)
     }
 
     /// Waits briefly for quorum members that are running but unhealthy. Returns whether there were any.
@@ -299,7 +299,7 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
     let healthy = sick.is_empty();
     let seen = if healthy { commas(units.iter().map(|(unit, _)| &unit.name)) } else { sick.join("; ") };
     let drift = match host.drift() {
-        None => (false, "it was not planned".to_owned()),
+        None => (false, "the host has no plan".to_owned()),
         Some(Ok(plan)) if plan.steps.is_empty() => match host.unknown_drift() {
             Some(unknown) => (false, unknown),
             None => (true, "packages, files and units match the inventory".to_owned()),
