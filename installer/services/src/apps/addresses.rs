@@ -54,10 +54,8 @@ pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Findi
     let unrouted = holders.iter().filter_map(|(address, holders)| holders.unrouted(*address, proof, view));
     let mut findings: Vec<Finding> = shared.chain(unrouted.take(MOST)).collect();
     if findings.is_empty() && !holders.is_empty() {
-        let seen = format!(
-            "Calico routes to {}, each with an address of its own",
-            quantity(holders.len(), "container")
-        );
+        let seen =
+            format!("Calico routes to {}, each with a unique address", quantity(holders.len(), "container"));
         findings.push(Finding::proof(HELD, None, true, seen));
     }
     findings
@@ -85,8 +83,9 @@ impl Holders<'_> {
         } else {
             return None;
         };
-        let seen = format!("{address} is held more than once: by {}", shortened(whose, 1000));
-        let remedy = "End them all, and Marathon starts their tasks with new addresses. If one has ended already, run `apply`.";
+        let seen = format!("{address} is assigned more than once: to {}", shortened(whose, 1000));
+        let remedy = "Kill all of them; Marathon then restarts their tasks with new addresses. If one has already \
+             exited, run `apply`.";
         Some(Finding::proof(HELD, None, false, seen).with_remedy(remedy))
     }
 
@@ -97,10 +96,10 @@ impl Holders<'_> {
             return None;
         }
         let seen = format!(
-            "the task {} runs with {address}, for which Calico has no endpoint on its agent",
+            "the task {} has the address {address}, but Calico has no endpoint for it on the task's agent",
             task.id
         );
-        let remedy = "Nothing reaches it. End it, and Marathon starts it with a new address.";
+        let remedy = "The task is unreachable. Kill it; Marathon then restarts it with a new address.";
         let host = proof.cluster.host(&task.host).map(|host| &host.name);
         Some(Finding::proof(HELD, host, false, seen).with_remedy(remedy))
     }

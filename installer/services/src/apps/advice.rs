@@ -32,15 +32,17 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     let is_old = cluster.packages.get("mesos").is_some_and(|mesos| mesos.version.starts_with("0."));
     if has_command && is_old && networks(json).next().is_some() {
         warnings.push(format!(
-            "{id} runs in Docker with a COMMAND health check, so Mesos reports its agent's address in place of its own, \
-             also in Mesos-DNS; leave the check out if others find it by name"
+            "{id} runs in Docker with a COMMAND health check, so Mesos and Mesos-DNS report the agent's \
+             address instead of the task's; remove the health check if clients find the application by DNS \
+             name"
         ));
     }
     let has_volume =
         items(&json["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object());
     if has_volume && marathon_role(cluster).is_none() {
         warnings.push(format!(
-            "{id} has a persistent volume, which Marathon can only reserve with `mesos_role` in `marathon_options`"
+            "{id} has a persistent volume, which Marathon can reserve only if `mesos_role` is set in \
+             `marathon_options`"
         ));
     }
     warnings

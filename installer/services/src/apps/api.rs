@@ -29,7 +29,7 @@ pub struct Call {
 
 /// A response that reports an error or is invalid; the text contains request and response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("Marathon answered to {asked}: {answered}")]
+#[error("Marathon's response to {asked}: {answered}")]
 pub struct ApiError {
     /// Method and path.
     asked: String,
@@ -327,17 +327,17 @@ impl AppState {
         let waiting = instances.saturating_sub(running.saturating_add(*staged));
         let mut text = format!("{running} of {instances} tasks are running");
         if self.unready > 0 {
-            text.push_str(&format!(", {} of them without a passed health check", self.unready));
+            text.push_str(&format!(", {} of them not yet healthy", self.unready));
         }
         if *staged > 0 {
-            text.push_str(&format!(", {staged} being started"));
+            text.push_str(&format!(", {staged} starting"));
         }
         if waiting > 0 {
-            let what = if self.has_failed { " to be started again" } else { "" };
+            let what = if self.has_failed { " to be restarted" } else { "" };
             text.push_str(&format!(", {waiting} waiting{what}"));
         }
         if let Some(failure) = self.failure.as_ref().filter(|_| self.has_failed || !self.is_done()) {
-            text.push_str(&format!("; the last one that failed, {failure}"));
+            text.push_str(&format!("; last task failure {failure}"));
         }
         text
     }

@@ -75,9 +75,9 @@ impl Catalogue {
             Diagnostics::from(
                 Diagnostic::new(
                     &Source::new(path, "").place(0..0),
-                    format!("there is no {path}, or it is not a text"),
+                    format!("{path} is missing or is not a text file"),
                 )
-                .help("it defines the sample applications"),
+                .help("this file defines the sample applications"),
             )
         };
         let text = |path: String| data.text(&path).map_err(|_| missing(&path));
@@ -151,7 +151,7 @@ impl Catalogue {
                 return Err(match matching.first() {
                     Some(sample) => UnknownSample(
                         format!(
-                            "`{name}` is for the containerizer {}, which the inventory does not have",
+                            "`{name}` needs the containerizer {}, which the inventory does not enable",
                             sample.containerizer.as_ref().map(ToString::to_string).unwrap_or_default()
                         )
                         .into(),
@@ -159,7 +159,7 @@ impl Catalogue {
                     None => {
                         let names = self.samples.iter().filter(fits).map(|sample| sample.name.as_str());
                         UnknownSample(Explanation::new(
-                            format!("there is no sample application `{name}`"),
+                            format!("unknown sample application `{name}`"),
                             suggestion(name, "samples", names),
                         ))
                     }

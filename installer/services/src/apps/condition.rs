@@ -62,7 +62,7 @@ impl View {
         if !unknown_tasks.is_empty() {
             return (
                 Condition::Lost,
-                Some(format!("the master does not know {}", of_its_tasks(&unknown_tasks))),
+                Some(format!("the master has no record of {}", of_its_tasks(&unknown_tasks))),
             );
         }
         let obstacle = match self.obstacle(app) {
@@ -76,7 +76,7 @@ impl View {
         if !cut_off.is_empty() {
             return (
                 Condition::Stuck,
-                Some(format!("the master has no connection to {}", of_its_tasks(&cut_off))),
+                Some(format!("the master has lost the connection to {}", of_its_tasks(&cut_off))),
             );
         }
         let running = app.tasks.iter().filter(|task| task.is_running());
@@ -90,7 +90,7 @@ impl View {
         if !unhealthy.is_empty() && !is_within(&app.version, STARTING) {
             return (
                 Condition::Unhealthy,
-                Some(format!("{} do not pass their health checks", of_its_tasks(&unhealthy))),
+                Some(format!("{} are failing their health checks", of_its_tasks(&unhealthy))),
             );
         }
         if !is_short && !app.is_deploying() {
@@ -99,7 +99,8 @@ impl View {
                 return (Condition::Running, None);
             }
             let cause = format!(
-                "it runs on a replacement volume, without its data on {lost}; `apps recover` brings that back"
+                "the application runs on a replacement volume, without its data on {lost}; `apps recover` \
+                 restores the data"
             );
             return (Condition::Replaced, Some(cause));
         }
@@ -119,9 +120,10 @@ impl View {
                     Some(format!("{} have not passed their health checks", of_its_tasks(&unready))),
                 )
             }
-            None if app.is_deploying() => {
-                (Condition::Stuck, Some(format!("its deployment of {} has not ended", app.version)))
-            }
+            None if app.is_deploying() => (
+                Condition::Stuck,
+                Some(format!("the deployment of version {} has not finished", app.version)),
+            ),
             None => (Condition::Waiting, None),
         }
     }
@@ -131,12 +133,13 @@ impl View {
         let master = self.master.as_ref().filter(|_| app.missing() > 0)?;
         if let Some(task) = app.tasks.iter().find(|task| self.misses_volume(task)) {
             return Some(Obstacle::Volume(format!(
-                "a task waits for a volume that {} no longer has",
+                "a task is waiting for a volume that {} no longer has",
                 task.host
             )));
         }
         if self.has_no_role && app.volume_sizes().next().is_some() {
-            let cause = "Marathon cannot reserve its volume without `mesos_role` in `marathon_options`";
+            let cause =
+                "Marathon cannot reserve the persistent volume without `mesos_role` in `marathon_options`";
             return Some(Obstacle::Cluster(cause.to_owned()));
         }
         let is_host_fault =
@@ -154,7 +157,7 @@ impl View {
         }
         if let Some(task) = away.first() {
             return Some(Obstacle::Cluster(format!(
-                "a task waits for its volume on {}, which is away",
+                "a task is waiting for its volume on {}, which is not connected to the master",
                 task.host
             )));
         }
@@ -169,9 +172,10 @@ impl View {
                 .iter()
                 .find(|agent| places::placement_failure(app, &[**agent], &master.agents).is_none())
             {
-                Some(agent) => {
-                    Obstacle::Cluster(format!("a task would fit on {}, which is away", agent.hostname))
-                }
+                Some(agent) => Obstacle::Cluster(format!(
+                    "a task would fit on {}, which is not connected to the master",
+                    agent.hostname
+                )),
                 None => Obstacle::Definition(cause),
             },
         )

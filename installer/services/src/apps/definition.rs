@@ -14,7 +14,7 @@ pub struct AppDefinition(Value);
 
 /// The errors in an app definition.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{app} has {}:\n{}", quantity(.wrong.len(), "mistake"), .wrong.join("\n"))]
+#[error("{app} has {}:\n{}", quantity(.wrong.len(), "error"), .wrong.join("\n"))]
 pub struct BadDefinition {
     /// The app's name in messages.
     pub(super) app: String,
@@ -58,8 +58,8 @@ impl AppDefinition {
     pub fn for_marathon(mut self, marathon: &Version) -> Result<Self, BadDefinition> {
         if self.0["container"]["docker"]["network"] == "USER" && !is_from(marathon, "1.2") {
             let wrong = format!(
-                "  /container/docker/network: Marathon {marathon} has no \"USER\"; remove it, and name the network in \
-                 `parameters`: {{\"key\": \"net\", \"value\": \"NAME\"}}"
+                "  /container/docker/network: Marathon {marathon} does not support \"USER\"; remove it, \
+                 and set the network in `parameters`: {{\"key\": \"net\", \"value\": \"NAME\"}}"
             );
             return Err(BadDefinition { app: format!("the app {}", self.id()), wrong: vec![wrong] });
         }
@@ -100,7 +100,7 @@ impl TryFrom<Value> for AppDefinition {
         }
         let name = app["id"]
             .as_str()
-            .map_or_else(|| "an app without an id".to_owned(), |id| format!("the app {id}"));
+            .map_or_else(|| "an app without an ID".to_owned(), |id| format!("the app {id}"));
         Err(BadDefinition { app: name, wrong: validator.wrong })
     }
 }
@@ -141,7 +141,7 @@ pub fn parse_id(text: &str) -> Result<String, String> {
     match validator.wrong.is_empty() {
         true => Ok(format!("/{}", parts_of_id(text).join("/"))),
         false => Err(format!(
-            "`{text}` is not the ID of an application or a group, such as /shop/web; `apps list` shows them"
+            "`{text}` is not a valid application or group ID, such as /shop/web; `apps list` shows the IDs"
         )),
     }
 }
@@ -165,16 +165,13 @@ impl Validator {
 
     fn app(&mut self, app: &Value) {
         if !app.is_object() {
-            return self.wrong("/", "an app is a JSON object");
+            return self.wrong("/", "an app must be a JSON object");
         }
         // Report likely typos: Marathon would ignore a misspelt key and launch the app without the setting.
         let mut ignored = Vec::new();
         for key in unknown_keys(app) {
             match model::diagnostic::closest(key, KEYS.iter().copied()) {
-                Some(near) => self.wrong(
-                    &format!("/{key}"),
-                    format!("Marathon does not know this key; did you mean `{near}`?"),
-                ),
+                Some(near) => self.wrong(&format!("/{key}"), format!("unknown key; did you mean `{near}`?")),
                 None => ignored.push(key),
             }
         }
@@ -183,13 +180,13 @@ impl Validator {
             let value = &app[key];
             let whole = key != "instances" || is_whole(value, i32::MAX);
             if !value.is_null() && (!whole || value.as_f64().is_none_or(|number| number < 0.0)) {
-                let number = if key == "instances" { "a whole number" } else { "a number" };
-                self.wrong(&format!("/{key}"), format!("must be {number}, 0 or more, not {value}"));
+                let number = if key == "instances" { "integer" } else { "number" };
+                self.wrong(&format!("/{key}"), format!("expected a non-negative {number}, found {value}"));
             }
         }
         for key in ["cmd", "user"] {
             if !app[key].is_null() && !app[key].is_string() {
-                self.wrong(&format!("/{key}"), "must be a text");
+                self.wrong(&format!("/{key}"), "must be a string");
             }
         }
         for key in ["env", "labels", "container", "ipAddress"] {
@@ -209,9 +206,9 @@ impl Validator {
                 app[key].as_object().into_iter().flatten().filter(|(_, value)| is_wrong(value))
             {
                 let why = if value.is_null() {
-                    "must be a text"
+                    "must be a string"
                 } else {
-                    "must be a text: put it in double quotes"
+                    "must be a string: put the value in double quotes"
                 };
                 self.wrong(&format!("/{key}/{name}"), why);
             }
@@ -223,20 +220,20 @@ impl Validator {
             _ => false,
         };
         match (is_set("cmd"), is_set("args"), is_set("container")) {
-            (true, true, _) => self.wrong("/", "has both `cmd` and `args`; Marathon takes one of them"),
+            (true, true, _) => {
+                self.wrong("/", "has both `cmd` and `args`; Marathon accepts only one of them")
+            }
             (false, false, false) => {
                 self.wrong("/", "needs `cmd`, `args` or a `container`");
                 // One of the unknown keys was probably meant to be the missing one.
-                ignored
-                    .iter()
-                    .for_each(|key| self.wrong(&format!("/{key}"), "Marathon does not know this key"));
+                ignored.iter().for_each(|key| self.wrong(&format!("/{key}"), "unknown key"));
             }
             _ => {}
         }
         if !app["ipAddress"].is_null() && (is_set("ports") || is_set("portDefinitions")) {
             self.wrong(
                 "/",
-                "has an `ipAddress` and ports of its host; name its ports in `ipAddress.discovery`",
+                "has both `ipAddress` and host ports; list the ports in `ipAddress.discovery` instead",
             );
         }
         self.constraints(&app["constraints"]);
@@ -247,15 +244,15 @@ impl Validator {
     fn id(&mut self, id: &Value) {
         let parts = parts_of_id(id.as_str().unwrap_or_default());
         if parts.is_empty() {
-            return self.wrong("/id", "is missing: write for example \"/shop/web\"");
+            return self.wrong("/id", "is missing: set an ID such as \"/shop/web\"");
         }
         let good = |label: &str| {
             let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
             !label.is_empty() && label.chars().all(inner) && !label.starts_with('-') && !label.ends_with('-')
         };
         for part in parts.into_iter().filter(|part| !part.split('.').all(good)) {
-            let allowed = "lower-case letters, digits and inner `-` and `.`";
-            self.wrong("/id", format!("`{part}` cannot be a part of an id: use {allowed}"));
+            let allowed = "lowercase letters, digits, and `-` or `.` between them";
+            self.wrong("/id", format!("`{part}` is not a valid ID component: use {allowed}"));
         }
     }
 
@@ -266,7 +263,8 @@ impl Validator {
                 constraint.as_array().filter(|words| words.len() <= 3 && words.iter().all(Value::is_string));
             if words.and_then(|words| words.get(1)?.as_str()).is_none_or(|it| !OPERATORS.contains(&it)) {
                 let why = format!(
-                    "must be texts like [\"rack\", \"LIKE\", \"a\"], with one of {}",
+                    "must be a list of strings like [\"rack\", \"LIKE\", \"a\"], with one of the \
+                     operators {}",
                     OPERATORS.join(", ")
                 );
                 self.wrong(&format!("/constraints/{index}"), why);
@@ -300,7 +298,7 @@ impl Validator {
                 if !parameter[key].is_string() {
                     self.wrong(
                         &format!("/container/docker/parameters/{index}"),
-                        format!("needs the text `{key}`"),
+                        format!("needs a string `{key}`"),
                     );
                 }
             }
@@ -318,7 +316,7 @@ impl Validator {
             }
             let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
             if port["name"].as_str().is_none_or(|name| name.is_empty() || !name.chars().all(is_allowed)) {
-                self.wrong(&path, "needs a `name` of lower-case letters, digits and `-`");
+                self.wrong(&path, "needs a `name` of lowercase letters, digits and `-`");
             }
         }
     }

@@ -15,7 +15,8 @@ pub struct Dependencies(Vec<(String, String)>);
 /// The IDs of the apps that are part of a dependency cycle or depend on one.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "these apps cannot be launched, because dependencies form a cycle: {}\nremove one of the cycle's `dependencies`",
+    "cannot launch these apps, because of a dependency cycle: {}\nremove one of the `dependencies` in the \
+     cycle",
     commas(.0)
 )]
 pub struct Cycle(Vec<String>);

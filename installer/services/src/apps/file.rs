@@ -106,7 +106,8 @@ impl Definitions {
                 "pods" if is_empty(&value) => {}
                 _ if is_comment(&key) => self.notes.push(ignored(&key, &name)),
                 _ => wrong.push(format!(
-                    "  /{key}: a group has the text `id`, the lists `apps` and `groups`, and a list of ids in `dependencies`"
+                    "  /{key}: a group accepts only `id` (a string), `apps` and `groups` (lists), and \
+                     `dependencies` (a list of IDs)"
                 )),
             }
         }

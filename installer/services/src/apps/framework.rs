@@ -9,8 +9,10 @@ use model::diagnostic::shortened;
 
 use super::view::Master;
 
-pub(super) const CHECK: NamedCheck =
-    NamedCheck { name: "marathon-framework", about: "the elected master has Marathon's role and user" };
+pub(super) const CHECK: NamedCheck = NamedCheck {
+    name: "marathon-framework",
+    about: "Marathon is registered on the elected master with its configured role and user",
+};
 
 /// Compares the inventory's Marathon options with those registered on the master. Returns `None` if there is nothing to
 /// compare.
@@ -26,10 +28,10 @@ pub(super) fn finding(cluster: &Cluster, master: &Master) -> Option<Finding> {
     });
     let is_compared = pairs.clone().next().is_some();
     let Some((option, has, wanted)) = pairs.find(|(_, has, wanted)| has != wanted) else {
-        return is_compared.then(|| Finding::proof(CHECK.name, None, true, "as in the inventory"));
+        return is_compared.then(|| Finding::proof(CHECK.name, None, true, "matches the inventory"));
     };
     let has = shortened(has.to_owned(), 100);
-    let seen = format!("Marathon's {option} is `{wanted}`, and the elected master still has `{has}`");
+    let seen = format!("Marathon's {option} is `{wanted}`, but the elected master still has `{has}`");
     let remedy = "Run `apply`, which restarts the elected master. Tasks keep running.";
     Some(Finding::proof(CHECK.name, None, false, seen).with_remedy(remedy))
 }

@@ -26,18 +26,20 @@ const VOLUMES: &str = "volumes-in-use";
 pub const CHECKS: &[NamedCheck] = &[
     framework::CHECK,
     NamedCheck { name: TASKS, about: "the elected master knows every task that Marathon lists as running" },
-    NamedCheck { name: CONTAINERS, about: "no container runs a task that Marathon has given up" },
+    NamedCheck { name: CONTAINERS, about: "no container runs a task that Marathon no longer tracks" },
     NamedCheck {
         name: addresses::HELD,
-        about: "Calico routes the address of each running task, and no address is held twice",
+        about: "Calico routes the address of each running task, and no address is assigned twice",
     },
     NamedCheck {
         name: APPLICATIONS,
-        about: "the cluster keeps no task from starting; a warning if an application crashes, is unhealthy or does not fit",
+        about: "no cluster problem prevents a task from starting; warns if an application crashes, is \
+             unhealthy or fits on no agent",
     },
     NamedCheck {
         name: VOLUMES,
-        about: "no task waits for a dropped volume, and no recovery is unfinished; a warning if a volume is lost or orphaned",
+        about: "no task is waiting for a volume that its agent has dropped, and no recovery is unfinished; \
+             warns if a volume is lost or orphaned",
     },
 ];
 
@@ -108,15 +110,18 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
     let finding = |(host, tasks): (_, Vec<(&App, &Task)>)| {
         let apps: BTreeSet<&str> = tasks.iter().map(|(app, _)| app.id.as_str()).collect();
         let count = quantity(tasks.len(), "task");
-        let seen =
-            format!("Marathon lists {count} of {} as running, which the master does not know", few(apps));
+        let seen = format!(
+            "Marathon lists {count} of {} as running, but the master has no record of them",
+            few(apps)
+        );
         let is_away =
             |task: &Task| master.agents.iter().all(|agent| task.slave_id.as_ref() != Some(&agent.id));
         let waits = master.waits_until.filter(|until| view.now < Some(*until));
-        let next = "Marathon replaces them when it next compares its tasks with the master's";
+        let next = "Marathon replaces these tasks at its next task reconciliation";
         let remedy = match waits.filter(|_| tasks.iter().any(|(_, task)| is_away(task))) {
             Some(until) => format!(
-                "The master may wait until {until} for the agent to return with its former id. After that, {next}."
+                "The master may wait until {until} for the agent to re-register with its previous ID. \
+                 After that, {next}."
             ),
             None => format!("{next}: by default every 30 s."),
         };
@@ -139,12 +144,15 @@ fn containers_known(asked: &Asked<'_>, master: &Master, live: &BTreeSet<&str>) -
             CONTAINERS,
             Some(host),
             true,
-            "the master knows the task of each container",
+            "every container runs a task that the master knows",
         ));
     }
-    let seen =
-        format!("containers run tasks that were given up, perhaps beside their replacements: {strays}");
-    let remedy = "End each with `docker stop`; the name of its task is MESOS_TASK_ID in `docker inspect`.";
+    let seen = format!(
+        "containers still run tasks that Mesos and Marathon no longer track, possibly alongside their \
+             replacements: {strays}"
+    );
+    let remedy =
+        "Stop each container with `docker stop`; `docker inspect` shows its task ID as MESOS_TASK_ID.";
     Some(Finding::proof(CONTAINERS, Some(host), false, seen).with_remedy(remedy))
 }
 
@@ -161,7 +169,7 @@ fn applications(view: &View) -> Vec<Finding> {
     };
     let mut findings: Vec<Finding> = view.apps.iter().filter_map(finding).collect();
     if findings.is_empty() && !view.apps.is_empty() {
-        let seen = format!("of {}, none crashes or is stuck", quantity(view.apps.len(), "application"));
+        let seen = format!("{} checked, none crashing or stuck", quantity(view.apps.len(), "application"));
         return vec![Finding::proof(APPLICATIONS, None, true, seen)];
     }
     findings.sort_by_key(|finding| !finding.fails());
@@ -182,7 +190,7 @@ fn unfinished_recovery(app: &str) -> Finding {
         VOLUMES,
         None,
         false,
-        format!("the recovery of {app} is unfinished, so its task may be stopped or without its data"),
+        format!("the recovery of {app} is unfinished, so its task may be stopped or missing its data"),
     )
     .with_remedy(format!("Run `apps recover INVENTORY {app}` again."))
 }
@@ -198,23 +206,24 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     };
     let recover = || {
         format!(
-            "Get the data back with `apps recover INVENTORY {}`: docs/emergencies.md#a-lost-volume",
+            "Recover the data with `apps recover INVENTORY {}`: docs/emergencies.md#a-lost-volume",
             app.id
         )
     };
     let choose = |task: &Task| {
         format!(
-            "It may hold the only copy of the data. `apps recover INVENTORY {} --from {}` puts that data in use; with `--release` \
-             it only releases the volume. Neither deletes anything: docs/maintenance.md#persistent-volumes",
+            "The volume may hold the only copy of the data. `apps recover INVENTORY {} --from {}` \
+             switches the application to that data; with `--release` it only releases the volume. Neither \
+             deletes any data: docs/maintenance.md#persistent-volumes",
             app.id, task.id
         )
     };
     let lost = app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| {
-        let state = format!("was lost with its agent, and {} continues without its data in", app.id);
+        let state = format!("was lost with its agent, and {} continues without the data in", app.id);
         finding(task, Level::Warned, state, recover())
     });
     let dropped = app.tasks.iter().filter(|task| view.misses_volume(task)).map(|task| {
-        let state = format!("of {} cannot start, since its agent has dropped its volume", app.id);
+        let state = format!("of {} cannot start, because its agent has dropped the volume", app.id);
         match app.missing() {
             0 => finding(task, Level::Warned, state, choose(task)),
             _ => finding(task, Level::Failed, state, recover()),
@@ -222,7 +231,8 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     });
     let runs = app.live_tasks().next().is_some() && !view.recovering.contains(&app.id);
     let orphaned = app.orphaned_tasks().filter(|task| runs && !view.misses_volume(task)).map(|task| {
-        let state = format!("does not run, and a restarted task of {} could get its orphaned volume", app.id);
+        let state =
+            format!("is not running, and a restarted task of {} could get its orphaned volume", app.id);
         finding(task, Level::Warned, state, choose(task))
     });
     lost.chain(dropped).chain(orphaned).collect()

@@ -16,7 +16,11 @@ pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent
     let is_other = |agent: &Agent| here.iter().all(|task| task.host != agent.hostname);
     let placed = places(app, &elsewhere, needed, agents, is_other);
     (placed < needed).then(|| {
-        format!("other agents can take {placed} of its {needed} tasks of {} ({})", app.id, needs(app))
+        format!(
+            "other agents can run only {placed} of this agent's {needed} tasks of {} ({})",
+            app.id,
+            needs(app)
+        )
     })
 }
 
@@ -27,20 +31,20 @@ pub(super) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> 
     let rules = rules_beside(app, &live, all);
     let mut open: Vec<&Agent> = agents.iter().copied().filter(|agent| has_role(app, agent)).collect();
     if open.is_empty() {
-        return Some("no agent has resources in one of its `acceptedResourceRoles`".to_owned());
+        return Some("no agent has resources in any of the application's `acceptedResourceRoles`".to_owned());
     }
     for rule in &rules {
         open.retain(|agent| rule.allows(agent));
         if open.is_empty() {
-            return Some(format!("no agent satisfies its constraint: {}", rule.text));
+            return Some(format!("no agent satisfies the constraint: {}", rule.text));
         }
     }
     let (needed, mut free) = (Resources::of(app), open.iter().map(|agent| agent.free()));
     let most = free.clone().map(|free| free.disk).fold(0.0, f64::max);
-    let among = if rules.is_empty() { "" } else { " that satisfies its constraints" };
+    let among = if rules.is_empty() { "" } else { " that satisfies the constraints" };
     if needed.disk > most {
         return Some(format!(
-            "no agent{among} has {} MiB of `disk` free; the most is {most} MiB",
+            "no agent{among} has {} MiB of `disk` free; the largest free amount is {most} MiB",
             needed.disk
         ));
     }
@@ -100,7 +104,7 @@ fn has_role(app: &App, agent: &Agent) -> bool {
 fn rules(app: &App) -> Vec<Rule<'_>> {
     let mut rules: Vec<Rule<'_>> = app.constraints.iter().filter_map(|words| Rule::read(words)).collect();
     if app.has_fixed_port() {
-        rules.push(Rule::new("a fixed port of the host".to_owned(), "hostname", Demand::AtMost(1)));
+        rules.push(Rule::new("a fixed host port".to_owned(), "hostname", Demand::AtMost(1)));
     }
     rules
 }

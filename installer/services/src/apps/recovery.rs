@@ -206,7 +206,7 @@ impl Recovery {
         record.map(Some).ok_or_else(|| {
             Explanation::new(
                 format!("{path} is damaged"),
-                "move it away, and check the application with `apps list`",
+                "move the file away, and check the application with `apps list`",
             )
         })
     }

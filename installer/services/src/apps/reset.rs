@@ -23,12 +23,12 @@ pub fn question() -> Question {
 pub fn finding(host: &HostName, answer: &Answer, is_deleted: impl Fn(&str) -> bool) -> Option<Finding> {
     let warning = |seen: String| Finding::new(CHECK, Some(host), Level::Warned, seen);
     if let Answer::Failed { .. } = answer {
-        let seen = format!("its persistent volumes cannot be listed: {}", answer.absence_of_script());
+        let seen = format!("cannot list the agent's persistent volumes: {}", answer.absence_of_script());
         return Some(warning(seen).with_remedy("Check `volumes` in the agent's work directory first."));
     }
     let listed = answer.text()?;
     let (deleted, kept): (Vec<&str>, Vec<&str>) = listed.lines().partition(|path| is_deleted(path));
-    let parts = [(deleted, "will be deleted"), (kept, "will stay on the disk, without a task")];
+    let parts = [(deleted, "will be deleted"), (kept, "will stay on disk, unused by any task")];
     let parts = parts.into_iter().filter(|(paths, _)| !paths.is_empty()).map(|(paths, fate)| {
         format!("{} {fate}: {}", quantity(paths.len(), "persistent volume"), shortened(commas(paths), 4000))
     });

@@ -146,13 +146,13 @@ impl<'a> Samples<'a> {
         let wrong = |message: String| {
             Diagnostics::from(
                 Diagnostic::new(&place, message)
-                    .help("correct the template: what it renders to must be apps of Marathon"),
+                    .help("fix the template: it must render to Marathon app definitions"),
             )
         };
         let definitions = match serde_json::from_str(&text) {
             Ok(Value::Array(apps)) => apps,
             Ok(app) => vec![app],
-            Err(error) => return Err(wrong(format!("this does not render to JSON: {error}"))),
+            Err(error) => return Err(wrong(format!("the template does not render to valid JSON: {error}"))),
         };
         let agents = sample.containerizer.as_ref().and_then(|name| self.agents.get(name));
         let placed = |app| match agents {

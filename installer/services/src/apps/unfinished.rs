@@ -128,9 +128,9 @@ impl Record {
         FORMAT.of_json(text.as_bytes()).map_err(|later| later.explanation())?;
         facts::json_as(text).ok_or_else(|| {
             Explanation::new(
-"is damaged",
-"Compare the numbers of instances in `apps list` with your definitions, then delete the file.",
-)
+                "is damaged",
+                "Compare the instance counts in `apps list` with your app definitions, then delete the file.",
+            )
         })
     }
 
@@ -182,10 +182,10 @@ impl Record {
             Change::Probes(_) => "an unfinished `verify` has launched test tasks".to_owned(),
         };
         let (level, fix) = match is_running {
-            true => (Level::Warned, "Wait for the run that holds the host's lock."),
+            true => (Level::Warned, "Wait for the run that holds the host's lock to finish."),
             false => (
                 Level::Failed,
-                "`apply` or `reboot` undoes this, from any machine. Do not remove any task or volume.",
+                "Run `apply` or `reboot` from any machine to undo this. Do not remove any task or volume.",
             ),
         };
         Finding::new(CHECK.name, Some(&self.host), level, seen).with_remedy(fix)

@@ -80,8 +80,10 @@ pub fn missed(host: &HostName, saved: &Owners, answers: &[Answer], is_accepted: 
     let volumes = answers.first()?.text()?;
     let present: BTreeSet<String> = volumes.split_whitespace().filter_map(owner).collect();
     let whose = shortened(commas(saved.get(host.as_str())?.difference(&present)), 2000);
-    let seen = format!("it no longer has the volumes of {whose}, so their restored tasks would not start");
-    let remedy = "If their directories are left, `apps recover` then gets the data back: docs/emergencies.md#a-lost-volume.";
+    let seen =
+        format!("the agent no longer has the volumes of {whose}, so their restored tasks would not start");
+    let remedy = "If the volume directories still exist, `apps recover` can recover the data afterwards: \
+         docs/emergencies.md#a-lost-volume.";
     (!whose.is_empty()).then(|| loss(host, seen, remedy, is_accepted))
 }
 
@@ -96,7 +98,7 @@ pub fn left_by_removal(cluster: &Cluster, app: &Value) -> Vec<String> {
         let directories =
             task.local_volumes.iter().map(|volume| directory(cluster, cluster.host(&task.host), volume));
         let line =
-            |directory| format!("it gives up the volume on {}, whose data stays in {directory}", task.host);
+            |directory| format!("the volume on {} is released; its data stays in {directory}", task.host);
         directories.map(|directory| shortened(line(directory), 500)).collect::<Vec<_>>()
     };
     App::deserialize(app).unwrap_or_default().tasks.iter().flat_map(of_task).collect()
@@ -114,10 +116,10 @@ pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: b
         (true, true) => "any application with a volume there".to_owned(),
     };
     let seen = format!(
-        "it is powered off, so the tasks of {} would start again on empty volumes",
+        "the host is powered off, so the tasks of {} would restart on empty volumes",
         shortened(whose, 2000)
     );
-    let remedy = "Switch it on. Otherwise only volumes that are older than the backup stay on its disk.";
+    let remedy = "Power the host on. Otherwise only volumes that are older than the backup stay on its disk.";
     host.has("mesos-agent").then(|| loss(&host.name, seen, remedy, is_accepted))
 }
 
@@ -125,7 +127,7 @@ fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Findi
     match is_accepted {
         true => Finding::new(CHECK, Some(host), Level::Warned, seen),
         false => Finding::new(CHECK, Some(host), Level::Failed, seen)
-            .with_remedy(format!("{remedy} `--abandon-volumes` accepts the loss.")),
+            .with_remedy(format!("{remedy} Pass `--abandon-volumes` to accept the loss.")),
     }
 }
 
@@ -136,10 +138,11 @@ pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
     let task = app.tasks.iter().find(|task| task.has_lost_volumes())?;
     Some(Explanation::new(
         format!(
-            "Marathon ends no deployment of it while it lists the lost task {}",
+            "Marathon cannot finish a deployment of this application while it lists the lost task {}",
             shortened(task.id.clone(), 300)
         ),
-        "`apps recover` gets its data back, or releases the volume with --release: docs/emergencies.md#a-lost-volume",
+        "`apps recover` recovers the task's data, or releases the volume with --release: \
+         docs/emergencies.md#a-lost-volume",
     ))
 }
 
@@ -153,17 +156,19 @@ pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<Explanation>
     }
     let Some(orphan) = app.orphaned_tasks().next() else {
         let why = Explanation::new(
-            "with fewer instances and another change at once, a restarted task could get any of the volumes",
+            "if the application is scaled down and changed at the same time, a restarted task could get \
+             any of its volumes",
             "launch the change with --keep-instances first",
         );
         return (app.has_volumes() && instances < app.instances).then_some(why);
     };
     Some(Explanation::new(
         format!(
-            "a restarted task could get the orphaned volume of the task {} in place of its own",
+            "a restarted task could get the orphaned volume of the task {} instead of its own",
             shortened(orphan.id.clone(), 300)
         ),
-        "`apps recover --from TASK` puts that volume's data in use, or releases it with --release: docs/maintenance.md#persistent-volumes",
+        "`apps recover --from TASK` switches to that volume's data, or releases the volume with \
+         --release: docs/maintenance.md#persistent-volumes",
     ))
 }
 
@@ -193,7 +198,7 @@ impl App {
 pub(super) fn directory(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
     let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);
     let role = marathon_role(cluster).unwrap_or("*");
-    format!("{}/volumes/roles/{role}/{}", work.unwrap_or("the work folder"), volume.persistence_id)
+    format!("{}/volumes/roles/{role}/{}", work.unwrap_or("<work directory>"), volume.persistence_id)
 }
 
 impl Threat {
@@ -213,7 +218,7 @@ impl Threat {
         let id_since = id_since.and_then(|seconds| Timestamp::from_second(seconds).ok());
         let whose = match &volumes {
             Some(volumes) => commas(self.affected_apps(volumes, tasks.as_ref(), id_since)),
-            None => "any application (the host does not say which it has)".to_owned(),
+            None => "any application (the host's volumes cannot be listed)".to_owned(),
         };
         if whose.is_empty() {
             return None;
@@ -221,16 +226,17 @@ impl Threat {
         let whose = shortened(whose, 2000);
         let (seen, remedy) = match self {
             Self::Undrained => (
-                format!("without a drain, the tasks of {whose} may start again on empty volumes"),
-                "Let the agent be drained, or scale these applications to 0 until it is back.",
+                format!("without a drain, the tasks of {whose} may restart on empty volumes"),
+                "Allow the agent to be drained, or scale these applications to 0 until the agent is back.",
             ),
             Self::Left => (
-                format!("the volumes of {whose} would be left behind in its work folder"),
+                format!("the volumes of {whose} would be left behind in the agent's work directory"),
                 "Save their data first.",
             ),
             Self::Forgotten(time) => (
                 format!(
-                    "the backup of {time:.0} is older than the volumes or the last stop of {whose}, so Marathon would give their data up"
+                    "the backup of {time:.0} predates the volumes or the last stop of {whose}, so \
+                     Marathon would abandon their data"
                 ),
                 "Save their data first.",
             ),

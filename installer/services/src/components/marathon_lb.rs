@@ -31,7 +31,7 @@ impl Component for MarathonLb {
     fn proofs(&self) -> &'static [NamedCheck] {
         &[NamedCheck {
             name: NAME,
-            about: "the load balancer has a backend for every running application of its groups",
+            about: "the load balancer has a backend for every running application in its groups",
         }]
     }
 
@@ -59,19 +59,22 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
     let check = |ok, seen: String| Finding::proof(NAME, Some(&host.name), ok, seen);
     let skipped = |why: String| Finding::new(NAME, Some(&host.name), Level::Skipped, why);
     let config = config(host).map(|question| asked.answer(&question).body());
-    let config = match config.unwrap_or_else(|| Err("no answer".to_owned())) {
+    let config = match config.unwrap_or_else(|| Err("no response".to_owned())) {
         Ok(config) => config,
         Err(why) => return check(false, format!("/_haproxy_getconfig: {why}")),
     };
     let Some(apps) = apps else {
-        return skipped("no Marathon that was asked says which there are".to_owned());
+        return skipped("no queried Marathon instance returned the application list".to_owned());
     };
     let groups = host.vars.get("marathon_lb_groups").and_then(Value::as_array);
     let groups: Vec<&str> = groups.into_iter().flatten().filter_map(Value::as_str).collect();
     let wanted: Vec<&Value> =
         apps["apps"].as_array().into_iter().flatten().filter(|app| is_served(app, &groups)).collect();
     if wanted.is_empty() {
-        return skipped(format!("no application with a task is in its groups {}", groups.join(", ")));
+        return skipped(format!(
+            "no application with a task is in the load balancer's groups: {}",
+            groups.join(", ")
+        ));
     }
     let backends = backends(&config);
     let has = |id: &str| backends.contains(id.trim_start_matches('/').replace('/', "_").as_str());

@@ -39,7 +39,8 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// The time allowed for the masters and Marathon to recover after a restart.
 const SETTLES: Duration = Duration::from_secs(60);
 
-const REMEDY: &str = "Make room on other agents and run again, or accept the loss of its tasks with `[rollout] drain = \"never\"`.";
+const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of this agent's \
+     tasks with `[rollout] drain = \"never\"`.";
 
 pub(super) struct MesosAgent;
 
@@ -168,8 +169,8 @@ impl Move {
         let lists: Option<Vec<_>> = on.ask(&scripts, Duration::ZERO)?.iter().map(task_names).collect();
         let Some((tasks, lists)) = lists.and_then(|mut lists| Some((lists.pop()?, lists))) else {
             return Err(because(
-                "the host does not say which tasks the restart would end",
-                "Look at the agent and at Docker with `status`, and run again.",
+                "cannot determine which tasks the restart would kill",
+                "Check the agent and Docker with `status`, and run the command again.",
             ));
         };
         let ends_none = !lists.is_empty() && lists.iter().all(BTreeSet::is_empty);
@@ -185,7 +186,8 @@ impl Move {
         if let Some(app) = view.apps.iter().find(|app| app.is_drained) {
             return Err(because(
                 &format!("an unfinished drain has scaled down {}", app.id),
-                "Wait for the other run, or let `apply` undo its changes, and run again.",
+                "Wait for the other run to finish, or let `apply` undo its changes, and run the command \
+                 again.",
             ));
         }
         let agents = view.master.as_ref().map_or(&[][..], |master| &master.agents);
@@ -226,10 +228,14 @@ impl Move {
     /// Reports that the drain is waiting for `apps`, or fails if it has timed out.
     fn await_serving(&self, on: &mut dyn OnHost, apps: &[&str], begun: Duration) -> Result<(), Stop> {
         if on.elapsed() >= begun + self.within {
-            let why = format!("after {} no other agent serves {}", write_duration(self.within), few(apps));
-            return Err(because(&why, "Look at the application with `apps list`, and run again."));
+            let why = format!(
+                "timed out after {} waiting for another agent to serve {}",
+                write_duration(self.within),
+                few(apps)
+            );
+            return Err(because(&why, "Check the application with `apps list`, and run the command again."));
         }
-        on.waits("tasks to serve on other agents", &few(apps));
+        on.waits("tasks to become ready on other agents", &few(apps));
         Ok(())
     }
 
@@ -243,7 +249,7 @@ impl Move {
         self.access.record(on, &self.stopped())?;
         let left = self.access.while_scaled(on, &self.host, resident::scale_downs(load), |on| {
             resident::suspend(&self.access, on, load, until)?;
-            on.run("have the agent end its tasks and leave the cluster", leave)
+            on.run("make the agent kill its tasks and leave the cluster", leave)
         });
         let moved = left.and_then(|()| self.wait(on, load, until));
         if moved.is_err() {
@@ -279,8 +285,8 @@ impl Move {
                 let moved =
                     app.tasks.iter().filter(|task| task.is_running() && !load.tasks.contains(&task.id));
                 let running = moved.count() as u64;
-                let unknown =
-                    places::unknown_constraints(app).map(|text| format!("perhaps because of {text}"));
+                let unknown = places::unknown_constraints(app)
+                    .map(|text| format!("possibly because of the constraint {text}"));
                 let details = commas([format!("{running} of {wanted}")].into_iter().chain(unknown));
                 (running < wanted).then(|| format!("{} ({details})", app.id))
             });
@@ -291,11 +297,12 @@ impl Move {
             if on.elapsed() >= until {
                 let limit = write_duration(self.within);
                 let why = format!(
-                    "after {limit} other agents do not run all of its tasks: {lacking}; it was started again to take them back"
+                    "timed out after {limit} waiting for the tasks to run on other agents: {lacking}; \
+                     this agent was started again so that they can return"
                 );
                 return Err(because(&why, REMEDY));
             }
-            on.waits("its tasks to run on other agents", &lacking);
+            on.waits("the agent's tasks to run on other agents", &lacking);
         }
     }
 }
@@ -304,12 +311,12 @@ impl Move {
 fn has_room(used: Resources, others: &[&Agent]) -> Result<(), String> {
     let mut active = others.iter().filter(|agent| agent.active).peekable();
     if active.peek().is_none() {
-        return Err("it is the only active agent, so its tasks could not run elsewhere".to_owned());
+        return Err("this is the only active agent, so its tasks cannot run elsewhere".to_owned());
     }
     let free = active.fold(Resources::default(), |sum, agent| sum.plus(1.0, agent.free()));
     match free.holds(used) {
         true => Ok(()),
-        false => Err(format!("its tasks use {used}, and the other agents have only {free} free")),
+        false => Err(format!("this agent's tasks use {used}, but the other agents have only {free} free")),
     }
 }
 

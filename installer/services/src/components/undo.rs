@@ -122,8 +122,10 @@ impl Undo {
         });
         // If only the agent has a record, the run was killed while it stored or removed the copies.
         if !own.is_empty() && !is_complete {
-            result = result
-                .and(Err("an unreachable host with Marathon may have the only valid record".to_owned()));
+            result =
+                result
+                    .and(Err("an unreachable Marathon host may have the only valid record of the change"
+                        .to_owned()));
         }
         if result.is_ok() {
             trusted.iter().chain(&own).for_each(|record| self.forget(record, ask));
@@ -238,7 +240,7 @@ impl Undo {
 fn start(host: &HostName, unit: &UnitName, ask: &mut Ask<'_>) -> Result<(), String> {
     let start = unfinished::script(&Command::script(AGENT_UNIT, ["start", unit.as_str()]));
     unfinished::succeeded(&ask(host, start, Duration::ZERO))
-        .map_err(|why| format!("{unit} does not start: {why}"))
+        .map_err(|why| format!("cannot start {unit}: {why}"))
 }
 
 /// The query that sends a request to a Marathon instance.

@@ -21,10 +21,7 @@ pub use facts::proof::{Asked, Proof};
 
 /// The checks that are based on a host's own facts. They are only listed here, and run outside this crate.
 const OF_HOSTS: [NamedCheck; 4] = [
-    NamedCheck {
-        name: "reachable",
-        about: "a session with the host can be opened, and its facts can be gathered",
-    },
+    NamedCheck { name: "reachable", about: "the tool can connect to the host and gather its facts" },
     NamedCheck { name: "services-healthy", about: "all units are running and pass their health checks" },
     NamedCheck { name: "no-drift", about: "packages, files, settings and units match the inventory" },
     crate::apps::unfinished::CHECK,

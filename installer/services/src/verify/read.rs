@@ -52,7 +52,7 @@ pub(super) fn read_answer(rule: &VerifyRule, answer: &Answer) -> Result<Json, St
     let text = match &rule.ask {
         Ask::Http { .. } => answer.body()?,
         Ask::Dns { .. } => {
-            let Answer::Bytes(bytes) = answer else { return Err("no answer over UDP".to_owned()) };
+            let Answer::Bytes(bytes) = answer else { return Err("no response over UDP".to_owned()) };
             let found = dns::addresses(bytes)?;
             return Ok(found.into_iter().map(|address| address.to_string()).collect());
         }
@@ -60,12 +60,12 @@ pub(super) fn read_answer(rule: &VerifyRule, answer: &Answer) -> Result<Json, St
         Ask::Script { .. } if matches!(answer, Answer::Failed { .. }) => {
             return Err(answer.absence_of_script());
         }
-        Ask::Script { .. } => answer.text().ok_or("it prints nothing")?,
+        Ask::Script { .. } => answer.text().ok_or("no output")?,
     };
     let Read { json, host, line, split } = &rule.read;
     let found = match (json, line) {
         (Some(pointer), _) => {
-            let whole: Json = facts::json(&text).ok_or("an answer that is not JSON")?;
+            let whole: Json = facts::json(&text).ok_or("the response is not valid JSON")?;
             let found = whole.pointer(pointer).cloned().unwrap_or(Json::Null);
             match (host, found) {
                 (Some(name), Json::Array(entries)) => {
@@ -100,7 +100,9 @@ pub(super) fn of_host<'v>(
 ) -> Result<&'v Json, String> {
     match rule.read.host {
         None => Ok(value),
-        Some(_) => value.get(about.name.as_str()).ok_or_else(|| format!("{} is not in its list", about.name)),
+        Some(_) => value
+            .get(about.name.as_str())
+            .ok_or_else(|| format!("{} is not listed in the response", about.name)),
     }
 }
 

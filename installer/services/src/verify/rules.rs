@@ -140,7 +140,9 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
     };
     let of_host = |asked: &&Asked<'_>| {
         let (level, seen) = match &at {
-            Some((check, None)) => (Level::Failed, format!("`{check}` finds no host that could be asked")),
+            Some((check, None)) => {
+                (Level::Failed, format!("cannot run this check, because `{check}` found no host to query"))
+            }
             Some((_, Some((other, said)))) => on_host(proof, rule, (other, said), asked),
             None => on_host(proof, rule, (asked, &value(rule, asked)), asked),
         };
@@ -194,7 +196,8 @@ fn chosen<'a, 'p>(proof: &'p Proof<'a>, check: &str) -> Option<&'p Asked<'a>> {
 
 /// The value that a rule reads from a host's response; see [`read_answer`].
 fn value(rule: &VerifyRule, asked: &Asked<'_>) -> Result<Json, String> {
-    let question = question(rule, asked.host, asked.desired).ok_or("it has nothing to be asked")?;
+    let question = question(rule, asked.host, asked.desired)
+        .ok_or("the port or script to query is missing on this host")?;
     read_answer(rule, asked.answer(&question))
 }
 
@@ -214,7 +217,7 @@ fn on_host(
     let label = label(rule, asked.host);
     let label = match asked.host.name == about.host.name {
         true => label,
-        false => format!("{label} of {}", asked.host.name),
+        false => format!("{label} on {}", asked.host.name),
     };
     let value = match said.as_ref().map_err(Clone::clone).and_then(|said| of_host(rule, said, about.host)) {
         Ok(value) => value,
@@ -225,7 +228,7 @@ fn on_host(
         if let Some(lines) = &expected.line_for_each
             && others(proof, lines, about.host).next().is_none()
         {
-            return (Level::Skipped, format!("no other host has {}", lines.role.value));
+            return (Level::Skipped, format!("no other host has the role {}", lines.role.value));
         }
         match holds(proof, expected, value, about) {
             Ok(what) => seen.push(what),
@@ -263,7 +266,7 @@ fn holds(
     let seen = format!("{name}{said}");
     if let Some(words) = &expected.is {
         let holds = words.contains(&said);
-        return verdict(holds, &seen, || format!("{seen}, and not {}", words.join(" or ")));
+        return verdict(holds, &seen, || format!("{seen}, expected {}", words.join(" or ")));
     }
     if let Some(pattern) = &expected.matches {
         // Show only the matching line; the response's other lines are for other rules.
@@ -286,7 +289,7 @@ fn holds(
                 let same = has == *wanted
                     || has.parse::<f64>().ok().zip(wanted.parse::<f64>().ok()).is_some_and(|(a, b)| a == b);
                 if !same {
-                    return Err(format!("{name}{key} is {has}, and not {wanted}"));
+                    return Err(format!("{name}{key} is {has}, expected {wanted}"));
                 }
             }
             return Ok(format!("{name}as in the inventory"));
@@ -296,10 +299,12 @@ fn holds(
     if let Some(package) = &expected.installed {
         let has = about.packages.get(package).map(|package| package.nevra.version.as_str());
         return match has {
-            Some(has) if has == said => Ok(format!("{said}, as the package {package}")),
-            _ if value.is_null() => Err("it does not say which version it is".to_owned()),
-            Some(has) => Err(format!("it runs as {said}, and the package {package} is {has}")),
-            None => Err(format!("it runs as {said}, and no package {package} is installed")),
+            Some(has) if has == said => Ok(format!("{said}, same as the package {package}")),
+            _ if value.is_null() => Err("the service does not report its version".to_owned()),
+            Some(has) => {
+                Err(format!("the running version is {said}, but the package {package} has version {has}"))
+            }
+            None => Err(format!("the running version is {said}, but the package {package} is not installed")),
         };
     }
     if let Some(lines) = &expected.line_for_each {
@@ -322,7 +327,7 @@ fn has_all<'a>(value: &Json, words: impl Iterator<Item = &'a str>, seen: &str) -
         other => vec![text(other)],
     };
     let lacks: Vec<&str> = words.filter(|word| !has.iter().any(|has| has == word)).collect();
-    verdict(lacks.is_empty(), seen, || format!("{seen}, without {}", lacks.join(" and ")))
+    verdict(lacks.is_empty(), seen, || format!("{seen}, missing {}", lacks.join(" and ")))
 }
 
 fn lines_for_each(
@@ -345,7 +350,7 @@ fn lines_for_each(
         .filter_map(|other| match line(other) {
             Some(line) if line.contains(&lines.with) => None,
             Some(line) => Some(format!("{}: {line}", other.name)),
-            None => Some(format!("{}: no line has its address", other.name)),
+            None => Some(format!("{}: no line contains this host's address", other.name)),
         })
         .collect();
     let count = others.len();
@@ -359,9 +364,11 @@ fn address_of(proof: &Proof<'_>, wanted: &AddressOf, value: &Json) -> Result<Str
     let leader = wanted.found_by.as_ref().and_then(|check| chosen(proof, check.as_str()));
     match (named, leader) {
         (None, _) if found.is_empty() => Err("no address".to_owned()),
-        (None, _) => Err(format!("{}, which is no host with {}", found.join(", "), wanted.role.value)),
+        (None, _) => {
+            Err(format!("{}, which is not a host with the role {}", found.join(", "), wanted.role.value))
+        }
         (Some(named), Some(leader)) if named.name != leader.host.name => {
-            Err(format!("{}, which is {}, and not {}", named.address, named.name, leader.host.name))
+            Err(format!("{}, which is {}, expected {}", named.address, named.name, leader.host.name))
         }
         (Some(named), _) => Ok(format!("{}, which is {}", named.address, named.name)),
     }

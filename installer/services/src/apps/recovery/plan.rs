@@ -23,12 +23,14 @@ impl Recovery {
     /// # Errors
     /// The choice is invalid, or it is unclear which task should get the data.
     pub fn plan(view: &View, app: &App, choice: Choice<'_>) -> Result<Option<Self>, Explanation> {
-        let master = view
-            .master
-            .as_ref()
-            .ok_or_else(|| Explanation::new("no elected master responds", "look at `status`"))?;
+        let master = view.master.as_ref().ok_or_else(|| {
+            Explanation::new("no elected master responds", "check the masters with `status`")
+        })?;
         if app.is_drained {
-            return Err(Explanation::new("an unfinished drain has scaled it down", "run `apply` first"));
+            return Err(Explanation::new(
+                "an unfinished drain has scaled down the application",
+                "run `apply` first",
+            ));
         }
         let is_short = app.missing() > 0;
         let is_gone = |task: &Task| task.has_lost_volumes() || is_short && view.misses_volume(task);
@@ -43,7 +45,7 @@ impl Recovery {
             Some(id) if sources.is_empty() => return Err(not_among(id, "lost or orphaned volume", &unused)),
             None if sources.is_empty() && app.instances > 0 && !unused.is_empty() => {
                 return Err(Explanation::new(
-                    format!("no volume is lost, but these tasks have orphaned ones: {}", names(&unused)),
+                    format!("no volume is lost, but these tasks have orphaned volumes: {}", names(&unused)),
                     "choose one with --from TASK",
                 ));
             }
@@ -60,8 +62,8 @@ impl Recovery {
         };
         if let Some(task) = unused.iter().find(deletes) {
             return Err(Explanation::new(
-                format!("the Mesos on {} deletes the data of a released volume", task.host),
-                "this command needs a version before 1.0",
+                format!("the Mesos version on {} deletes the data of a released volume", task.host),
+                "this command needs a Mesos version before 1.0",
             ));
         }
         let holders = |tasks: &[&Task]| tasks.iter().map(|task| Holder::of(task)).collect::<Vec<_>>();
@@ -84,7 +86,7 @@ impl Recovery {
             true => Ok(Some(plan)),
             false => Err(Explanation::new(
                 "Marathon lists a task or a volume with an invalid ID",
-                "look at `apps list --json`",
+                "check the output of `apps list --json`",
             )),
         }
     }
@@ -117,13 +119,11 @@ impl Recovery {
                         .to_owned()
                 }
             });
-            lines.push(format!("start that task again on a copy of the data of {}", source.task));
+            lines.push(format!("restart that task with a copy of the data of {}", source.task));
         }
         if self.sources.is_empty() {
             lines.extend(
-                self.targets
-                    .iter()
-                    .map(|it| format!("let the task {} run on the data that it has now", it.task)),
+                self.targets.iter().map(|it| format!("let the task {} run with its current data", it.task)),
             );
         }
         lines
@@ -145,11 +145,14 @@ fn replacements<'a>(
     }
     let instances = usize::try_from(app.instances).unwrap_or(usize::MAX);
     if instances == 0 {
-        return Err(Explanation::new("it has no instance that could get the data", "scale it up first"));
+        return Err(Explanation::new(
+            "the application has no instance to receive the data",
+            "scale the application up first",
+        ));
     }
     let unclear = || {
         Explanation::new(
-            "it is unclear which task should get which data",
+            "cannot determine which task should receive which data",
             format!("choose with --from (one of {}) and --into (one of {})", names(sources), names(used)),
         )
     };
@@ -178,5 +181,8 @@ fn names(tasks: &[&Task]) -> String {
 }
 
 fn not_among(id: &str, what: &str, tasks: &[&Task]) -> Explanation {
-    Explanation::new(format!("`{id}` is not a task with a {what}"), format!("those are: {}", names(tasks)))
+    Explanation::new(
+        format!("`{id}` is not a task with a {what}"),
+        format!("possible tasks: {}", names(tasks)),
+    )
 }

@@ -81,9 +81,9 @@ impl<'a> Attempt<'a> {
         let result = match (self.reached, self.must_reach()) {
             (Some(true), true) => "reached, as expected",
             (Some(false), false) => "blocked, as expected",
-            (Some(true), false) => "reached, but must be blocked",
-            (Some(false), true) => "not reached, but must be",
-            (None, _) => return format!("{} does not answer its own host", self.from.name),
+            (Some(true), false) => "reached, but should be blocked",
+            (Some(false), true) => "not reached, but should be reachable",
+            (None, _) => return format!("{} does not respond to requests from its own host", self.from.name),
         };
         let [from, to] = &self.parties;
         let reasons: Vec<String> =

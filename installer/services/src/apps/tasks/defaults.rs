@@ -127,17 +127,19 @@ fn not_tried(from: &Task, to: &Task, running: &Running<'_>) -> Finding {
         return skip("task-reach", unplaced.runs(running).seen);
     }
     match [from, to].into_iter().find(|task| task.runs(running).fails()) {
-        Some(task) => reach(from, to, false, &format!("not asked: {} does not run", task.name)),
+        Some(task) => reach(from, to, false, &format!("not tested: {} is not running", task.name)),
         None => skip("task-reach", "the policy depends on the source port"),
     }
 }
 
 /// The checks that Marathon's app definitions do not support.
 fn unsupported_address_checks() -> [Finding; 2] {
-    [("several addresses", "one address for each task"), ("static address", "an address that is free")].map(
+    [("several addresses", "one address per task"), ("static address", "any free address")].map(
         |(what, gets)| {
-            let why =
-                format!("{what}: an application's `ipAddress` can name none; Marathon asks Mesos for {gets}");
+            let why = format!(
+                "{what}: an application's `ipAddress` cannot request this; Marathon requests {gets} \
+                     from Mesos"
+            );
             skip("task-addresses", why).of_task(what)
         },
     )

@@ -45,12 +45,12 @@ impl Probes {
     /// because the launch fails in that case.
     pub(super) fn obstacle(&self, access: &mut dyn Access) -> Option<String> {
         if self.tasks.iter().all(|task| task.agent.is_none()) {
-            return Some("no agent is among the hosts that were asked".to_owned());
+            return Some("none of the queried hosts is an agent".to_owned());
         }
         let info = Info::read(&access.marathon(&Call::info(), Duration::ZERO).ok()?);
         let needs_netgroups = self.tasks.iter().any(|task| task.network().is_none());
         (needs_netgroups && is_from(&info.kind?, "1.5"))
-            .then(|| format!("Marathon {} no longer has net-groups", info.version))
+            .then(|| format!("Marathon {} no longer supports netgroups", info.version))
     }
 
     /// Launches the probes, calls `test` with their addresses, and removes them in any case.
@@ -107,7 +107,7 @@ impl Probes {
             .iter()
             .any(|host| host.address == address || host.interface() == address)
         {
-            true => Err(format!("it has its host's address {address}")),
+            true => Err(format!("the task has its host's address {address} instead of its own")),
             false => Ok(address),
         };
         running.extend(
@@ -200,7 +200,7 @@ fn clean_up(access: &mut dyn Access, Leftovers { images, groups }: &Leftovers) -
     if failures.is_empty() {
         Ok(())
     } else {
-        Err(format!("{}\nThe next such test removes what is left.", failures.join("\n")))
+        Err(format!("{}\nThe next run with test tasks removes the leftovers.", failures.join("\n")))
     }
 }
 
@@ -251,7 +251,7 @@ fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> R
 /// The address of a task that is running.
 fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4Addr, String> {
     let answer = access.marathon(&Call::app(&task.id()), pause).map_err(|error| error.to_string())?;
-    let app = AppState::read(&answer["app"]).ok_or("Marathon answers with something else than an app")?;
+    let app = AppState::read(&answer["app"]).ok_or("Marathon's response is not a valid app")?;
     // Do not use `is_done`: all apps share one deployment, which any one of them can delay.
     if app.running == 0 {
         return Err(app.sentence());
@@ -261,14 +261,15 @@ fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4
         IpAddr::V6(_) => None,
     };
     let found = app.tasks.iter().flat_map(|task| &task.addresses).find_map(ipv4);
-    found.ok_or_else(|| "it is running, but Marathon does not report its address".to_owned())
+    found.ok_or_else(|| "the task is running, but Marathon does not report its address".to_owned())
 }
 
 /// Removes the group with all its apps, and waits until the removal is complete.
 fn clear(access: &mut dyn Access) -> Result<(), String> {
     let left = |why: String| {
         format!(
-            "{why}\nRemove {GROUP} and all in it: `curl -X DELETE 'http://MARATHON:8080/v2/groups{GROUP}?force=true'`"
+            "{why}\nRemove the group {GROUP} and its apps: `curl -X DELETE \
+             'http://MARATHON:8080/v2/groups{GROUP}?force=true'`"
         )
     };
     match access.marathon(&Call::remove_group(GROUP), Duration::ZERO) {
@@ -282,7 +283,10 @@ fn clear(access: &mut dyn Access) -> Result<(), String> {
             Err(error) if error.is_unknown() => return Ok(()),
             Err(error) => return Err(left(error.to_string())),
             Ok(_) if access.elapsed() >= until => {
-                return Err(left(format!("Marathon still has it after {} s", REMOVAL.as_secs())));
+                return Err(left(format!(
+                    "Marathon has not removed the group after {} s",
+                    REMOVAL.as_secs()
+                )));
             }
             Ok(_) => {}
         }

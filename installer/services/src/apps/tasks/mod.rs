@@ -119,11 +119,11 @@ pub const CHECKS: &[NamedCheck] = &[
     },
     NamedCheck {
         name: "task-reach",
-        about: "`--tasks`: the tasks reach exactly those that the policy allows",
+        about: "`--tasks`: each test task reaches exactly the tasks that the policy allows",
     },
     NamedCheck {
         name: "task-addresses",
-        about: "`--tasks`: nothing; it is always skipped, and names addresses that Marathon cannot request",
+        about: "`--tasks`: always skipped; lists the kinds of addresses that Marathon cannot request",
     },
     NamedCheck {
         name: "dns-task",
@@ -139,6 +139,6 @@ pub const CHECKS: &[NamedCheck] = &[
     },
     NamedCheck {
         name: "policy-rules",
-        about: "`--policy`: nothing; it counts the rules that were tried, and names the others",
+        about: "`--policy`: informational; counts the tested rules, and lists the untested ones",
     },
 ];

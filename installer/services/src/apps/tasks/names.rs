@@ -43,7 +43,7 @@ pub(super) fn checks(
             "dns-task",
             None,
             false,
-            "no task is running whose name could be resolved".to_owned(),
+            "cannot test DNS names, because no test task is running".to_owned(),
         )];
     };
     let name = name_of(task, setup);
@@ -114,10 +114,10 @@ fn known(
                     "dns-task",
                     Some(&host.name),
                     true,
-                    format!("{name}: {address}, says {by}"),
+                    format!("{name}: {address}, according to {by}"),
                 );
             }
-            Ok(found) => format!("{found:?}, and the task has {address}"),
+            Ok(found) => format!("resolves to {found:?}, but the task's address is {address}"),
             Err(why) => why.clone(),
         };
         if access.elapsed() >= until || access.is_cancelled() {
@@ -131,7 +131,7 @@ fn addresses(question: &Question, answer: Option<&Answer>) -> Result<BTreeSet<Ip
     match (question, answer) {
         (Question::Resolve(_), Some(answer)) => {
             let found = answer.addresses();
-            if found.is_empty() { Err("it knows no such name".to_owned()) } else { Ok(found) }
+            if found.is_empty() { Err("name not found".to_owned()) } else { Ok(found) }
         }
         (Question::Http(_), answer) => {
             let body =
@@ -139,9 +139,9 @@ fn addresses(question: &Question, answer: Option<&Answer>) -> Result<BTreeSet<Ip
             let listed = body["addresses"].as_array().into_iter().flatten();
             let found: BTreeSet<IpAddr> =
                 listed.filter_map(|address| address.as_str()?.parse().ok()).collect();
-            if found.is_empty() { Err("it cannot resolve the name".to_owned()) } else { Ok(found) }
+            if found.is_empty() { Err("cannot resolve the name".to_owned()) } else { Ok(found) }
         }
         (_, Some(Answer::Bytes(bytes))) => Ok(dns::addresses(bytes)?.into_iter().map(IpAddr::from).collect()),
-        _ => Err("no answer over UDP".to_owned()),
+        _ => Err("no response over UDP".to_owned()),
     }
 }

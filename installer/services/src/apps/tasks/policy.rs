@@ -142,12 +142,12 @@ impl Test<'_> {
                 let (file, line, why) =
                     (text.place.source().name(), text.place.line(), why_untried(rules.first()));
                 let seen =
-                    format!("{direction} rule of {group}: `{text}` ({file}:{line}) was not tried: {why}");
+                    format!("{direction} rule of {group}: `{text}` ({file}:{line}) was not tested: {why}");
                 untried.insert(text.place.span().start, skip(RULES, seen).of_task(&text.place.to_string()));
             }
         }
         let seen = format!(
-            "the probes have tried {} of {}",
+            "the probes tested {} of {}",
             self.tried.len(),
             quantity(self.tried.len() + untried.len(), "rule")
         );
@@ -160,28 +160,28 @@ fn overview(attempts: &[Attempt<'_>], ports: &TriedPorts) -> Vec<Finding> {
     let mut findings = Vec::new();
     if !attempts.is_empty() && attempts.iter().all(Attempt::agrees) {
         let seen = format!(
-            "{} agree with the policy, on the TCP and UDP ports {}",
+            "{} match the policy, on TCP and UDP ports {}",
             quantity(attempts.len(), "connection"),
             commas(&ports.all)
         );
         findings.push(Finding::proof(REACH, None, true, seen));
     }
     if attempts.iter().all(|attempt| attempt.from.agent == attempt.to.agent) {
-        findings.push(skip(REACH, "connections between agents need probes on two of them"));
+        findings.push(skip(REACH, "testing connections between agents needs probes on two agents"));
     }
     findings
 }
 
 fn why_untried(rule: Option<&Rule>) -> &'static str {
     match rule {
-        None => "its selector has no host",
+        None => "the rule's selector matches no host",
         Some(rule) if rule.sides().iter().any(|side| side.cidr.is_some()) => {
-            "probes talk only to probes, not to other addresses"
+            "probes connect only to other probes, not to other addresses"
         }
         Some(rule) if rule.protocol.is_some_and(|protocol| !protocol.has_ports()) => {
             "probes use only TCP and UDP"
         }
         Some(rule) if !rule.from.ports.is_empty() => "probes do not choose their source ports",
-        Some(_) => "no connection between the probes depends on it",
+        Some(_) => "the rule affects no connection between the probes",
     }
 }

@@ -83,12 +83,12 @@ impl Task {
                 "task-runs",
                 Some(agent),
                 true,
-                format!("{name}: it runs on {agent} with the address {address}"),
+                format!("{name}: running on {agent} with the address {address}"),
             ),
             Some((agent, Err(why))) => {
                 Finding::proof("task-runs", Some(agent), false, format!("{name}: {why}"))
             }
-            None => skip("task-runs", format!("{name}: it needs a further agent with its containerizer")),
+            None => skip("task-runs", format!("{name}: needs another agent with this task's containerizer")),
         };
         finding.of_task(name)
     }

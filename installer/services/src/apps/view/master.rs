@@ -126,9 +126,9 @@ impl Master {
         }
         let states = answers.into_iter().filter_map(read::<State>);
         let mut elected = states.filter(|state| state.elected_time.is_some());
-        let mut state = elected.next().ok_or("no elected master answers")?;
+        let mut state = elected.next().ok_or("no elected master responds")?;
         if elected.next().is_some() {
-            return Err("several masters lead");
+            return Err("more than one master claims to be the leader");
         }
         let waits_until = state.waits_until();
         let tasks = state.frameworks.iter_mut().flat_map(|framework| std::mem::take(&mut framework.tasks));

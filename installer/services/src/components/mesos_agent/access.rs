@@ -50,7 +50,7 @@ impl Access {
     /// Queries the applications and the elected master.
     pub(super) fn view(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
         let master = Master::elected(&on.ask(&self.masters, Duration::ZERO)?)
-            .map_err(|why| because(why, "Look at the masters with `status`, and run again."))?;
+            .map_err(|why| because(why, "Check the masters with `status`, and run the command again."))?;
         Ok(View { apps: self.apps(on, Duration::ZERO)?, master: Some(master), ..View::default() })
     }
 
@@ -61,8 +61,9 @@ impl Access {
                 on.ask_other(host, &[request(marathon, &Call::apps()), unfinished::list()], pause)?;
             if answers.iter().any(Answer::is_truncated) {
                 return Err(because(
-                    "Marathon's list of applications exceeds the limit of 16 MiB",
-                    "Remove unused applications, or accept the loss of its tasks with `[rollout] drain = \"never\"`.",
+                    "Marathon's application list exceeds the limit of 16 MiB",
+                    "Remove unused applications, or accept the loss of this agent's tasks with `[rollout] \
+                     drain = \"never\"`.",
                 ));
             }
             // IDs and host names are embedded in later requests, so validate them.
@@ -80,8 +81,8 @@ impl Access {
         match self.undo.marathons.is_empty() {
             true => Ok(Vec::new()),
             false => Err(because(
-                "no Marathon answers, which launches its tasks on other agents",
-                "Look at Marathon with `status`, and run again.",
+                "no Marathon instance responds, so the tasks cannot be launched on other agents",
+                "Check Marathon with `status`, and run the command again.",
             )),
         }
     }
@@ -110,8 +111,8 @@ impl Access {
     pub(super) fn record(&self, on: &mut dyn OnHost, record: &Record) -> Result<(), Stop> {
         self.undo.record(record, &mut undoing(on)).map_err(|why| {
             because(
-                &format!("the drain cannot be recorded on {why}"),
-                "Look at that host with `status`, and run again.",
+                &format!("cannot record the drain on {why}"),
+                "Check that host with `status`, and run the command again.",
             )
         })
     }
@@ -139,7 +140,7 @@ impl Access {
                 self.undo.scale_back(&apps, &mut Undone::default(), &mut undoing(on)).map_err(|why| {
                     because(
                         &why,
-                        "Look at Marathon with `status`. The next `apply` or `reboot` repeats the request.",
+                        "Check Marathon with `status`. The next `apply` or `reboot` retries the request.",
                     )
                 })?;
                 worked

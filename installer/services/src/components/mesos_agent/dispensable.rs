@@ -61,7 +61,7 @@ impl Move {
         loop {
             match self.survey(on) {
                 Err(Stop::Because(why)) if on.elapsed() < until => {
-                    on.waits("a place for its tasks", why.headline());
+                    on.waits("the agent's tasks to become movable", why.headline());
                 }
                 result => return result,
             }
@@ -128,7 +128,7 @@ impl Move {
             if now.iter().filter(|app| ids.contains(&app.id)).all(|app| is_ready(Spread::of(app, tasks))) {
                 break;
             }
-            on.waits("some tasks to move ahead of the others", &few(&ids));
+            on.waits("the first tasks to move to other agents", &few(&ids));
         }
         Ok(())
     }
@@ -141,8 +141,8 @@ impl Move {
         while !Master::elected(&on.ask(&self.access.masters, PAUSE)?).is_ok_and(is_active) {
             if on.elapsed() >= until {
                 return Err(because(
-                    "the agent has not registered again after its restart",
-                    "Look at it with `status`, and run again.",
+                    "the agent has not re-registered after its restart",
+                    "Check the agent with `status`, and run the command again.",
                 ));
             }
         }
@@ -160,7 +160,8 @@ impl Move {
     fn remedy(&self) -> String {
         let option = if self.reboots { "--no-drain" } else { "[rollout] drain = \"never\"" };
         format!(
-            "Look at the application with `apps list` and run again, or accept its interruption with `{option}`."
+            "Check the application with `apps list` and run the command again, or accept its downtime \
+             with `{option}`."
         )
     }
 }

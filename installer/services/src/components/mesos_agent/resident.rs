@@ -21,15 +21,16 @@ use model::diagnostic::few;
 pub(super) fn can_return(app: &App) -> Result<(), Stop> {
     // When scaling down, Marathon counts a lost task and kills a running one in its place (ScalingProposition.scala).
     let (task, why) = if let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) {
-        (lost, "was lost with its agent, so Marathon would end other tasks too")
+        (lost, "was lost with its agent, so Marathon would kill other tasks too")
     } else if let Some(spare) = app.orphaned_tasks().next() {
-        (spare, "holds an orphaned volume, which Marathon could take in place of this agent's")
+        (spare, "holds an orphaned volume, which Marathon could use instead of the volume on this agent")
     } else {
         return Ok(());
     };
     Err(because(
         &format!("the task {} of {} on {} {why}", task.id, app.id, task.host),
-        "Use `apps recover` to get its data back or to release the volume (docs/maintenance.md#persistent-volumes), and run again.",
+        "Use `apps recover` to recover the task's data or to release the volume \
+         (docs/maintenance.md#persistent-volumes), and run the command again.",
     ))
 }
 
@@ -62,13 +63,17 @@ pub(super) fn suspend(
     load: &Load,
     until: Duration,
 ) -> Result<(), Stop> {
-    let remedy = "Look at the application with `apps list`, and run again.";
+    let remedy = "Check the application with `apps list`, and run the command again.";
     for app in &load.resident {
         let here = app.live_tasks().filter(|task| load.tasks.contains(&task.id));
         for host in here.map(|task| &task.host).collect::<BTreeSet<_>>() {
             if access.change(on, &Call::scale_down_on(&app.id, host))? != Reply::Accepted {
                 return Err(because(
-                    &format!("Marathon does not end the tasks of {} that have volumes", app.id),
+                    &format!(
+                        "Marathon did not accept the request to kill the tasks of {} that have persistent \
+                         volumes",
+                        app.id
+                    ),
                     remedy,
                 ));
             }
@@ -78,11 +83,14 @@ pub(super) fn suspend(
     while !running.is_empty() {
         if on.elapsed() >= until {
             return Err(because(
-                &format!("the tasks of {} that have volumes do not end", few(running)),
+                &format!(
+                    "timed out waiting for the tasks of {} that have persistent volumes to exit",
+                    few(running)
+                ),
                 remedy,
             ));
         }
-        on.waits("its tasks with volumes to end", &few(&running));
+        on.waits("the agent's tasks with persistent volumes to exit", &few(&running));
         let apps = match access.apps(on, PAUSE) {
             Err(Stop::Because(_)) => continue,
             apps => apps?,
