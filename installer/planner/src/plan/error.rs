@@ -101,7 +101,7 @@ impl PlanError {
                 "Install dnf and rpm on the host, or remove the host from the inventory.",
             ),
             Self::NoPackage { package, required_by, repository } => Explanation::new(
-                format!("package `{package}`, which {required_by} needs, is not in {repository}"),
+                format!("package `{package}`, required by {required_by}, is not in {repository}"),
                 "Build the inventory's release (`calico-mesos-install build --release …`) and point \
                  `[packages] repo` at the output, or add the package to `[packages] provided` if the \
                  hosts' own repositories have it.",
