@@ -57,7 +57,10 @@ mod tests {
     #[test]
     fn invalid_entries_are_rejected() {
         assert!(
-            parse("a.license = 'BSD-ish'").unwrap_err().cause.contains("`BSD-ish` of `a` is not an SPDX")
+            parse("a.license = 'BSD-ish'")
+                .unwrap_err()
+                .cause
+                .contains("`BSD-ish` of `a` is not a valid SPDX")
         );
         assert!(parse("a.licence = 'MIT'").unwrap_err().cause.contains("unknown field `licence`"));
     }

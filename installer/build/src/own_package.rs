@@ -93,7 +93,7 @@ mod tests {
         let old = Distro::load(&data, "el7").unwrap();
         assert!(exclude_if_unsupported(&mut requested, true, &release, &old).is_err());
         let note = exclude_if_unsupported(&mut requested, false, &release, &old).unwrap().unwrap();
-        assert!(note.contains("needs glibc 2.") && note.contains("Enterprise Linux 7"), "{note}");
+        assert!(note.contains("requires glibc 2.") && note.contains("Enterprise Linux 7"), "{note}");
         assert_eq!(requested, ["etcd"]);
     }
 }

@@ -101,8 +101,8 @@ mod tests {
         specs/patches/x/a.patch: does not say why it is there
         Begin it with `Why: …` and `Versions: FIRST to LAST`.
         ");
-        assert!(refused("Why: x\n\n--- a/x\n").contains("does not say for which versions"));
-        assert!(refused("Why: x\n").contains("is not a patch"));
+        assert!(refused("Why: x\n\n--- a/x\n").contains("the `Versions:` header is missing"));
+        assert!(refused("Why: x\n").contains("not a valid patch"));
     }
 
     /// Every patch in the repository documents its reason and belongs to a released version.

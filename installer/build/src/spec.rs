@@ -331,7 +331,7 @@ mod tests {
         let release = Release::load(&data, "t").unwrap();
         let refused = render(&data, &release, &distro(), &"x".parse().unwrap(), &[]).unwrap_err();
         assert!(
-            refused.to_string().contains("applies no patches, and there is specs/patches/x/y.patch"),
+            refused.to_string().contains("does not apply the patch specs/patches/x/y.patch"),
             "{refused}"
         );
     }
