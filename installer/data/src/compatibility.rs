@@ -159,7 +159,7 @@ mod tests {
         let refused = release(&[("mesos", "0.28.2"), ("net-modules", "0.1.0"), ("zookeeper", "3")], "");
         insta::assert_snapshot!(refused.unwrap_err());
         let refused = release(&[("mesos", "0.28.9")], "").unwrap_err().to_string();
-        assert!(refused.contains("mesos 0.28.9 is in no known combination"), "{refused}");
+        assert!(refused.contains("mesos 0.28.9 is not in any known compatible combination"), "{refused}");
         assert!(refused.contains("mesos 0.26") && refused.contains("mesos 0.28.0"), "all rows: {refused}");
     }
 
