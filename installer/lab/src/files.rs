@@ -296,7 +296,7 @@ mod tests {
         layout.check_unused().unwrap();
         fs_err::write(layout.inventory(), "").unwrap();
         let error = layout.check_unused().unwrap_err().to_string();
-        assert!(error.contains("contains inventory.toml, which is not a lab's"), "{error}");
+        assert!(error.contains("contains inventory.toml, which does not belong to a lab"), "{error}");
     }
 
     #[test]
