@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn what_is_not_from_one_build_is_named() {
         assert_eq!(problem(|_| {}), "");
-        assert!(problem(|manifest| manifest.builds.clear()).contains("it says that it is"));
+        assert!(problem(|manifest| manifest.builds.clear()).contains("its recorded identity is"));
         assert_eq!(
             problem(|manifest| {
                 manifest.builds.clear();

@@ -381,7 +381,7 @@ mod tests {
         let set = PackageSet::open(&set).unwrap();
         assert_eq!(set.manifest.packages[0].size, 0);
         let error = with_causes(&set.verify(&set.manifest.packages[0]).unwrap_err());
-        assert!(error.contains("no regular file"), "{error}");
+        assert!(error.contains("not a regular file"), "{error}");
     }
 
     /// A signature stays valid when its set is copied.
