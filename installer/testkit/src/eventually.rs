@@ -11,7 +11,7 @@ pub const LIMIT: Duration = Duration::from_secs(120);
 /// # Panics
 /// The timeout expired. The message contains the condition and the last observed state.
 #[track_caller]
-#[allow(clippy::disallowed_methods, reason = "between two looks at a condition")]
+#[allow(clippy::disallowed_methods, reason = "between two checks of a condition")]
 pub fn eventually<T, S: Debug>(what: &str, limit: Duration, mut probe: impl FnMut() -> Result<T, S>) -> T {
     let (begin, mut pause) = (Instant::now(), Duration::from_millis(2));
     loop {
@@ -19,7 +19,7 @@ pub fn eventually<T, S: Debug>(what: &str, limit: Duration, mut probe: impl FnMu
         match probe() {
             Ok(found) => return found,
             Err(seen) if begin.elapsed() > limit => {
-                panic!("waited {limit:?} in vain for {what}; seen last: {seen:#?}")
+                panic!("timed out after {limit:?} waiting for {what}; last state: {seen:#?}")
             }
             // Sleep longer after a slow probe, so that polling does not starve the awaited work.
             Err(_) => std::thread::sleep(pause.max((asked.elapsed() * 2).min(Duration::from_secs(1)))),

@@ -163,11 +163,11 @@ impl Block {
                     command.push_str(next.strip_prefix("> ").unwrap_or(&next[1..]));
                 }
                 let status = lines.next_if(|next| next.starts_with("? ")).map_or(0, |next| {
-                    next[2..].trim().parse().unwrap_or_else(|_| panic!("{next:?} is no exit status"))
+                    next[2..].trim().parse().unwrap_or_else(|_| panic!("{next:?} is not a valid exit status"))
                 });
                 shown.push(Shown { command, status, output: None });
             } else {
-                let last = shown.last_mut().unwrap_or_else(|| panic!("{line:?} is no command"));
+                let last = shown.last_mut().unwrap_or_else(|| panic!("{line:?} is not a command"));
                 let output = last.output.get_or_insert_default();
                 output.push_str(line);
                 output.push('\n');
