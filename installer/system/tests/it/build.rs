@@ -82,7 +82,7 @@ fn mixed_builds_are_refused(tool: &Tool, out: &camino::Utf8Path, set: &camino::U
     fs_err::write(&manifest, mixed.to_string()).unwrap();
     let refused = plan(&[]);
     assert_eq!(refused.status, 4, "{}", refused.stderr);
-    assert!(refused.stderr.contains("net-modules was built with another mesos"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("net-modules was built against a different mesos"), "{}", refused.stderr);
     assert_ne!(plan(&["--allow-mixed-builds"]).status, 4);
     fs_err::write(&manifest, whole).unwrap();
 }
@@ -175,7 +175,7 @@ fn errors_are_refused_before_anything_is_built() {
         "releases/tiny.toml",
         &Data::RELEASE.replace("[\"base\"]", "[\"base\"]\nbuild_requires = [\"ox\"]"),
     );
-    refused(&["--release", "tiny"], "does not say what `ox` is");
+    refused(&["--release", "tiny"], "`ox` is not defined in [build_requires]");
     assert!(!tool.set().exists(), "nothing was built");
 
     data.write("releases/tiny.toml", Data::RELEASE);

@@ -261,7 +261,7 @@ fn up_again_adds_and_boots_what_is_missing_and_leaves_the_rest_alone() {
     assert_eq!((&summary["type"], &summary["command"]), (&"summary".into(), &"lab up".into()));
     assert_eq!((&summary["hosts"]["changed"], &summary["hosts"]["unchanged"]), (&0.into(), &2.into()));
     let said = stderr(&lab.run(&["up"]));
-    assert!(said.starts_with("0 booted, 2 were running"), "{said}");
+    assert!(said.starts_with("0 booted, 2 already running"), "{said}");
     assert_eq!(fs_err::read_to_string(lab.dir().join("inventory.toml")).unwrap(), inventory);
 
     lab.on("agent-1", "systemd-run --quiet systemctl poweroff");
@@ -270,7 +270,7 @@ fn up_again_adds_and_boots_what_is_missing_and_leaves_the_rest_alone() {
         so(state == "stopped", state)
     });
     let said = lab.up("1", "2");
-    assert!(said.contains("2 booted, 1 were running"), "{said}");
+    assert!(said.contains("2 booted, 1 already running"), "{said}");
     assert_eq!(lab.on("master-1", BOOT), before);
     assert_eq!(lab.on("agent-2", "hostname"), "agent-2");
     assert!(fs_err::read_to_string(lab.dir().join("inventory.toml")).unwrap().starts_with(&inventory));
@@ -473,7 +473,7 @@ fn an_image_that_cannot_be_made_says_why_and_a_killed_run_leaves_no_process() {
     let mut up = lab.command(&arguments).stderr(Stdio::piped()).spawn().unwrap();
     let mut line = String::new();
     BufReader::new(up.stderr.take().unwrap()).read_line(&mut line).unwrap();
-    assert!(line.starts_with("making the base image"), "{line}");
+    assert!(line.starts_with("building the base image"), "{line}");
     let held = listener.accept().unwrap();
     assert!(!traces(cache.as_str()).is_empty());
     kill(up);
@@ -487,5 +487,5 @@ fn an_image_that_cannot_be_made_says_why_and_a_killed_run_leaves_no_process() {
     let output = lab.run(&arguments);
     assert_eq!(output.status.code(), Some(1));
     let said = stderr(&output);
-    assert!(said.contains("making the base image failed") && said.contains("--mirror"), "{said}");
+    assert!(said.contains("building the base image failed") && said.contains("--mirror"), "{said}");
 }

@@ -132,7 +132,7 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
     lab["cluster"]["containerizers"] = vec!["mesos"].into();
     fs_err::write(checkout.path(".lab/inventory.toml"), lab.to_string()).unwrap();
     let (succeeded, said) = checkout.quickstart(&["--offline"]);
-    assert!(succeeded && said.contains(": 0 built") && said.contains("3 were running"), "{said}");
+    assert!(succeeded && said.contains(": 0 built") && said.contains("3 already running"), "{said}");
     assert!(!said.contains(passwords), "{said}");
     assert_eq!(checkout.read(".lab/inventory.toml"), lab.to_string());
     assert_eq!(checkout.read("sources.lock"), lock);
@@ -149,7 +149,7 @@ fn a_missing_source_stops_it_before_anything_is_compiled() {
 #[test]
 fn an_unfit_machine_is_refused_before_anything_is_downloaded() {
     let mut checkout = Checkout::new(&[]);
-    checkout.stops_early(&["--subnet", "127.0.0.0/24"], "give another with --subnet");
+    checkout.stops_early(&["--subnet", "127.0.0.0/24"], "choose another subnet with --subnet");
 
     let profile =
         checkout.read("specs/distros/debian12.toml").replace("\"autoreconf\"", "\"absent-program\"");
@@ -163,6 +163,6 @@ fn an_unfit_machine_is_refused_before_anything_is_downloaded() {
 
     checkout.program("uname", "echo aarch64");
     checkout.program("cargo", "exit 1");
-    checkout.stops_early(&[], "this machine is aarch64");
+    checkout.stops_early(&[], "this machine's architecture is aarch64");
     assert_eq!(checkout.upstream.downloads(), [""; 0]);
 }

@@ -135,7 +135,11 @@ fn a_default_digest_binds_downloads_and_gives_way_to_the_operators_own_file() {
     place.write("own/thing", b"own");
     for (verb, more) in [("lock", ["--source", "thing=own"]), ("fetch", ["--mirror", "own"])] {
         let own = place.run(verb, &more);
-        assert!(own.status == 0 && own.stderr.contains("upstream is known to publish"), "{}", own.stderr);
+        assert!(
+            own.status == 0 && own.stderr.contains("differs from the known upstream file"),
+            "{}",
+            own.stderr
+        );
     }
     assert!(place.directory.join("store/sha256").join(sha256(b"own")).exists());
 }
@@ -181,7 +185,7 @@ fn a_damaged_store_is_noticed_and_mended() {
     let verified = place.run("verify", &[]);
     assert_eq!(verified.status, 1);
     assert!(
-        verified.stdout.contains("was damaged") && verified.stdout.contains(&sha256(b"fIrst")),
+        verified.stdout.contains("is damaged") && verified.stdout.contains(&sha256(b"fIrst")),
         "{}",
         verified.stdout
     );
@@ -219,7 +223,7 @@ fn mirrors_come_before_upstream_and_are_verified_too() {
     fs_err::create_dir_all(place.directory.join("empty")).unwrap();
     let refused = place.run("fetch", &["--mirror", "wrong"]);
     assert_eq!(refused.status, 1);
-    assert!(refused.stderr.contains("wrong/thing is not the file that is pinned"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("wrong/thing does not match the pinned checksum"), "{}", refused.stderr);
     let mirror = format!("{}/mirror/", server.url);
     let fetched = place.run("fetch", &["--mirror", "empty", "--mirror", &mirror, "--json"]);
     assert_eq!(fetched.status, 0, "{}{}", fetched.stderr, fetched.stdout);
@@ -246,10 +250,10 @@ fn a_mirror_with_another_or_an_endless_file_is_passed_over() {
     let refused = place.run("fetch", &mirrors);
     assert_eq!(refused.status, 1);
     for part in [
-        "wrong/thing is not the file that is pinned",
-        &format!("{other}/thing is not the file that is pinned"),
-        &format!("{endless}/thing: it has more than 1048586 bytes"),
-        &format!("{url} is not the file that is pinned"),
+        "wrong/thing does not match the pinned checksum",
+        &format!("{other}/thing does not match the pinned checksum"),
+        &format!("{endless}/thing: the file is larger than 1048586 bytes"),
+        &format!("{url} does not match the pinned checksum"),
     ] {
         assert!(refused.stderr.contains(part), "{part}: {}", refused.stderr);
     }
@@ -278,7 +282,7 @@ fn a_lock_is_taken_over_tls_or_from_a_given_file() {
     let place = Place::new(&download("http://upstream.invalid/thing"));
     let refused = place.run("lock", &[]);
     assert_eq!(refused.status, 1);
-    assert!(refused.stderr.contains("its URL does not use TLS"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("the URL does not use TLS"), "{}", refused.stderr);
     place.write("thing", b"verified");
     let locked = place.run("lock", &["--source", "thing=thing"]);
     assert_eq!(locked.status, 0, "{}", locked.stderr);
@@ -313,7 +317,7 @@ fn a_lock_of_a_later_version_is_refused_and_kept() {
     place.write("thing", b"mine");
     let refused = place.run("lock", &["--source", "thing=thing"]);
     assert_eq!(refused.status, 2);
-    assert!(refused.stderr.contains("update the tool"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("upgrade the tool"), "{}", refused.stderr);
     assert_eq!(place.lock(), later);
 }
 
@@ -371,22 +375,28 @@ fn offline_means_that_nobody_is_asked() {
 #[test]
 fn names_stay_inside_the_directory_of_sources() {
     for (source, wrong) in [
-        (download("https://example.org/a/.."), "has no name"),
-        (format!("{}\nfile = \"../../etc/passwd\"", download("https://example.org/a")), "has no name"),
-        (download("file:///etc/passwd"), "is not an address"),
-        (images::source("calico/node:v1", None), "is not the full name"),
-        (images::source("127.0.0.1:1/node", None), "is not the full name"),
-        (images::source("127.0.0.1:1/node:v1", Some("/a/../b")), "is not a path"),
-        (images::source("127.0.0.1:1/node:v1", Some("/a b")), "has no name"),
+        (download("https://example.org/a/.."), "has no valid file name"),
+        (
+            format!("{}\nfile = \"../../etc/passwd\"", download("https://example.org/a")),
+            "has no valid file name",
+        ),
+        (download("file:///etc/passwd"), "is not a valid download URL"),
+        (images::source("calico/node:v1", None), "is not a fully qualified image name"),
+        (images::source("127.0.0.1:1/node", None), "is not a fully qualified image name"),
+        (images::source("127.0.0.1:1/node:v1", Some("/a/../b")), "is not a valid path"),
+        (images::source("127.0.0.1:1/node:v1", Some("/a b")), "has no valid file name"),
         (
             "[packages.thing.sources.\"../x\"]\nkind = \"folder\"\npath = \"lab\"".to_owned(),
-            "name of a source",
+            "is not a valid source name",
         ),
-        ("[packages.thing.sources.x]\nkind = \"folder\"\npath = \"../lab\"".to_owned(), "leaves the folder"),
+        (
+            "[packages.thing.sources.x]\nkind = \"folder\"\npath = \"../lab\"".to_owned(),
+            "is not inside the `specs` directory",
+        ),
         (
             "[packages.thing.sources.x]\nkind = \"deb\"\npackages = [\"-o=x\"]\nversion_of = \"-o=x\""
                 .to_owned(),
-            "names of packages",
+            "invalid package name",
         ),
     ] {
         let refused = Place::new(&source).run("fetch", &[]);
@@ -577,7 +587,11 @@ fn a_partial_copy_is_told_by_the_file_that_it_lacks() {
     remove("a/one");
     let refused = Place::new(&source).run("fetch", &["--source", &given]);
     assert_eq!(refused.status, 1);
-    assert!(refused.stderr.contains("lacks the content of a/one"), "{}", refused.stderr);
+    assert!(
+        refused.stderr.contains("the content of a/one (") && refused.stderr.contains(") is missing"),
+        "{}",
+        refused.stderr
+    );
 }
 
 /// git does not compare what it reads from a folder with its name.
@@ -614,7 +628,8 @@ fn no_object_of_a_given_repository_can_be_replaced() {
             Place::new(&git_source("https://127.0.0.1:1/thing", &commit)).run("fetch", &["--source", &given]);
         assert_eq!(refused.status, 1, "{what}");
         assert!(
-            refused.stderr.contains(&format!("has not the right content of {what}")),
+            refused.stderr.contains(&format!("the content of {what} ("))
+                && refused.stderr.contains(") does not match its ID"),
             "{}",
             refused.stderr
         );
@@ -645,7 +660,7 @@ fn a_directory_or_an_archive_can_take_the_place_of_a_commit() {
     place.write("notes.txt", b"x");
     let refused = place.run("fetch", &["--source", "thing=notes.txt"]);
     assert!(
-        refused.stderr.contains("neither a git repository nor a folder nor an archive"),
+        refused.stderr.contains("is not a git repository, a directory or an archive"),
         "{}",
         refused.stderr
     );

@@ -90,9 +90,10 @@ fn other_contents_under_a_published_name_get_a_warning() {
 
     data.write("top.spec.tera", &Data::TOP.replace("Summary: s", "Summary: t"));
     let warnings = build();
-    for text in
-        ["top-1-1.noarch, top-1-1.src.rpm", "raise `revision` in [packages.top] of specs/releases/tiny.toml"]
-    {
+    for text in [
+        "top-1-1.noarch, top-1-1.src.rpm",
+        "increase `revision` in [packages.top] of specs/releases/tiny.toml",
+    ] {
         assert!(warnings.contains(text), "{warnings}");
     }
     data.write("top.spec.tera", Data::TOP);

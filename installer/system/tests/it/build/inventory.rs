@@ -18,9 +18,10 @@ fn the_inventory_of_init_selects_what_its_hosts_install() {
     assert_eq!(sources(&init), used);
     let provided = init.replace("\n[packages]\n", "\n[packages]\nprovided = [\"etcd\"]\n");
     assert_eq!(sources(&provided), used.replace("etcd ", ""));
-    tool.run("build --inventory inventory.toml --release lab").ended(2).says(&["has release 0.28"]);
+    tool.run("build --inventory inventory.toml --release lab").ended(2).says(&["uses release 0.28"]);
     let unlocked = tool.run("build --release 0.28 --offline etcd").ended(2);
-    unlocked.says(&["the release has no checksum", "sources lock --release 0.28 etcd"]);
+    unlocked
+        .says(&["neither the release nor the lock file has a checksum", "sources lock --release 0.28 etcd"]);
 }
 
 #[test]
@@ -46,7 +47,7 @@ fn a_missing_source_stops_the_build_only_if_the_hosts_need_it() {
     assert!(stopped.names("package-started").is_empty(), "{}", stopped.stdout);
 
     role("");
-    tool.run("build --inventory i.toml").ended(2).says(&["use no package"]);
+    tool.run("build --inventory i.toml").ended(2).says(&["use no packages"]);
     role("packages = [\"other\"]");
     tool.run("build --inventory i.toml").ended(2).says(&["need `other`"]);
 

@@ -20,11 +20,11 @@ fn a_check_names_all_problems_with_the_remedies_of_this_machine() {
                   --backend container --out disk/dist --cache cache --source etcd=mistyped";
     let arguments = ["--mount", "sh", "-c", script, system::TOOL];
     tool::run("unshare", &arguments, &tool.directory).ended(2).says(&[
-        "this machine is i686",
+        "this machine's architecture is i686",
         "apt-get install -y cpio createrepo-c git rpm rpm2cpio skopeo tar\n",
         "apt-get install -y podman",
-        "--source etcd=mistyped: there is no such file",
-        "disk has room for 64",
+        "--source etcd=mistyped: no such file",
+        "disk has 64",
     ]);
     let download = tool.build_with_path("/nonexistent", &["--check", "--release", "0.28", "etcd"]);
     download.ended(2).says(&["apt-get install -y cpio createrepo-c rpm rpm2cpio tar\n"]);

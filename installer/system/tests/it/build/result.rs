@@ -182,7 +182,7 @@ fn signed_packages_are_what_was_built_and_carry_one_key() {
     data.write("lab/top/readme.txt", "y\n");
     let refused = build(&[]);
     assert_eq!(refused.status, 2, "{}", refused.stderr);
-    assert!(refused.stderr.contains("Give --sign"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("Pass --sign"), "{}", refused.stderr);
 
     let rpm = set.join("base-1-1.noarch.rpm");
     let mut bytes = fs_err::read(&rpm).unwrap();
@@ -205,7 +205,7 @@ fn a_build_is_verified_by_building_it_again() {
     data.write("lab/base/greeting.txt", "good night\n");
     let other = verify();
     assert_eq!(other.status, 1, "{}", other.stderr);
-    for said in ["/usr/share/base/greeting.txt", "built from another source base-1.tar"] {
+    for said in ["/usr/share/base/greeting.txt", "changed build input: source base-1.tar"] {
         assert!(other.stdout.contains(said), "{said}: {}", other.stdout);
     }
     let nothing = tool.build(&["--verify", tool.directory.join("nowhere").as_str()]);
@@ -240,7 +240,7 @@ fn a_junit_file_says_what_became_of_every_package() {
     assert_eq!(failed.status, 1, "{}", failed.stderr);
     let text = fs_err::read_to_string(&file).unwrap();
     for said in
-        ["tests=\"2\"", "failures=\"1\"", "name=\"base\"", "in %install", "it needs base, which failed"]
+        ["tests=\"2\"", "failures=\"1\"", "name=\"base\"", "in %install", "its dependency base failed"]
     {
         assert!(text.contains(said), "{said}: {text}");
     }

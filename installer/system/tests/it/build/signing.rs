@@ -42,7 +42,7 @@ fn a_key_that_cannot_be_unlocked_is_rejected_before_anything_is_built() {
         .ended(0);
     for options in [&["--check"][..], &[]] {
         let rejected = sign(&tool, &keys, "locked", options).ended(2);
-        rejected.says(&["trial signature", "gpg-agent"]);
+        rejected.says(&["test signature", "gpg-agent"]);
         assert_eq!(rejected.names("package-started"), [""; 0]);
     }
 }

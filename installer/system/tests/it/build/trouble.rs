@@ -53,7 +53,11 @@ fn a_disk_that_is_too_small_is_found_before_anything_is_built() {
     );
     let full = tool::run("unshare", &["--mount", "sh", "-c", &script], &tool.directory);
     assert_eq!(full.status, 2, "{}", full.stderr);
-    assert!(full.stderr.contains("has room for") && full.stderr.contains("--out"), "{}", full.stderr);
+    assert!(
+        full.stderr.contains("free, but the build may need") && full.stderr.contains("--out"),
+        "{}",
+        full.stderr
+    );
 }
 
 #[test]
@@ -136,8 +140,7 @@ fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it()
     assert!(tool.set().join("base-1-1.noarch.rpm").exists());
     let again = tool.build(&["--release", "tiny", "--out", tool.out().as_str()]);
     assert_eq!(again.status, 1);
-    for said in ["cannot reach http://127.0.0.1:1/gone.tgz", "--source gone=FILE", "1 unchanged, 2 left out"]
-    {
+    for said in ["cannot reach http://127.0.0.1:1/gone.tgz", "--source gone=FILE", "1 unchanged, 2 skipped"] {
         assert!(again.stderr.contains(said), "{said}: {}", again.stderr);
     }
 
@@ -152,7 +155,7 @@ fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it()
     let arguments = ["--data", data.directory.as_str(), "plan", "inventory.toml"];
     let plan = tool::run(system::TOOL, &arguments, &tool.directory);
     assert_eq!(plan.status, 2, "{}", plan.stderr);
-    for said in ["`gone`, which role `one` as well as role `two` needs", "`top`, which role `three` needs"] {
+    for said in ["`gone`, required by role `one` and role `two`,", "`top`, required by role `three`,"] {
         assert!(plan.stderr.contains(said), "{said}: {}", plan.stderr);
     }
 }

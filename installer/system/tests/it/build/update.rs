@@ -55,7 +55,7 @@ fn a_new_user_gets_marathon_1_1_5_and_who_has_1_1_7_keeps_it() {
     assert_eq!(version("--source marathon=new"), "1.1.5");
     assert_eq!(version("--source marathon=new/marathon-assembly-1.1.5.jar"), "1.1.5");
     assert_eq!(version("--package-version marathon=1.1.7"), "1.1.7");
-    run("sources list --package-version marathon=1.1.6").ended(2).says(&["Give 1.1.5 or 1.1.7"]);
+    run("sources list --package-version marathon=1.1.6").ended(2).says(&["Use 1.1.5 or 1.1.7"]);
 
     run("sources lock --lock old.lock --source marathon=any.jar").ended(0);
     assert_eq!(version("--lock old.lock"), "1.1.7");
@@ -67,7 +67,7 @@ fn a_new_user_gets_marathon_1_1_5_and_who_has_1_1_7_keeps_it() {
     };
     run("build --source marathon=any.jar").ended(0).says(&["marathon stays at version 1.1.7"]);
     assert!(has("1.1.7"));
-    assert_eq!(version("--lock new.lock"), "1.1.7", "the output folder has it");
+    assert_eq!(version("--lock new.lock"), "1.1.7", "the output directory has it");
     run("build --source marathon=any.jar --package-version marathon=1.1.5").ended(0);
     assert!(has("1.1.5") && !has("1.1.7"));
     tool.run("build --verify dist --offline --source marathon=any.jar").ended(0);

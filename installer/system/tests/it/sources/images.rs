@@ -156,7 +156,7 @@ fn a_file_is_taken_from_an_image_its_archive_or_a_copy() {
     for (option, value) in [("--source", "thing=@.tar"), ("--source", "thing=@/thing"), ("--mirror", "@")] {
         place.sh("rm -r store", &[]);
         let refused = place.run("fetch", &["--offline", option, &value.replace('@', "second")]);
-        assert!(refused.stderr.contains("is not the file that is pinned"), "{value}: {}", refused.stderr);
+        assert!(refused.stderr.contains("does not match the pinned checksum"), "{value}: {}", refused.stderr);
         let (_, file) = place.fetched(&["--offline", option, &value.replace('@', "first")]);
         assert_eq!(place.sh("cat \"$1\"", &[&file]), "first");
     }
@@ -173,7 +173,11 @@ fn a_saved_archive_and_its_record_of_format_1_stay_in_use() {
     place.write("images/old.tar", b"second");
     for given in [["--mirror", "images"], ["--source", "thing=images/old.tar"]] {
         let refused = place.run("fetch", &given);
-        assert!(refused.stderr.contains("differs from the file that was used first"), "{}", refused.stderr);
+        assert!(
+            refused.stderr.contains("differs from the file that was recorded at first use"),
+            "{}",
+            refused.stderr
+        );
         assert!(refused.stderr.contains("specs/sources.lock."), "{}", refused.stderr);
     }
     assert_eq!(place.lock(), lock);
@@ -187,7 +191,7 @@ fn a_mirror_cannot_replace_an_image_that_is_locked() {
     place.sh("mkdir right; mv store/sha256/* right/thing-v1.tar", &[]);
     place.write("wrong/thing-v1.tar", b"other");
     let refused = place.run("fetch", &["--offline", "--mirror", "wrong"]);
-    assert!(refused.stderr.contains("is not the file that is pinned"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("does not match the pinned checksum"), "{}", refused.stderr);
     assert_eq!(place.fetched(&["--offline", "--mirror", "wrong", "--mirror", "right"]).0, "mirror");
     assert_eq!(place.fetched(&["--source", "thing=wrong/thing-v1.tar"]).0, "local");
     assert!(place.lock().contains("given:thing-v1.tar"), "{}", place.lock());

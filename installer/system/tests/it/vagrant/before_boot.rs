@@ -102,6 +102,6 @@ fn linux_needs_its_programs_and_the_sources_of_its_cluster_before_a_machine_boot
 
     let said = up(&directory, LINUX, &with(("CLUSTER_CONTAINERIZERS", "")));
     assert!(said.contains("boots master-1 192.168.61.101 2048"), "{said}");
-    assert_eq!(said.matches("sources are here").count(), 1, "{said}");
+    assert_eq!(said.matches("sources are available locally").count(), 1, "{said}");
     refused(LINUX, &with(("CLUSTER_CONTAINERIZERS", "mesos,docker")), &["--source calico-libnetwork-image="]);
 }
