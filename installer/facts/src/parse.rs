@@ -437,10 +437,10 @@ mod tests {
         };
         let facts = ask_this_machine(&query);
         let unknown: Vec<String> = query.facts.iter().filter_map(|fact| facts.unknown(&fact.name)).collect();
-        assert_eq!(unknown, ["the fact `hangs` is unknown: no answer within 10 s"]);
+        assert_eq!(unknown, ["the fact `hangs` is unknown: no response within 10 s"]);
         assert_eq!(facts.values.values().collect::<Vec<_>>(), ["yes"]);
-        assert_eq!(facts.why_unread(&query.settings[0].name).unwrap(), "no answer within 10 s");
-        assert!(facts.answers[0].absence().starts_with("no answer within"), "{:?}", facts.answers);
+        assert_eq!(facts.why_unread(&query.settings[0].name).unwrap(), "no response within 10 s");
+        assert!(facts.answers[0].absence().starts_with("no response within"), "{:?}", facts.answers);
     }
 
     #[test]

@@ -329,8 +329,8 @@ mod tests {
             assert!(matches!(system.effect(&setting(text)), Effect::Missing(_)), "{text}");
         }
         for (text, why) in [
-            ("access for 10.0.0.1/32 10.0.0.4/31", "10.0.0.4/31 is missing in firewalld"),
-            ("access for 10.0.0.1/32", "firewalld also has 10.0.0.9/32 after a restart"),
+            ("access for 10.0.0.1/32 10.0.0.4/31", "10.0.0.4/31 is missing from firewalld"),
+            ("access for 10.0.0.1/32", "firewalld also allows 10.0.0.9/32 after a restart"),
         ] {
             assert_eq!(system.effect(&setting(text)), Effect::Missing(why.to_owned()));
             system.firewall.as_mut().unwrap().permanent.insert("@10.0.0.9/32".to_owned());
@@ -347,12 +347,12 @@ mod tests {
         assert_eq!(system.effect(&setting("port 5050/tcp")), Effect::InEffect);
         assert_eq!(system.effect(&setting("port 7010-7020/tcp")), Effect::InEffect);
         for (text, why) in [
-            ("port 5051/tcp", "firewalld would not let it through after a restart"),
-            ("port 5050/udp", "firewalld runs and does not let it through"),
-            ("port 6001/tcp", "firewalld runs and does not let it through"),
-            ("port 7000-7020/tcp", "firewalld would not let it through after a restart"),
-            ("port 7015-7021/tcp", "firewalld runs and does not let it through"),
-            ("protocol 4", "firewalld lets it through only after a restart"),
+            ("port 5051/tcp", "firewalld would block this traffic after a restart"),
+            ("port 5050/udp", "firewalld is running and blocks this traffic"),
+            ("port 6001/tcp", "firewalld is running and blocks this traffic"),
+            ("port 7000-7020/tcp", "firewalld would block this traffic after a restart"),
+            ("port 7015-7021/tcp", "firewalld is running and blocks this traffic"),
+            ("protocol 4", "firewalld blocks this traffic until it is restarted"),
         ] {
             assert_eq!(system.effect(&setting(text)), Effect::Missing(why.to_owned()), "{text}");
         }
@@ -363,11 +363,17 @@ mod tests {
         let sysctl = |writable| Sysctl { value: "0".to_owned(), writable };
         let sysctls = BTreeMap::from([("a.a".to_owned(), sysctl(true)), ("b.b".to_owned(), sysctl(false))]);
         let mut system = System { sysctls, container: true, ..System::default() };
-        assert_eq!(system.effect(&setting("sysctl a.a = 1")), Effect::Missing("it is 0".to_owned()));
+        assert_eq!(
+            system.effect(&setting("sysctl a.a = 1")),
+            Effect::Missing("the current value is 0".to_owned())
+        );
         assert_eq!(system.effect(&setting("sysctl b.b = 1")), Effect::NotHere);
         assert_eq!(system.effect(&setting("sysctl b.b = 0")), Effect::InEffect);
         system.container = false;
-        assert_eq!(system.effect(&setting("sysctl b.b = 1")), Effect::Missing("it is 0".to_owned()));
+        assert_eq!(
+            system.effect(&setting("sysctl b.b = 1")),
+            Effect::Missing("the current value is 0".to_owned())
+        );
         assert!(matches!(system.effect(&setting("sysctl c.c = 1")), Effect::Missing(_)));
     }
 

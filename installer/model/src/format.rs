@@ -85,6 +85,6 @@ mod tests {
         assert_eq!(Format(2).of_toml("format = 2\n[a]\n"), Ok(2));
         assert!(Format(2).of_json(br#"{"format": 4294967297}"#).is_err());
         let refusal = Format(2).of_toml("format = 3\n").unwrap_err().to_string();
-        assert!(refusal.contains("it has format 3") && refusal.ends_with("update the tool."), "{refusal}");
+        assert!(refusal.contains("it has format 3") && refusal.ends_with("upgrade the tool."), "{refusal}");
     }
 }

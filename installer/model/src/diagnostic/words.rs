@@ -187,7 +187,7 @@ mod tests {
         let all: Vec<String> = (10..40).map(|number| format!("web_{number}")).collect();
         let all = || all.iter().map(String::as_str).chain(["db_data"]);
         let told = suggestion("db_journal_folder", "keys", all());
-        assert_eq!(told, "the keys most like it are `db_data`");
+        assert_eq!(told, "the most similar keys are `db_data`");
         assert_eq!(suggestion("journal_folder", "keys", all()).matches('`').count(), 12);
     }
 }

@@ -27,7 +27,7 @@ fn a_user_s_certificate_beside_the_key() {
     for kind in ["ed25519", "ecdsa", "rsa"] {
         let key = key_pair(&directory, kind, kind, "");
         let text = refusal(explicit(&server, &key));
-        assert!(text.contains(&format!("key file {key}: refused")), "{text}");
+        assert!(text.contains(&format!("key file {key}: rejected")), "{text}");
         certify(&trusted, &key, &["-n", &user()]);
         connect(explicit(&server, &key)).unwrap_or_else(|error| panic!("{kind}: {error}"));
     }
@@ -126,5 +126,5 @@ fn a_certificate_that_proves_nothing_is_told_and_its_key_can_be_known() {
     let server = certified(&trusted, "ed25519", &["-n", "127.0.0.1"]);
     let other = authority(&directory, "ecdsa");
     let text = refusal(trusting(&server, &other, "@cert-authority * AUTHORITY"));
-    assert!(text.contains("its certificate is from another authority"), "{text}");
+    assert!(text.contains("its certificate was signed by a different CA"), "{text}");
 }

@@ -59,7 +59,7 @@ fn two_sessions_on_a_connection_are_enough_and_are_tried_without_a_lock() {
 fn a_command_that_never_starts_has_not_succeeded() {
     let server = Server::with("ForceCommand echo Please login as the user centos");
     let text = server.session().run(&Command::new("true")).unwrap_err().to_string();
-    assert!(text.contains("does not start its commands (exit status 0): Please login as"), "{text}");
+    assert!(text.contains("did not start the command (exit status 0): Please login as"), "{text}");
 }
 
 #[test]

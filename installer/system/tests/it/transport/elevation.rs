@@ -138,23 +138,26 @@ fn any_login_shell_will_do_whatever_it_prints() {
 fn a_shell_that_starts_no_command_is_not_blamed_on_sudo() {
     let server = server_with_shell("", "tester ALL=(ALL) NOPASSWD: ALL", "/usr/sbin/nologin");
     let text = refusal(options(&server, None));
-    assert!(text.contains("does not start its commands") && text.contains("not available"), "{text}");
+    assert!(text.contains("did not start the command") && text.contains("not available"), "{text}");
 }
 
 #[test]
 fn sudo_that_says_no() {
     let server = server("", "tester ALL=(ALL) ALL");
     let text = refusal(options(&server, None));
-    assert!(text.contains("sudo requires a password and none was given"), "{text}");
+    assert!(text.contains("sudo requires a password, but none was provided"), "{text}");
     let text = refusal(options(&server, Some("wrong")));
-    assert!(text.contains("sudo does not accept the password"), "{text}");
+    assert!(text.contains("sudo rejected the password"), "{text}");
 }
 
 #[test]
 fn a_user_without_rights() {
     let server = server("", "");
     let text = refusal(options(&server, Some(PASSWORD)));
-    assert!(text.contains("sudo does not allow it") && text.contains("/etc/sudoers.d/tester"), "{text}");
+    assert!(
+        text.contains("the sudoers policy does not allow it") && text.contains("/etc/sudoers.d/tester"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -175,7 +178,7 @@ fn a_login_with_a_password() {
     let mut session = connect(with(PASSWORD)).unwrap();
     assert_eq!(session.run(&Remote::new("id").arg("-u")).unwrap().stdout, b"0\n");
     let text = refusal(with("wrong"));
-    assert!(text.contains("- password: refused by the server"), "{text}");
+    assert!(text.contains("- password: rejected by the server"), "{text}");
     assert!(text.contains("the server accepts: publickey, password"), "{text}");
 }
 

@@ -45,7 +45,10 @@ fn a_changed_key_is_refused_until_the_remedy_was_run() {
     let (options, file) = with_known_hosts(&server, &format!("# one\n[127.0.0.1]:{} {other}", server.port));
     let options = SshOptions { accept_new_host_keys: true, ..options };
     let text = refusal(options.clone());
-    assert!(text.contains("man-in-the-middle") && text.contains(&format!("{file}:2 has another")), "{text}");
+    assert!(
+        text.contains("man-in-the-middle") && text.contains(&format!("{file}:2 lists a different key")),
+        "{text}"
+    );
     assert!(!server.log().contains("Accepted"));
     run(&remedy(&text));
     connect(options).unwrap();
@@ -81,7 +84,7 @@ fn another_type_of_key_is_no_way_around_a_known_one() {
     let other = public(&key_pair(&server.directory, "other", "ecdsa", ""));
     let (options, _) = with_known_hosts(&server, &format!("[127.0.0.1]:{} {other}", server.port));
     let text = refusal(SshOptions { accept_new_host_keys: true, ..options });
-    assert!(text.contains("of another type than the known one"), "{text}");
+    assert!(text.contains("has a different type than the known key"), "{text}");
 }
 
 #[test]
@@ -90,9 +93,9 @@ fn revoked_keys_are_refused_and_authorities_trust_nothing() {
     let key = server.host_key("ed25519");
     let line = format!("[127.0.0.1]:{} {key}\n", server.port);
     let text = refusal(with_known_hosts(&server, &format!("{line}@revoked * {key}\n")).0);
-    assert!(text.contains("revoked") && text.contains(":2 says"), "{text}");
+    assert!(text.contains("revoked") && text.contains(":2, ssh-ed25519 "), "{text}");
     let text = refusal(with_known_hosts(&server, &format!("@cert-authority {line}")).0);
-    assert!(text.contains("is not known") && text.contains("it shows no certificate"), "{text}");
+    assert!(text.contains("is unknown") && text.contains("it presented no certificate"), "{text}");
 }
 
 #[test]

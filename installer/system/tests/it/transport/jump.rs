@@ -153,7 +153,7 @@ fn the_jump_host_s_key_is_verified_too() {
     options.known_hosts = vec![behind.server.known_hosts()];
     let text = refusal(options.clone());
     assert!(
-        text.contains(&format!("jump host gate (127.0.0.1 port {}) is not known", behind.gate.port)),
+        text.contains(&format!("jump host gate (127.0.0.1 port {}) is unknown", behind.gate.port)),
         "{text}"
     );
     options.known_hosts = vec![behind.gate.known_hosts()];
@@ -183,7 +183,7 @@ fn a_host_that_the_jump_host_cannot_reach() {
     let mut options = behind.options(&["host"], "Host host\n ProxyJump gate");
     options.targets.values_mut().for_each(|target| target.port = Some(1));
     let text = refusal(options);
-    assert!(text.contains("host (127.0.0.1 port 1) cannot be reached from jump host gate"), "{text}");
+    assert!(text.contains("cannot connect to host (127.0.0.1 port 1) from jump host gate"), "{text}");
 }
 
 #[test]
@@ -216,7 +216,8 @@ fn dead_hosts_behind_a_jump_host_do_not_keep_others_waiting() {
             scope.spawn(move || {
                 let text = connector.connect(&name.parse().unwrap()).err().unwrap().to_string();
                 assert!(
-                    text.contains("did not reach it within 6s") || text.contains("became free"),
+                    text.contains("the connection from jump host gate timed out after 6s")
+                        || text.contains("waiting for a free connection"),
                     "{text}"
                 );
             });

@@ -37,10 +37,10 @@ fn a_command_that_takes_too_long() {
     let mut session = connect(SshOptions { limits: FOR_EVER, ..server.options() }).unwrap();
     let text = broken(session.run(&Command::new("sleep").arg("30").limit(SOON)));
     assert!(text.contains("`sleep 30` on host (127.0.0.1 port"), "{text}");
-    assert!(text.contains("took longer than 500ms"), "{text}");
+    assert!(text.contains("timed out after 500ms"), "{text}");
     // Late output of that command must not be mistaken for output of the next one.
     let text = broken(session.run(&Command::new("true")));
-    assert!(text.contains("given up") && text.contains("connect again"), "{text}");
+    assert!(text.contains("closed after an earlier error") && text.contains("connect again"), "{text}");
     ends_at_once(session);
 }
 
@@ -74,7 +74,7 @@ fn an_upload_that_takes_too_long() {
     let target = pipe(&server);
     let text = broken(session.upload(&Upload { source: &source, offset: 0, target: &target }, &mut |_| ()));
     assert!(text.contains(&format!("the upload to {target} on host")), "{text}");
-    assert!(text.contains("took longer than 500ms"), "{text}");
+    assert!(text.contains("timed out after 500ms"), "{text}");
     drain(&target);
 }
 
@@ -89,7 +89,7 @@ fn an_upload_that_is_much_slower_than_the_others() {
     session.upload(&Upload { source: &source, offset: 0, target: &file }, &mut |_| ()).unwrap();
     let target = pipe(&server);
     let text = broken(session.upload(&Upload { source: &source, offset: 0, target: &target }, &mut |_| ()));
-    assert!(text.contains("took longer than"), "{text}");
+    assert!(text.contains("timed out after"), "{text}");
     drain(&target);
 }
 
@@ -103,10 +103,10 @@ fn a_command_that_answers_without_end_is_given_up() {
     assert_eq!(session.run(&write(1 << 20)).unwrap().stdout.len(), 1 << 20);
     assert_eq!(session.run(&write(2 << 20).long_answer()).unwrap().stdout.len(), 2 << 20);
     let text = broken(session.run(&Command::new("yes")));
-    assert!(text.contains("`yes` on host") && text.contains("answered with more than 1 MiB"), "{text}");
+    assert!(text.contains("`yes` on host") && text.contains("its output exceeded 1 MiB"), "{text}");
     let mut session = connect(options).unwrap();
     let text = broken(session.hold(&Command::script("yes | tr -d '\\n'", Vec::<String>::new())));
-    assert!(text.contains("answered with more than 1 MiB"), "{text}");
+    assert!(text.contains("its output exceeded 1 MiB"), "{text}");
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn a_silent_command_is_given_up_and_one_that_talks_is_not() {
     let talk = "for i in 1 2 3 4 5 6 7; do echo; sleep 0.5; done";
     assert!(session.run(&Command::script(talk, Vec::<String>::new())).unwrap().success());
     let text = broken(session.run(&Command::new("sleep").arg("30")));
-    assert!(text.contains("nothing was heard for 3s"), "{text}");
+    assert!(text.contains("no response for 3s"), "{text}");
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_server_that_never_greets() {
     let port = silent.local_addr().unwrap().port();
     options.targets.values_mut().for_each(|target| target.port = Some(port));
     let text = refusal(options);
-    assert!(text.contains("the key exchange was not done within 500ms"), "{text}");
+    assert!(text.contains("the key exchange timed out after 500ms"), "{text}");
 }
 
 #[test]
@@ -172,7 +172,10 @@ fn a_port_where_nothing_listens() {
     let (_socket, port) = closed_port();
     options.targets.values_mut().for_each(|target| target.port = Some(port));
     let text = refusal(options);
-    assert!(text.contains("cannot reach host") && text.contains("nothing listens there"), "{text}");
+    assert!(
+        text.contains("cannot connect to host") && text.contains("nothing is listening on that port"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -192,7 +195,7 @@ fn a_busy_server_is_tried_again() {
     connect(through(&server, &proxy)).unwrap();
     let proxy = Proxy::to(server.port, usize::MAX);
     let text = refusal(through(&server, &proxy));
-    assert!(text.contains("drops the connection before it greets (16 tries)"), "{text}");
+    assert!(text.contains("closed the connection before sending an SSH banner (16 attempts)"), "{text}");
 }
 
 #[test]
@@ -205,7 +208,7 @@ fn a_host_that_vanishes_during_a_command() {
     assert!(session.run(&Command::new("true")).unwrap().success());
     proxy.freeze();
     let text = broken(session.run(&Command::new("true")));
-    assert!(text.contains("nothing was heard for 3s"), "{text}");
+    assert!(text.contains("no response for 3s"), "{text}");
     ends_at_once(session);
 }
 
@@ -227,7 +230,7 @@ fn a_host_that_vanishes_during_an_upload() {
     let stalled = session.upload(&upload, &mut freeze);
     assert!(stalled.as_ref().is_err_and(TransportError::is_lost), "a new connection may continue it");
     let text = broken(stalled);
-    assert!(text.contains("nothing was heard for 3s"), "{text}");
+    assert!(text.contains("no response for 3s"), "{text}");
     ends_at_once(session);
 }
 
@@ -280,6 +283,6 @@ fn a_host_takes_three_descriptors_and_the_end_of_them_is_told() {
     };
     assert!((15..21).contains(&sessions.len()), "{} sessions, then: {error}", sessions.len());
     let text = error.to_string();
-    assert!(error.is_unreachable() && text.contains("as many files open as it may"), "{text}");
+    assert!(error.is_unreachable() && text.contains("has reached its open file limit"), "{text}");
     assert!(text.contains("ulimit -n 65536"), "{text}");
 }

@@ -80,7 +80,7 @@ fn an_agent_s_key() {
     authorize(&server, &key_pair(&directory, "third", "ed25519", ""));
     let text = refusal(options);
     assert!(
-        text.contains("other0: refused by the server, other1: refused by the server, client: refused"),
+        text.contains("other0: rejected by the server, other1: rejected by the server, client: rejected"),
         "{text}"
     );
 }
@@ -102,7 +102,7 @@ fn an_encrypted_key_needs_an_agent_that_holds_it() {
     let agent = Agent::with(&directory, &held);
     connect(SshOptions { agent: Some(agent.socket.clone()), ..explicit(&server, &key) }).unwrap();
     let text = refusal(SshOptions { agent: Some(agent.socket.clone()), ..without_key(&server) });
-    assert!(text.contains("ended the connection while user") && text.contains("`identity_file`"), "{text}");
+    assert!(text.contains("closed the connection while user") && text.contains("`identity_file`"), "{text}");
 }
 
 #[test]
@@ -118,12 +118,12 @@ fn a_refusal_lists_what_was_tried_and_what_is_accepted() {
     assert_eq!(
         text,
         format!(
-            "host (127.0.0.1 port {port}) does not let user `{user}` in; tried:\n  - key file {key}: refused by the \
-             server\n  - key file {broken}: not used, since it is no private key in a known format: name another, or convert a key of \
-             PuTTY with `puttygen {broken} -O private-openssh -o {broken}.openssh`\n  - key file \
-             /no/such/key: does not exist\n  - agent: none is running (SSH_AUTH_SOCK is not set)\n  - \
-             password: none was given\nthe server accepts: publickey\nput your public key on the host with \
-             `ssh-copy-id -p {port} {user}@127.0.0.1`, name the right key with `identity_file`, or give a password"
+            "cannot log in to host (127.0.0.1 port {port}) as user `{user}`; tried:\n  - key file {key}: rejected by the \
+             server\n  - key file {broken}: skipped because it is not a private key in a supported format: use another key, or \
+             convert a PuTTY key with `puttygen {broken} -O private-openssh -o {broken}.openssh`\n  - key file \
+             /no/such/key: does not exist\n  - SSH agent: not running (SSH_AUTH_SOCK is not set)\n  - \
+             password: not provided\nthe server accepts: publickey\ncopy your public key to the host with \
+             `ssh-copy-id -p {port} {user}@127.0.0.1`, set `identity_file` to the right key, or provide a password"
         )
     );
 }
@@ -134,7 +134,10 @@ fn a_private_key_that_others_can_read_is_not_used() {
     fs_err::set_permissions(&server.client_key, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
     let text = refusal(server.options());
     let key = &server.client_key;
-    assert!(text.contains(&format!("not used, since others can read it (0644): chmod 600 {key}")), "{text}");
+    assert!(
+        text.contains(&format!("skipped because other users can read it (mode 0644): chmod 600 {key}")),
+        "{text}"
+    );
 }
 
 #[test]
@@ -146,7 +149,7 @@ fn an_agent_that_does_not_answer_does_not_hang_the_login() {
     let mut options = SshOptions { agent: Some(socket), ..without_key(&server) };
     options.limits.connect = std::time::Duration::from_secs(5);
     let text = refusal(options);
-    assert!(text.contains("logging in was not done within 5s"), "{text}");
+    assert!(text.contains("authentication timed out after 5s"), "{text}");
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn what_a_failed_program_says_is_repeated() {
     let text = refusal(with(&server, "/no/such/program %h"));
     assert!(text.contains("the ProxyCommand for host (127.0.0.1 port"), "{text}");
     assert!(
-        text.contains("greeted: ") && text.contains("run `/no/such/program 127.0.0.1` by hand"),
+        text.contains("banner was received: ") && text.contains("run `/no/such/program 127.0.0.1` manually"),
         "{text}"
     );
 }

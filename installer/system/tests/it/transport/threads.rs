@@ -8,7 +8,7 @@ use system::sshd::{Server, user};
 /// Each thread takes a gigabyte here, so every further gigabyte lets the tool fail at its next thread.
 #[test]
 fn whichever_thread_is_denied_the_error_names_the_limit() {
-    let server = Server::with("ForceCommand echo logged in");
+    let server = Server::with("ForceCommand echo forced command ran");
     let inventory = format!(
         "[cluster]\nname = \"c\"\nrelease = \"lab\"\ncontainerizers = [\"mesos\"]\n[packages]\nprovided = [\"etcd\"]\n\
          [ssh]\nuser = {:?}\nidentity_file = \"client\"\nknown_hosts = \"known_hosts\"\n\
@@ -30,7 +30,8 @@ fn whichever_thread_is_denied_the_error_names_the_limit() {
         let output = shell.env("RUST_MIN_STACK", (1 << 30).to_string()).output().unwrap();
         String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    let denied: Vec<String> = (0..20).map(status).take_while(|said| !said.contains("logged in")).collect();
+    let denied: Vec<String> =
+        (0..20).map(status).take_while(|said| !said.contains("forced command ran")).collect();
     // The reporter, a worker, the tool's agent, the login, and its signature.
     assert!((5..20).contains(&denied.len()), "{denied:#?}");
     for said in denied {

@@ -61,7 +61,7 @@ fn an_upload_never_appends_at_the_wrong_place() {
     }
     assert_eq!(fs_err::read(&target).unwrap(), b"seven b");
     let error = upload(&mut *session, &source, 1_000_001, target.as_str()).unwrap_err();
-    assert!(error.contains("holds 1000000 bytes, but 1000001"), "{error}");
+    assert!(error.contains("has 1000000 bytes, but 1000001"), "{error}");
     assert!(session.run(&Command::new("true")).unwrap().success());
 }
 
@@ -72,7 +72,7 @@ fn a_full_disk_is_told() {
     let source = server.directory.write("source", noise(20_000_000));
     for _ in 0..3 {
         let error = upload(&mut *session, &source, 0, "/dev/full").unwrap_err();
-        assert!(error.contains("No space left on device") && error.contains("\nfree space"), "{error}");
+        assert!(error.contains("No space left on device") && error.contains("\nfree up space"), "{error}");
     }
     let error = upload(&mut *session, &source, 0, "/no/such/folder/file").unwrap_err();
     assert!(error.contains("/no/such/folder/file"), "{error}");

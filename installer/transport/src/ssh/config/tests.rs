@@ -121,7 +121,10 @@ fn a_file_that_others_can_write_is_refused() {
     fs_err::write(&file, "Match exec true\n").unwrap();
     fs_err::set_permissions(&file, std::fs::Permissions::from_mode(0o666)).unwrap();
     let error = SshConfig::load(&[Source { file: &file, is_own: true }], None).unwrap_err().to_string();
-    assert!(error.contains("others can write") && error.contains(&format!("chmod go-w {file}")), "{error}");
+    assert!(
+        error.contains("is writable by other users") && error.contains(&format!("chmod go-w {file}")),
+        "{error}"
+    );
 }
 
 #[test]
@@ -131,7 +134,7 @@ fn an_include_that_leads_back_to_itself_ends() {
     let file = home.join("config");
     fs_err::write(&file, format!("Include {file}\n")).unwrap();
     let error = SshConfig::load(&[Source { file: &file, is_own: true }], Some(home)).unwrap_err().to_string();
-    assert!(error.contains("leads back to itself"), "{error}");
+    assert!(error.contains("a circular Include"), "{error}");
 }
 
 #[test]

@@ -106,9 +106,9 @@ fn agents_certificates_and_limits() {
     assert_eq!(end.methods, ["publickey"]);
     assert_eq!(resolve("IdentityAgent none\n", |_| ()).unwrap().target.agent, None);
     let error = resolve("IdentityAgent ${NO_SUCH_VARIABLE}\n", |_| ()).unwrap_err();
-    assert!(error.contains("the environment has no NO_SUCH_VARIABLE"), "{error}");
+    assert!(error.contains("the environment variable NO_SUCH_VARIABLE is not set"), "{error}");
     let error = resolve("Host agent-*\n RefuseConnection \"moved away\"\n", |_| ()).unwrap_err();
-    assert!(error.contains("config:2 refuses connections to agent-1: moved away"), "{error}");
+    assert!(error.contains("config:2 forbids connections to agent-1: moved away"), "{error}");
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn another_port_of_the_same_machine_is_another_host() {
 fn loops_are_refused() {
     let error =
         resolve("Host 10.*\n ProxyJump a\nHost a\n ProxyJump b\nHost b\n ProxyJump a\n", |_| ()).unwrap_err();
-    assert!(error.contains("through itself"), "{error}");
+    assert!(error.contains("through that host itself"), "{error}");
     let error = resolve("ProxyJump a:b\n", |_| ()).unwrap_err();
     assert!(error.contains("[USER@]HOST[:PORT]"), "{error}");
 }
