@@ -92,7 +92,7 @@ fn a_lost_file_is_not_made_anew(lab: &mut Lab) {
     lab.apply().exit(4).assert_check("secrets", "master-1", &["lost.toml is missing or empty"]);
     assert!(!lab.path("lost.toml").exists());
     lab.unset("access", "secrets");
-    lab.apply().exit(4).assert_check("credentials", "master-1", &["would lose the password"]);
+    lab.apply().exit(4).assert_check("credentials", "master-1", &["would lose the ZooKeeper password"]);
     lab.set("access", "secrets", "secrets.toml");
 }
 

@@ -12,7 +12,7 @@ fn a_host_that_is_everything_with_tls_and_a_mesos_of_its_own() {
     lab.set("vars", "mesos_tls", true);
     // Mesos is neither installed nor available in a repository.
     let refused = lab.apply().exit(4);
-    assert!(refused.to_string().contains("names mesos: it is not installed"), "{refused}");
+    assert!(refused.to_string().contains("lists mesos, which is neither installed"), "{refused}");
     lab.install_by_hand("master-1", &["mesos-0.", "docker-"]);
     // As on Enterprise Linux, Docker has no socket unit. It runs already, with a daemon.json of the host's.
     let own = "cd /usr/lib/systemd/system && rm docker.socket && sed -i '/=docker.socket/d; s|-H fd://||' docker.service";

@@ -60,7 +60,7 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
         ("memory", "master-1", "swapped out"),
         ("audit", "master-1", "`-f 2`"),
         ("cloud-init", "master-1", "`ip-10-0-0-1`"),
-        ("address", "master-2", "none of its interfaces"),
+        ("address", "master-2", "no interface on the host has the address"),
         ("transaction", "master-3", "dnf module list"),
         ("control-groups", "agent-1", "freezer"),
         ("executables", "agent-1", "/tmp is mounted with `noexec`"),

@@ -163,7 +163,7 @@ fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it(lab: &mut L
     lab.on("master-1", "touch /run/go-on");
     let second = second.end().exit(0);
     assert_eq!(second.totals(), [1, 0, 0, 0, 0], "{second}");
-    second.assert_check("earlier-run", "master-1", &["went on by itself and ended with status 0", "install"]);
+    second.assert_check("earlier-run", "master-1", &["kept running and exited with status 0", "install"]);
     assert!(!second.started().iter().any(|step| step.contains("packages")), "it is done already: {second}");
     assert_eq!(lab.on("master-1", "rpm -qa --qf '%{NAME}\\n' | sort | uniq -d"), "");
     lab.run("plan", &["--detailed-exitcode"]).exit(0);

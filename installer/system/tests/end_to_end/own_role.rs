@@ -77,5 +77,5 @@ fn its_data_is_saved_and_restored(lab: &mut Lab, roles: &str) {
 
     lab.on("agent-1", "ln -s ../echoes /var/lib/moved/outside");
     let refused = lab.run("backup", &["--roles", roles, "--out", file.as_str()]).exit(4);
-    assert!(refused.stderr.contains("`../echoes` leads outside its folder"), "{refused}");
+    assert!(refused.stderr.contains("`../echoes` points outside its directory"), "{refused}");
 }

@@ -30,10 +30,10 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     run.assert_check("transaction", "master-1", &["zookeeper is excluded", "/etc/dnf/dnf.conf"]);
     run.assert_check("transaction", "agent-1", &["/usr/bin/docker belongs to docker-ce-cli", "dnf remove"]);
     run.assert_check("docker-config", "agent-1", &["`NO_PROXY`", "restart Docker"]);
-    run.assert_check("hostname", "agent-1", &["`ip-10-0-0-2` after its next boot", "set-hostname agent-1"]);
+    run.assert_check("hostname", "agent-1", &["`ip-10-0-0-2` after the next reboot", "set-hostname agent-1"]);
     run.assert_check("time-zone", "agent-1", &["UTC+0900", "timedatectl"]);
     run.assert_check("executables", "agent-1", &["noexec", "mesos_agent_work_dir"]);
-    run.assert_check("transaction", "agent-1", &["it installs signed packages only"]);
+    run.assert_check("transaction", "agent-1", &["the host accepts only signed packages"]);
     run.assert_check("docker-config", "agent-1", &["daemon.json has these keys: cluster-advertise"]);
 
     // A repository that is gone hides everything else that the package manager would say.
@@ -43,7 +43,7 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
          skip_if_unavailable=0\n' >/etc/yum.repos.d/gone.repo",
     );
     let run = lab.run("plan", &[]).exit(4);
-    run.assert_check("repositories", "master-1", &["`gone` does not answer", "`enabled=0` below `[gone]`"]);
+    run.assert_check("repositories", "master-1", &["`gone` does not respond", "`enabled=0` under `[gone]`"]);
 
     // The remedies, as the findings say them.
     lab.on("master-1", "echo enabled=0 >>/etc/yum.repos.d/gone.repo");

@@ -22,7 +22,8 @@ pub(crate) fn the_directory_of_certificates(lab: &mut Lab) {
 
     fs_err::rename(lab.path("tls"), lab.path("tls-kept")).unwrap();
     let refused = lab.run("backup", &["--out", lab.path("backup").as_str()]).exit(2);
-    assert!(refused.to_string().contains("the folder of `[tls]`, is missing"), "{refused}");
+    assert!(refused.to_string().contains("the `[tls]` directory"), "{refused}");
+    assert!(refused.to_string().contains("tls is missing"), "{refused}");
     fs_err::rename(lab.path("tls-kept"), lab.path("tls")).unwrap();
 
     let name = lab.inventory["cluster"]["name"].clone();

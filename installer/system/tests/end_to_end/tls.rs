@@ -59,7 +59,7 @@ fn a_cluster_speaks_tls_and_renews_its_certificates() {
     lab.run("status", &[]).exit(0).assert_check(
         "tls-expiry",
         "agent-1",
-        &["expires on", "`apply` renews it"],
+        &["expires on", "Run `apply` to renew it"],
     );
     lab.set("tls", "authorities", vec!["ca_2", "ca"]);
     assert_eq!(lab.apply().exit(0).totals(), [2, 0, 0, 0, 0]);
@@ -75,8 +75,8 @@ fn a_cluster_speaks_tls_and_renews_its_certificates() {
     {
         lab.set("tls", key, value);
     }
-    lab.apply().exit(0).assert_check("tls-expiry", "master-1", &["it ends soon"]);
-    assert!(lab.run("validate", &[]).exit(0).stderr.contains("the certificates of 2 hosts end soon"));
+    lab.apply().exit(0).assert_check("tls-expiry", "master-1", &["certificate expires soon"]);
+    assert!(lab.run("validate", &[]).exit(0).stderr.contains("the certificates of 2 hosts expire soon"));
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.apply().exit(0).totals(), [0, 2, 0, 0, 0]);
     for (directory, is_served) in [("/etc/calico/tls", true), ("/root/old", false)] {
@@ -94,7 +94,7 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
     lab.set_hosts(hosts[..1].to_vec());
     let refused = lab.apply().exit(4);
     refused.assert_check("left-hosts", "master-1", &["agent-1 still runs", "roles = []"]);
-    refused.assert_check("left-hosts", "master-1", &["has agents that the inventory lacks: agent-1 ("]);
+    refused.assert_check("left-hosts", "master-1", &["has agents that are not in the inventory: agent-1 ("]);
     assert!(lab.try_on("master-1", &format!("{FORGET} agent-1")).1.contains("still runs"));
     lab.set_hosts(hosts);
 

@@ -139,9 +139,9 @@ fn the_backup_is_restored(ci: &Ci<'_>, lab: &Lab) {
     let set_aside = || lab.try_on(HOST, "ls -d /var/lib/calico-mesos-install/backup/before-restore-*").0 == 0;
 
     let (status, said) = by_operator(ci, &commands[1].replace(" | ", " | head -c -1 | ")).unwrap_err();
-    assert!(status == 4 && said.contains("is cut off"), "{status}: {said}");
+    assert!(status == 4 && said.contains("is truncated"), "{status}: {said}");
     let said = by_operator(ci, &commands[0]).unwrap();
-    assert!(said.contains("set the data of etcd aside") && !set_aside(), "{said}");
+    assert!(said.contains("move the etcd data aside") && !set_aside(), "{said}");
     by_operator(ci, &commands[1]).unwrap();
     assert!(set_aside());
 
