@@ -197,13 +197,13 @@ mod tests {
             assert!(same(saved, &inventory, &saved.hosts.iter().collect::<Vec<_>>()).is_ok());
             let refusal = same(saved, &inventory, &other.hosts.iter().collect::<Vec<_>>()).unwrap_err();
             assert_eq!(refusal.status(), 4);
-            assert!(refusal.message().contains("needs other content for: replace /etc/motd"));
+            assert!(refusal.message().contains("needs different content for: replace /etc/motd"));
         }
         assert!(
             parse("plan.json".into(), br#"{"format": 2}"#)
                 .unwrap_err()
                 .message()
-                .ends_with("update the tool.")
+                .ends_with("upgrade the tool.")
         );
     }
 
@@ -223,7 +223,7 @@ mod tests {
             write.digest = model::Digest::of("made in this checkout");
             same(&saved, &inventory, &[&plan]).unwrap_err().message()
         };
-        let (path, help) = ("/operator/secrets.toml", "must travel with it");
+        let (path, help) = ("/operator/secrets.toml", "from there as `plan` left them");
         assert!(refusal(true).contains(&format!("{path} {help}")));
         let plain = refusal(false);
         assert!(!plain.contains(path) && !plain.contains(help), "{plain}");

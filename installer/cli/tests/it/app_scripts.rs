@@ -122,7 +122,7 @@ fn a_swap_on_one_agent_is_finished_after_its_first_rename() {
     let transfer = recovery.transfers().next().unwrap();
     assert!(agent.run(&transfer.measure()).unwrap_err().contains("is its disk mounted?"));
     let old = fill(&agent, &agent);
-    assert!(agent.run(&transfer.require_room(1 << 60)).unwrap_err().contains("make room"));
+    assert!(agent.run(&transfer.require_room(1 << 60)).unwrap_err().contains("free up space"));
     agent.text(&transfer.begin("run", 1));
     await_copy(&transfer, &agent, "run");
 

@@ -123,7 +123,7 @@ fn apps_are_launched_after_the_apps_and_groups_that_they_depend_on() {
         ["/shop/db/main", "/free", "/shop/db/copy", "/shop/web/eu/a", "/shop/db2/report", "/last"]
     );
     let cycle = order(json!([app("a", &["/b"]), app("b", &["/a"]), app("c", &[])])).unwrap_err();
-    assert!(cycle.to_string().contains("form a cycle: /a, /b\n"), "{cycle}");
+    assert!(cycle.to_string().contains("dependency cycle: /a, /b\n"), "{cycle}");
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn an_app_is_judged_for_the_version_of_marathon() {
     let docker = json!({"type": "DOCKER", "docker": {"image": "x", "network": "USER"}});
     let app = AppDefinition::try_from(json!({"id": "a", "container": docker, "ipAddress": {}})).unwrap();
     let judged = |version: &str| app.clone().for_marathon(&version.parse().unwrap());
-    assert!(judged("1.1.7").unwrap_err().to_string().contains("Marathon 1.1.7 has no \"USER\""));
+    assert!(judged("1.1.7").unwrap_err().to_string().contains("Marathon 1.1.7 does not support \"USER\""));
     assert!(judged("1.4.13").unwrap().to_line().contains(r#""ports":[]"#));
     assert_eq!(judged("1.5.0").unwrap(), app);
 }
@@ -257,13 +257,13 @@ fn definitions_are_written_and_refused_without_a_host() {
     };
     refused(&["apps", "render", "i.toml", "strs-docker"], "did you mean `stars-docker`?");
     refused(&["apps", "render", "i.toml", "image"], "images without Docker came with Marathon 1.3");
-    refused(&["apps", "render", "i.toml", "--marathon", "new"], "`new` is not a version");
+    refused(&["apps", "render", "i.toml", "--marathon", "new"], "`new` is not a valid version");
     // The operator's definitions are checked before a host is contacted.
     fs_err::write(directory.join("bad.json"), "{\"id\": \"x\" \"cmd\": 1}").unwrap();
-    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json is not JSON");
+    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json is not valid JSON");
     fs_err::write(directory.join("bad.json"), "[{\"id\": \"X\", \"comand\": \"y\"}]").unwrap();
-    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "Marathon does not know this key");
+    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "/comand: unknown key");
     fs_err::write(directory.join("bad.json"), "\u{feff}[{\"id\": \"a\"}, {\"id\": \"b\"}]").unwrap();
-    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json: the app b has 1 mistake");
+    refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json: the app b has 1 error");
     refused(&["apps", "launch", "i.toml"], "SAMPLE");
 }

@@ -131,7 +131,7 @@ fn every_command_knows_a_new_component() {
     let inventory = succeed(&["init", "--masters", "3"]);
     assert!(inventory.contains("roles = [\"master\", \"store\"]"), "{inventory}");
     fs_err::write(directory.path().join("inventory.toml"), inventory).unwrap();
-    assert!(succeed(&["validate", "inventory.toml"]).contains("no mistakes"));
+    assert!(succeed(&["validate", "inventory.toml"]).contains("no errors"));
     assert!(succeed(&["schema"]).contains("store_port"));
     let steps = succeed(&["explain", "inventory.toml", "--host", "master-1"]);
     for text in ["store.service", "/etc/store/members", "172.24.197.101:7000,"] {
@@ -155,7 +155,7 @@ fn the_bare_program_is_enough() {
         stdout(&output)
     };
     fs_err::write(directory.path().join("inventory.toml"), run(&["init"])).unwrap();
-    assert!(run(&["validate", "inventory.toml"]).contains("no mistakes"));
+    assert!(run(&["validate", "inventory.toml"]).contains("no errors"));
     run(&["render", "inventory.toml", "--out", "out"]);
     assert!(directory.path().join("out/master-1/etc/zookeeper/zoo.cfg").is_file());
 }
@@ -309,7 +309,7 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
             .output()
             .unwrap()
     };
-    assert!(stderr(&tool(&["report"])).contains("no run was recorded"));
+    assert!(stderr(&tool(&["report"])).contains("no runs have been recorded"));
     let failed = tool(&["apply", "inventory.toml", "--yes"]);
     assert_eq!(failed.status.code(), Some(1));
     assert!(
@@ -344,8 +344,11 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
     let journals = directory.path().join(".local/state/calico-mesos-install/runs");
     fs_err::write(journals.join("20990101T000000Z-7.jsonl"), killed).unwrap();
     let resumed = stdout(&tool(&["apply", "inventory.toml", "--yes", "--resume"]));
-    assert!(resumed.contains("Run 20990101T000000Z-7 (apply) by bob was broken off:"), "{resumed}");
-    assert!(resumed.contains("m: 1 step done, not restart b.service"), "{resumed}");
+    assert!(
+        resumed.contains("Run 20990101T000000Z-7 (apply) by bob did not finish (outcome: incomplete):"),
+        "{resumed}"
+    );
+    assert!(resumed.contains("m: 1 step done; remaining: restart b.service"), "{resumed}");
     let json = stdout(&tool(&["apply", "inventory.toml", "--yes", "--resume", "--json"]));
     assert!(json.contains(r#"{"type":"unfinished","run":"20990101T000000Z-7","host":"m","done":1,"left":["restart b.service"]}"#), "{json}");
     assert!(stdout(&tool(&["report", "20990101T000000Z-7"])).contains("m: restart a.service"));

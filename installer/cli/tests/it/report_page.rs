@@ -159,10 +159,10 @@ fn hosts_that_failed_alike_share_an_entry() {
     let refused = text.lines().find(|line| line.contains("10.0.0.14:22")).unwrap();
     let text = format!("{text}{}\n", refused.replace("agent-4", "agent-2").replace("10.0.0.14", "10.0.0.12"));
     let html = page(&Run::read(&text).unwrap()).unwrap();
-    let (_, wrong) = html.split_once("What went wrong").unwrap();
+    let (_, wrong) = html.split_once("Failed hosts").unwrap();
     let (wrong, _) = wrong.split_once("</section>").unwrap();
     assert_eq!(wrong.matches("does not answer").count(), 1, "{wrong}");
-    assert!(wrong.contains("The same on agent-4."), "{wrong}");
+    assert!(wrong.contains("The same applies to agent-4."), "{wrong}");
 }
 
 #[test]
@@ -179,8 +179,8 @@ fn a_run_that_did_not_come_to_its_end_says_so() {
     let lines: Vec<&str> = whole.lines().collect();
     let cut = lines[..lines.len() / 2].join("\n") + "\n{\"time\":\"2026-06-01T12:00:1";
     let run = Run::read(&cut).unwrap();
-    assert_eq!(run.verdict(), "broken off");
-    assert!(page(&run).unwrap().contains("has no end"));
+    assert_eq!(run.verdict(), "incomplete");
+    assert!(page(&run).unwrap().contains("The journal is incomplete"));
     assert!(Run::read("").is_err() && Run::read("{\"type\":\"facts\"}").is_err());
     // If a log file contains several runs, the last one is shown.
     let two = format!("{whole}{}", whole.replace("20260601T120000", "20260602T120000"));

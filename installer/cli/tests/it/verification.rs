@@ -211,7 +211,10 @@ fn a_healthy_cluster_passes_every_check() {
     let (open, others): (Vec<_>, Vec<_>) = skipped.iter().partition(|(_, name)| *name == "strangers-refused");
     let open: Vec<&str> = open.iter().map(|(seen, _)| seen.split(' ').next().unwrap()).collect();
     assert_eq!(open, ["Marathon", "etcd", "masters"], "without credentials and TLS");
-    assert_eq!(others, [(&"no other host has calico-node".to_owned(), &"bgp-established".to_owned())]);
+    assert_eq!(
+        others,
+        [(&"no other host has the role calico-node".to_owned(), &"bgp-established".to_owned())]
+    );
     let all = all(&world.cluster.roles);
     assert!(counts.iter().all(|(name, _)| all.iter().any(|(known, _)| known == name)));
 }
@@ -225,7 +228,7 @@ fn two_leaders_or_none_or_a_silent_member_are_found() {
     let none = with("m2", "/v2/stats/self", http(&json!({"state": "StateCandidate"})));
     assert_eq!(none, ["etcd-leader: m1: StateFollower, m2: StateCandidate, m3: StateFollower"]);
     let silent = with("m1", "srvr", Answer::Nothing);
-    assert_eq!(silent, ["zookeeper-leader: m1: no answer, m2: leader, m3: follower"]);
+    assert_eq!(silent, ["zookeeper-leader: m1: no response, m2: leader, m3: follower"]);
 }
 
 #[test]
@@ -270,15 +273,18 @@ fn a_master_that_follows_another_leader_is_found() {
 #[test]
 fn an_agent_must_be_registered_active_and_with_its_attributes() {
     let state = |agents: Value| with("m2", "/state", http(&master_state(agents)));
-    assert_eq!(state(json!([])), ["mesos-agent-registered: /state of m2: a1 is not in its list"]);
+    assert_eq!(state(json!([])), ["mesos-agent-registered: /state on m2: a1 is not listed in the response"]);
     let agent = json!([{"hostname": "a1", "active": false}]);
-    assert_eq!(state(agent), ["mesos-agent-registered: /state of m2: active false, and not true"]);
+    assert_eq!(state(agent), ["mesos-agent-registered: /state on m2: active false, expected true"]);
     let agent = json!([{"hostname": "a1", "active": true, "attributes": {"rack": "b"}}]);
-    assert_eq!(state(agent), ["mesos-agent-registered: /state of m2: attributes rack is b, and not a"]);
+    assert_eq!(state(agent), ["mesos-agent-registered: /state on m2: attributes rack is b, expected a"]);
     // Without a known leader, the answers of other masters must not be used.
     let none = with("m2", "/metrics/snapshot", http(&json!({"master/elected": 0.0})));
     assert!(
-        none.contains(&"mesos-agent-registered: `mesos-leader` finds no host that could be asked".to_owned()),
+        none.contains(
+            &"mesos-agent-registered: cannot run this check, because `mesos-leader` found no host to query"
+                .to_owned()
+        ),
         "{none:?}"
     );
 }
@@ -344,33 +350,36 @@ fn a_module_that_is_not_really_active_is_found() {
     };
     assert_eq!(
         state("isolation", "cgroups/cpu"),
-        ["network-module-active: /state: cgroups/cpu, without com_mesosphere_mesos_NetworkIsolator"]
+        ["network-module-active: /state: cgroups/cpu, missing com_mesosphere_mesos_NetworkIsolator"]
     );
     assert_eq!(
         state("hooks", ""),
-        ["network-module-active: /state: , without com_mesosphere_mesos_NetworkHook"]
+        ["network-module-active: /state: , missing com_mesosphere_mesos_NetworkHook"]
     );
     assert_eq!(
         state("containerizers", "docker"),
-        ["mesos-agent-containerizers: /state: docker, without mesos"]
+        ["mesos-agent-containerizers: /state: docker, missing mesos"]
     );
     let none = with("a1", "/maps", Answer::Nothing);
-    assert_eq!(none, ["network-module-active: `the agent's memory map`: it prints nothing"]);
+    assert_eq!(none, ["network-module-active: `the agent's memory map`: no output"]);
 }
 
 #[test]
 fn names_and_leaders_must_be_those_of_the_cluster() {
     let other = with("m1", "dns", dns([10, 0, 0, 3]));
-    assert_eq!(other, ["dns-leader: leader.mesos: 10.0.0.3, which is m3, and not m2"]);
+    assert_eq!(other, ["dns-leader: leader.mesos: 10.0.0.3, which is m3, expected m2"]);
     let stranger = with("m1", "dns", dns([10, 0, 0, 9]));
-    assert_eq!(stranger, ["dns-leader: leader.mesos: 10.0.0.9, which is no host with mesos-master"]);
-    assert_eq!(with("m1", "dns", Answer::Nothing), ["dns-leader: leader.mesos: no answer over UDP"]);
+    assert_eq!(
+        stranger,
+        ["dns-leader: leader.mesos: 10.0.0.9, which is not a host with the role mesos-master"]
+    );
+    assert_eq!(with("m1", "dns", Answer::Nothing), ["dns-leader: leader.mesos: no response over UDP"]);
     let two = with("m1", "/v2/leader", http(&json!({"leader": "m1:8080"})));
     assert_eq!(two, ["marathon-leader: m1: m1:8080, m2: m2:8080, m3: m2:8080"]);
     let alone = with("m2", "/v2/info", text("it leads, and is not registered with Mesos\nversion: 1.1.2\n"));
     assert!(alone.len() == 1 && alone[0].contains("not registered with Mesos"), "{alone:?}");
     let sick = with("m3", "/health", http(&json!({"health": "false"})));
-    assert_eq!(sick, ["etcd-member: /health: false, and not true"]);
+    assert_eq!(sick, ["etcd-member: /health: false, expected true"]);
 }
 
 #[test]
@@ -404,10 +413,10 @@ fn docker_and_calico_are_judged_by_what_their_programs_print() {
     assert!(judged(store, &peer("Idle"))[0].contains("a2: 10.0.0.12 BGP"));
     // An address that only begins with this one belongs to another host.
     let longer = up.replace("10.0.0.12", "10.0.0.121");
-    assert_eq!(judged(store, &longer), ["`birdcl show protocols`: a2: no line has its address"]);
+    assert_eq!(judged(store, &longer), ["`birdcl show protocols`: a2: no line contains this host's address"]);
     assert_eq!(
         judged(store, "calico.service is not running\n"),
-        ["`birdcl show protocols`: a2: no line has its address"]
+        ["`birdcl show protocols`: a2: no line contains this host's address"]
     );
 }
 
@@ -415,11 +424,19 @@ fn docker_and_calico_are_judged_by_what_their_programs_print() {
 fn a_service_that_runs_in_another_version_than_its_package_is_found() {
     let state = |version: &str| http(&json!({"version": version, "flags": agent_state()["flags"]}));
     let old = with("a1", "/state", state("0.28.1"));
-    assert_eq!(old, ["running-version: /state: it runs as 0.28.1, and the package mesos is 0.28.2"]);
+    assert_eq!(
+        old,
+        ["running-version: /state: the running version is 0.28.1, but the package mesos has version 0.28.2"]
+    );
     let old = with("m3", "/v2/info", text("working as: leader\nversion: 1.1.1\n"));
-    assert_eq!(old, ["running-version: `Marathon`: it runs as 1.1.1, and the package marathon is 1.1.2"]);
+    assert_eq!(
+        old,
+        [
+            "running-version: `Marathon`: the running version is 1.1.1, but the package marathon has version 1.1.2"
+        ]
+    );
     let silent = with("m3", "/v2/info", Answer::Nothing);
-    assert!(silent.contains(&"running-version: `Marathon`: it prints nothing".to_owned()), "{silent:?}");
+    assert!(silent.contains(&"running-version: `Marathon`: no output".to_owned()), "{silent:?}");
     let mut bare = World::healthy();
     bare.packages.clear();
     assert_eq!(bare.broken().len(), 7, "{:?}", bare.broken());

@@ -50,8 +50,8 @@ fn an_error_on_every_host_is_told_once_with_a_count() {
     const HOSTS: usize = 1200;
     for (right, wrong, told) in [
         ("address", "adress", "unknown key `adress`"),
-        ("address =", "address:", "not TOML"),
-        ("\"agent\"]", "\"agent\"", "the list does not end"),
+        ("address =", "address:", "invalid TOML"),
+        ("\"agent\"]", "\"agent\"", "unclosed list"),
         ("\"agent\"", "\"agnet\"", "`agnet`"),
         ("roles = [\"agent\"]", "", "`roles` is missing"),
         ("\"\nroles", "/24\"\nroles", "is a network"),
@@ -76,16 +76,16 @@ fn what_is_beyond_the_limits_is_refused_with_them() {
         )
     };
     for (text, told) in [
-        ("[[hosts]]\n".repeat(500_000), "larger than the limit of 4 MiB"),
-        ("[[hosts]]\n".repeat(30_000), "more hosts than the limit of 20000"),
-        ([HEAD.to_owned(), ranges(1), ranges(2), ranges(3)].concat(), "more hosts than the limit of 20000"),
+        ("[[hosts]]\n".repeat(500_000), "exceeds the size limit of 4 MiB"),
+        ("[[hosts]]\n".repeat(30_000), "exceeds the limit of 20000 hosts"),
+        ([HEAD.to_owned(), ranges(1), ranges(2), ranges(3)].concat(), "exceeds the limit of 20000 hosts"),
         (
             format!("{HEAD}[vars]\nx = {}{}", "[".repeat(50_000), "]".repeat(50_000)),
-            "nested deeper than the limit of 80",
+            "nested more than 80 levels deep",
         ),
         (
             "Jan 01 10:00:00 gate sshd[17]: session opened for user root by (uid=0)\n".repeat(15_000),
-            "not an inventory",
+            "text in an unknown format",
         ),
     ] {
         let said = refusal(&text);
@@ -112,7 +112,7 @@ fn no_output_replaces_the_inventory() {
         // The limit selects no host, so none is contacted even if the refusal is missing.
         let output = run(directory.path(), &[command, "i.toml", option, "./i.toml", "--limit", "none"]);
         assert_eq!(output.status.code(), Some(2));
-        assert!(stderr(&output).contains(&format!("{option} would replace the inventory")), "{output:?}");
+        assert!(stderr(&output).contains(&format!("{option} would overwrite the inventory")), "{output:?}");
         assert_eq!(fs_err::read_to_string(directory.path().join("i.toml")).unwrap(), HEAD);
     }
 }
@@ -121,7 +121,10 @@ fn no_output_replaces_the_inventory() {
 fn output_that_cannot_be_written_is_no_panic() {
     for command in ["init", "schema", "completions bash", "validate none --json"] {
         let (status, said) = shell(&format!("\"$0\" {command} >/dev/full"));
-        assert!(status == Some(2) && said.contains("cannot be written: No space left"), "{command}: {said}");
+        assert!(
+            status == Some(2) && said.contains("could not be written: No space left"),
+            "{command}: {said}"
+        );
     }
     assert_eq!(shell("\"$0\" validate none 2>/dev/full").0, Some(2));
     // The schema is larger than a pipe's buffer.

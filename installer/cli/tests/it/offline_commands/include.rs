@@ -93,7 +93,7 @@ fn tables_are_merged_hosts_are_added_and_paths_start_at_their_file() {
     };
     let said = explain(directory.path());
     assert!(said.contains(r#"{"cgroups_enable_cfs":"true","gc_delay":"5days"}"#), "{said}");
-    assert!(said.contains("from production/inventory.toml:9:1, over common.toml:14:1"), "{said}");
+    assert!(said.contains("from production/inventory.toml:9:1, overriding common.toml:14:1"), "{said}");
     let without = PRODUCTION.replace("gc_delay = \"5days\"", "cgroups_enable_cfs = \"\"");
     let said = explain(repository(&[(INVENTORY, &without)]).path());
     assert!(said.contains(r#"= {"gc_delay":"2days"}"#), "{said}");
@@ -139,8 +139,8 @@ fn errors_name_their_files_and_lines() {
     for wanted in [
         "common.toml:9:1: unknown key `usr`",
         "production/hosts.json:2:50: unknown role `agnet`",
-        "production/inventory.toml:13:8: there are two hosts `a`\n  see: production/hosts.json:2:12",
-        "3 mistakes",
+        "production/inventory.toml:13:8: duplicate host name `a`\n  see: production/hosts.json:2:12",
+        "3 errors",
     ] {
         assert!(said.contains(wanted), "{wanted}: {said}");
     }
@@ -161,22 +161,26 @@ fn what_cannot_be_included_is_one_clear_error() {
             "inventory.toml → common.toml → production/inv",
         ),
         ("common.toml", "include = ['./common.toml']", "form a cycle: common.toml → common.toml"),
-        ("common.toml", "include = ['none.toml']", "common.toml:1:12: there is no file none.toml"),
+        ("common.toml", "include = ['none.toml']", "common.toml:1:12: file none.toml does not exist"),
         ("common.toml", "include = ['*.toml']", "patterns are not expanded"),
-        ("common.toml", "include = ['production']", "production cannot be read"),
+        ("common.toml", "include = ['production']", "cannot read production"),
         ("common.toml", "include = 'other.toml'", "expected a list of files"),
-        ("common.toml", "---\ncluster:\n  release: lab", "a YAML file, and an included file is TOML or JSON"),
+        (
+            "common.toml",
+            "---\ncluster:\n  release: lab",
+            "a YAML file, but an included file must be TOML or JSON",
+        ),
         ("common.toml", "$ANSIBLE_VAULT;1.1;AES256\n6162", "encrypted with ansible-vault"),
-        ("common.toml", &large, "larger than the limit of 4 MiB"),
-        (json, "", "hosts.json:1:1: not JSON: the file is empty"),
-        (json, "{}", "nothing for an inventory"),
-        (json, "[\n{\"name\": 1,}]", "hosts.json:2:12: not JSON: trailing comma"),
-        (json, "{\"hosts\": [], \"hosts\": []}", "`hosts` is there twice"),
-        (json, "[null]", "has `null` in it"),
-        (json, &"[".repeat(1000), "deeper than the limit of 127"),
+        ("common.toml", &large, "exceeds the size limit of 4 MiB"),
+        (json, "", "hosts.json:1:1: invalid JSON: the file is empty"),
+        (json, "{}", "contains no inventory keys"),
+        (json, "[\n{\"name\": 1,}]", "hosts.json:2:12: invalid JSON: trailing comma"),
+        (json, "{\"hosts\": [], \"hosts\": []}", "duplicate key `hosts`"),
+        (json, "[null]", "must not contain `null`"),
+        (json, &"[".repeat(1000), "more than 127 levels deep"),
     ] {
         let said = refusal(&[(file, text)]);
-        assert!(said.contains(wanted) && said.contains("1 mistake;"), "{wanted}: {said}");
+        assert!(said.contains(wanted) && said.contains("1 error;"), "{wanted}: {said}");
     }
     assert!(refusal(&[(json, "{\"hosts\": {\"a\": {}}}")]).contains("hosts.json:1:11: expected a list"));
 }
@@ -190,11 +194,11 @@ fn includes_have_limits() {
         stderr(&run(directory.path(), &["validate", INVENTORY]))
     };
     let chain = many(20, &|number| format!("include = ['{}.toml']", number + 1), &[0]);
-    assert!(chain.contains("deeper than the limit of 8"), "{chain}");
+    assert!(chain.contains("exceed the nesting limit of 8 levels"), "{chain}");
     let wide = many(201, &|_| String::new(), &Vec::from_iter(0..201));
-    assert!(wide.contains("more files than the limit of 200"), "{wide}");
+    assert!(wide.contains("exceeds the limit of 200 included files"), "{wide}");
     let large = many(5, &|_| format!("# {}\n", "x".repeat((4 << 20) - 3)), &[0, 1, 2, 3, 4]);
-    assert!(large.contains("larger than the limit of 16 MiB"), "{large}");
+    assert!(large.contains("exceed the total size limit of 16 MiB"), "{large}");
 }
 
 #[test]
@@ -213,7 +217,7 @@ fn included_files_may_be_saved_in_any_ordinary_way() {
     assert!(clean.is_ok() && clean == rendered(|text| of_windows(text).into()));
     assert!(clean == rendered(|text| of_windows(text).encode_utf16().flat_map(u16::to_le_bytes).collect()));
     let other = rendered(|text| text.bytes().map(|byte| if byte == b'y' { 0xff } else { byte }).collect());
-    assert!(other.unwrap_err().starts_with("common.toml:13:8: the file is not in UTF-8"));
+    assert!(other.unwrap_err().starts_with("common.toml:13:8: the file is not valid UTF-8"));
 }
 
 #[test]

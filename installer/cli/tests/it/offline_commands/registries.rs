@@ -27,11 +27,11 @@ fn each_registry_can_have_a_password_of_its_own() {
 #[test]
 fn errors_in_registries_have_remedies() {
     for (registry, said) in [
-        ("'https://r.example.org' = {}", "is not the name of a registry"),
-        ("'..' = {}", "is not the name of a registry"),
-        ("'r:5000' = { ca = 'i.toml' }", "holds no certificate"),
+        ("'https://r.example.org' = {}", "is not a valid registry name"),
+        ("'..' = {}", "is not a valid registry name"),
+        ("'r:5000' = { ca = 'i.toml' }", "contains no certificate"),
         ("'r:5000' = { user = 'a:b' }", "without a colon"),
-        ("'r:5000' = { password_secret = 'hub' }", "this password has no user"),
+        ("'r:5000' = { password_secret = 'hub' }", "`password_secret` is set, but `user` is missing"),
         ("'r:5000' = { user = 'a' }", "add the line `registry_password"),
     ] {
         let output =

@@ -26,9 +26,9 @@ const LOCKED: &str = "\0GITCRYPT\0…";
 #[test]
 fn commands_without_hosts_need_no_key() {
     for (keys, files, note) in [
-        ("ssh.identity_file = '~/.ssh/of-a-colleague'", &[][..], "logins use the keys of the agent"),
-        ("ssh.identity_file = 'key'", &[("key", LOCKED)], "no login can use"),
-        ("ssh.become_password_file = '~/sudo'", &[], "there is no password file"),
+        ("ssh.identity_file = '~/.ssh/of-a-colleague'", &[][..], "the keys from ssh-agent"),
+        ("ssh.identity_file = 'key'", &[("key", LOCKED)], "key to log in"),
+        ("ssh.become_password_file = '~/sudo'", &[], "sudo does not exist"),
         (
             "tls = { mode = 'files', ca = 'ca.pem', cert = '{host}.pem', key = '{host}.key' }",
             &[],
@@ -36,7 +36,7 @@ fn commands_without_hosts_need_no_key() {
         ),
         ("tls.mode = 'generate'", &[("tls/ca.key", LOCKED), ("tls/ca.pem", LOCKED)], "git-crypt"),
         (SECRETS, &[("secrets.toml", LOCKED)], "git-crypt"),
-        (SECRETS, &[FROM_ENVIRONMENT], "`MARATHON_OF_TEST` are left out"),
+        (SECRETS, &[FROM_ENVIRONMENT], "`MARATHON_OF_TEST` are skipped"),
     ] {
         let directory = checkout(keys, files);
         for command in ["validate", "render --out out", "explain --host m", "policy"] {
@@ -56,7 +56,7 @@ fn a_missing_identity_file_is_no_obstacle_and_a_missing_variable_is() {
     let without_key = said("ssh.identity_file = '~/key'", &[]);
     assert!(without_key.starts_with("note: i.toml:3:") && without_key.contains("`none`"), "{without_key}");
     let without_variable = said(SECRETS, &[FROM_ENVIRONMENT]);
-    assert!(without_variable.contains("MARATHON_OF_TEST, which is not set"), "{without_variable}");
+    assert!(without_variable.contains("MARATHON_OF_TEST, which is unset"), "{without_variable}");
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn only_declared_groups_are_taken_back_and_not_from_under_their_tasks() {
     assert_eq!(
         Vec::from_iter(change.obstacles(&stored).into_iter().map(|obstacle| obstacle.seen)),
         [
-            "the netgroup db would be removed, and tasks use it: 192.168.0.7 on a2",
+            "the netgroup db would be removed, but tasks still use it: 192.168.0.7 on a2",
             "the network br cannot be managed: it is a bridge"
         ]
     );

@@ -66,7 +66,7 @@ fn a_backup_that_is_cut_or_altered_anywhere_is_refused() {
     directory.open(&whole).unwrap();
     for at in 0..whole.len() {
         let refusal = directory.open(&whole[..at]).unwrap_err().to_string();
-        assert!(at < 512 || refusal.contains("is cut off"), "{at}: {refusal}");
+        assert!(at < 512 || refusal.contains("is truncated"), "{at}: {refusal}");
         let mut altered = whole.clone();
         altered[at] ^= 1;
         assert!(directory.open(&altered).is_err(), "byte {at}");
@@ -79,7 +79,7 @@ fn a_backup_with_a_path_out_of_its_directory_is_refused_and_replaces_no_other() 
     let directory = Directory::new();
     directory.back_up(&part(EntryType::Symlink, 0o777, "./current", "releases/2", "")).unwrap();
     let earlier = fs_err::read(directory.path("backup")).unwrap();
-    let outside = "leads outside its folder";
+    let outside = "points outside its directory";
     for (part, why) in [
         (part(EntryType::Regular, 0o644, "./a/../../b", "", ""), outside),
         (part(EntryType::Regular, 0o644, "/b", "", ""), outside),
@@ -89,7 +89,7 @@ fn a_backup_with_a_path_out_of_its_directory_is_refused_and_replaces_no_other() 
         ([harmless(), part(EntryType::Directory, 0o755, "../b/", "", "")].concat(), outside),
         (part(EntryType::XHeader, 0o644, "./a", "", "13 path=../b\n"), "special file"),
         (part(EntryType::Link, 0o644, "./a", "b", ""), "hard link"),
-        (part(EntryType::Regular, 0o4755, "./a", "", ""), "set-id"),
+        (part(EntryType::Regular, 0o4755, "./a", "", ""), "setuid or setgid"),
     ] {
         let refusal = directory.back_up(&part).unwrap_err().to_string();
         assert!(refusal.contains(why), "{refusal}");
@@ -107,10 +107,12 @@ fn a_later_backup_and_that_of_another_cluster_are_refused() {
                      ssh = { address = \"127.0.0.1\", port = 1 }\n";
     directory.write("inventory.toml", inventory);
     let restore = |status, file| directory.run(status, &["restore", "inventory.toml", file, "--yes"]);
-    assert!(restore(2, "backup").contains("cannot be opened"));
-    assert!(restore(4, "inventory.toml").contains("is no backup"));
+    assert!(restore(2, "backup").contains("cannot open the backup"));
+    assert!(restore(4, "inventory.toml").contains("is not a calico-mesos-install backup"));
     directory.back_up(&harmless()).unwrap();
-    assert!(restore(4, "backup").contains("another cluster: of `lab`, and the inventory describes `other`"));
+    assert!(
+        restore(4, "backup").contains("a backup of the cluster `lab`, but the inventory describes `other`")
+    );
 
     directory.write("backup.json", crate::stored::LATER);
     let mut later = tar::Builder::new(fs_err::File::create(directory.path("later")).unwrap());

@@ -65,15 +65,15 @@ fn a_restore_starts_nothing_that_gives_out_addresses_until_all_agents_have_ended
         (0..graph.nodes.len()).filter(has_step).collect()
     };
 
-    assert_eq!(["etcd", "zookeeper"].map(|role| nodes(&format!("load the data of {role}")).len()), [1, 3]);
+    assert_eq!(["etcd", "zookeeper"].map(|role| nodes(&format!("load the {role} data")).len()), [1, 3]);
     for (first, then, or_failed) in [
-        ("send the backup", "aside", false),
+        ("upload the", "aside", false),
         ("aside", "start zookeeper.service", false),
         ("new-1: wait for etcd.service", "new-2: start etcd.service", false),
-        ("wait for etcd.service", "end the containers", false),
-        ("end the containers", "note that the data is restored", false),
-        ("end the containers", "start calico-libnetwork.service", false),
-        ("end the containers", "start mesos-slave.service", false),
+        ("wait for etcd.service", "kill the containers", false),
+        ("kill the containers", "mark the data as restored", false),
+        ("kill the containers", "start calico-libnetwork.service", false),
+        ("kill the containers", "start mesos-slave.service", false),
         ("wait for mesos-slave.service", "start marathon.service", true),
     ] {
         assert!(!nodes(first).is_empty() && !nodes(then).is_empty(), "{first}, {then}");

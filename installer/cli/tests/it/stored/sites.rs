@@ -16,11 +16,11 @@ fn inventories_are_valid_unless_a_daemon_or_the_tool_would_misbehave() {
                 "all-old-defaults.toml" => (2, "without TLS"),
                 "var-zk_datalogdir.toml" => (2, "`zookeeper_log_dir`"),
                 "var-docker_bip.toml" => (0, "`docker_bridge_network`"),
-                _ => (0, "no mistakes"),
+                _ => (0, "no errors"),
             };
             let said = directory.run(status, &["validate", "inventory.toml", "--data", site.as_str()]);
             assert!(
-                said.contains(says) && (status == 0 || said.contains("1 mistake;")),
+                said.contains(says) && (status == 0 || said.contains("1 error;")),
                 "{}: {said}",
                 file.path()
             );
@@ -91,7 +91,7 @@ fn values_that_misbehave_are_refused() {
         "docker_options = [\"--bip=172.31.0.1/24\"]\ndocker_bridge_network = \"172.30.0.0/24\"",
     ] {
         let said = render(&Directory::new(), 2, "banner", vars);
-        assert!(said.contains("1 mistake;") && said.contains("help: "), "{vars}: {said}");
+        assert!(said.contains("1 error;") && said.contains("help: "), "{vars}: {said}");
     }
 }
 
@@ -123,8 +123,8 @@ fn former_names_of_templates_have_their_values_and_name_their_successors() {
             "{now} was {then}"
         );
     }
-    assert_eq!(said.matches("is a former name of").count(), 11, "{said}");
-    assert!(said.contains("templates/u/f:8:12: `cluster.mesos.quorum` is a former name of `ensembles[\"mesos-master\"].quorum`"), "{said}");
+    assert_eq!(said.matches("is a deprecated name for").count(), 11, "{said}");
+    assert!(said.contains("templates/u/f:8:12: `cluster.mesos.quorum` is a deprecated name for `ensembles[\"mesos-master\"].quorum`"), "{said}");
     assert!(!render(&Directory::new(), 0, "banner", "").contains("note:"));
 }
 
@@ -133,7 +133,7 @@ fn stand_in_is_a_tag() {
     let directory = Directory::new();
     directory.write("site/specs/releases/mine.toml", &text("3458756", "release-lab.toml"));
     let said = directory.run(0, &["sources", "list", "--release", "mine", "--data", "site", "mesos-dns"]);
-    assert!(said.contains("`stand_in = true` is a former name of `tag = \"standin\"`"), "{said}");
+    assert!(said.contains("`stand_in = true` is a deprecated alias for `tag = \"standin\"`"), "{said}");
     let mut data = data::Data::load(Some(&directory.path("site"))).unwrap();
     data.insert("specs/etcd.spec.tera", "{{ package.release }} {{ package.stand_in }}");
     data.insert("specs/mesos-dns.spec.tera", "{{ package.release }} {{ package.stand_in }}");
@@ -157,7 +157,7 @@ fn a_copy_that_does_not_fit_gets_one_message() {
         directory.write("site/templates/mesos/zk", "{{ exports.mesos.zk }}\n\n");
         let said = directory.run(2, command);
         assert!(
-            said.contains(&format!("site/{copy}:1:1: this copy of the built-in {copy} does not fit")),
+            said.contains(&format!("site/{copy}:1:1: this copy of the built-in {copy} is incompatible")),
             "{said}"
         );
         assert!(
@@ -178,7 +178,7 @@ fn a_copy_hides_no_error_of_the_inventory() {
     );
     directory.write("site/roles/etcd.toml", &text("3458756", "copies/roles/etcd.toml"));
     let said = directory.run(2, &["validate", "inventory.toml", "--data", "site"]);
-    assert!(said.contains("`naem`") && said.contains("2 mistakes;"), "{said}");
+    assert!(said.contains("`naem`") && said.contains("2 errors;"), "{said}");
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn a_copy_of_the_second_release_works_or_is_named() {
     let directory = Directory::new();
     directory.write("inventory.toml", &text("d61056f", "inventories/init.toml"));
     let said = directory.run(0, &["validate", "inventory.toml", "--data", path("d61056f", "").as_str()]);
-    assert!(said.contains("no mistakes"), "{said}");
+    assert!(said.contains("no errors"), "{said}");
     assert_eq!(said.matches("roles/mesos-dns.toml:1:1: this is an unchanged copy").count(), 1, "{said}");
 }
 
@@ -203,7 +203,7 @@ fn versions_outside_of_the_table_are_an_error_only_if_they_have_to_be_built() {
         directory.write("inventory.toml", inventory);
         directory.run(status, &["validate", "inventory.toml", "--data", "site"])
     };
-    let unknown = "mesos 1.11.0 is in no known combination";
+    let unknown = "mesos 1.11.0 is not in any known compatible combination";
     assert!(validate(2, &inventory).contains(unknown));
     assert!(directory.run(2, &["sources", "list", "--release", "mine", "--data", "site"]).contains(unknown));
     let built = r#"{"release": "mine", "distro": "any", "arch": "x86_64", "packages": []}"#;
@@ -212,7 +212,7 @@ fn versions_outside_of_the_table_are_an_error_only_if_they_have_to_be_built() {
 
     directory.write("site/specs/releases/mine.toml", &format!("compatibility = \"unchecked\"\n{release}"));
     let said = validate(0, &inventory);
-    assert!(said.contains("the names in `mesos_agent_flags` are not checked"), "{said}");
+    assert!(said.contains("the setting names in `mesos_agent_flags` are not checked"), "{said}");
     assert!(!said.contains(unknown) && !said.contains("marathon_options"), "{said}");
 }
 

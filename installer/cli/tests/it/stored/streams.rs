@@ -63,16 +63,16 @@ fn no_option_creates_a_file_named_dash() {
         "--log-file - status inventory.toml",
         "backup inventory.toml --out - --log-file -",
     ] {
-        assert_refused(&format!("tool {words}"), b"", 2, "no file or folder is named `-`");
+        assert_refused(&format!("tool {words}"), b"", 2, "a file or directory cannot be named `-`");
     }
     assert_refused(
         "CALICO_MESOS_INSTALL_CACHE=- tool sources list --release lab",
         b"",
         2,
-        "`--cache -` is refused",
+        "`--cache -` is not allowed",
     );
     let line = "printf '[access]\\nsecrets = \"-\"\\n' >>inventory.toml; tool plan inventory.toml";
-    assert_refused(line, b"", 2, "no file or folder is named `-`");
+    assert_refused(line, b"", 2, "`-` is not a valid path");
 }
 
 #[test]
@@ -87,9 +87,19 @@ fn a_failed_backup_writes_nothing_to_standard_output() {
 #[test]
 fn nothing_shares_standard_output_with_a_backup() {
     let backup = "tool backup inventory.toml --out -";
-    assert_refused(&format!("{backup} >&2"), b"", 2, "standard error is the same as standard output");
-    assert_refused(&format!("{backup} --log-file /dev/stdout"), b"", 2, "--log-file is the same");
-    assert_refused("tool backup inventory.toml --out /dev/stdout", b"", 2, "write `--out -`");
+    assert_refused(
+        &format!("{backup} >&2"),
+        b"",
+        2,
+        "standard error has the same destination as standard output",
+    );
+    assert_refused(
+        &format!("{backup} --log-file /dev/stdout"),
+        b"",
+        2,
+        "--log-file has the same destination",
+    );
+    assert_refused("tool backup inventory.toml --out /dev/stdout", b"", 2, "pass `--out -`");
     assert_refused(&format!("TMPDIR=missing {backup}"), b"", 2, "Set TMPDIR");
 }
 
@@ -107,12 +117,17 @@ fn a_terminal_is_refused() {
 fn a_stream_that_is_not_whole_is_refused_before_any_host_is_asked() {
     let whole = stored();
     let restore = "tool restore inventory.toml - --yes";
-    assert_refused(restore, &whole, 4, "another cluster: of `lab`");
+    assert_refused(restore, &whole, 4, "a backup of the cluster `lab`, but");
     for length in [512, whole.len() / 2, whole.len() - 1024, whole.len() - 1] {
-        assert_refused(restore, &whole[..length], 4, "standard input is cut off");
+        assert_refused(restore, &whole[..length], 4, "standard input is truncated");
     }
     assert_refused(restore, b"", 4, "standard input is empty");
-    assert_refused(&format!("yes | {restore}"), b"", 4, "standard input is no backup");
+    assert_refused(
+        &format!("yes | {restore}"),
+        b"",
+        4,
+        "standard input is not a calico-mesos-install backup",
+    );
     assert_refused("tool restore - - --yes", &whole, 2, "cannot both");
 }
 

@@ -39,16 +39,18 @@ fn an_address_that_is_held_twice_fails() {
     let endpoint = ("a1", "192.168.0.1");
     assert_eq!(
         seen(&twins, &[endpoint]),
-        ["Failed: 192.168.0.1 is held more than once: by web.1 on a1, web.2 on a1"]
+        ["Failed: 192.168.0.1 is assigned more than once: to web.1 on a1, web.2 on a1"]
     );
-    assert!(seen(&[], &[endpoint, endpoint])[0].ends_with("by a container on a1, a container on a1"));
+    assert!(seen(&[], &[endpoint, endpoint])[0].ends_with("to a container on a1, a container on a1"));
 }
 
 #[test]
 fn a_running_task_without_an_endpoint_fails() {
     assert_eq!(
         seen(&[task("web.1", "a1", "192.168.0.1", 0)], &[("m1", "192.168.0.1")]),
-        ["Failed: the task web.1 runs with 192.168.0.1, for which Calico has no endpoint on its agent"]
+        [
+            "Failed: the task web.1 has the address 192.168.0.1, but Calico has no endpoint for it on the task's agent"
+        ]
     );
 }
 
@@ -73,6 +75,6 @@ fn tasks_that_start_or_end_or_have_other_addresses_pass() {
     let endpoints = [("a1", "192.168.0.1"), ("a1", "192.168.0.3"), ("m1", "192.168.0.1")];
     assert_eq!(
         seen(&tasks, &endpoints),
-        ["Passed: Calico routes to 3 containers, each with an address of its own"]
+        ["Passed: Calico routes to 3 containers, each with a unique address"]
     );
 }

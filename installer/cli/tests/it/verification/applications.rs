@@ -48,12 +48,15 @@ fn tasks_that_all_know_pass() {
 fn after_a_power_loss_it_says_until_when_the_master_waits() {
     let phantom = problem(findings(&[task("web.1", "old", "TASK_RUNNING")], &[], "0"));
     assert_eq!((phantom.name.as_str(), phantom.level), ("tasks-known", Level::Failed));
-    assert_eq!(phantom.seen, "Marathon lists 1 task of /web as running, which the master does not know");
+    assert_eq!(
+        phantom.seen,
+        "Marathon lists 1 task of /web as running, but the master has no record of them"
+    );
     assert!(phantom.remedy.unwrap().starts_with("The master may wait until 1970-01-01T00:10:00Z"));
     let of_known_agent = problem(findings(&[task("web.1", "new", "TASK_RUNNING")], &[], "0"));
     assert_eq!(
         of_known_agent.remedy.unwrap(),
-        "Marathon replaces them when it next compares its tasks with the master's: by default every 30 s."
+        "Marathon replaces these tasks at its next task reconciliation: by default every 30 s."
     );
 }
 
@@ -112,7 +115,7 @@ fn a_definition_that_will_not_do_what_it_says_is_warned_of() {
     let docker = json!({"docker": {"image": "x", "parameters": [{"key": "net", "value": "edge"}]}});
     assert_eq!(said(json!({"container": docker})), "");
     let checked = json!({"container": docker, "healthChecks": [{"protocol": "COMMAND"}]});
-    assert!(said(checked).contains("its agent's address"));
+    assert!(said(checked).contains("the agent's address"));
     let volume = json!({"type": "MESOS", "volumes": [{"persistent": {"size": 1}}]});
     assert!(said(json!({"container": volume})).contains("`mesos_role`"));
 }

@@ -305,7 +305,7 @@ fn a_cluster_that_keeps_to_its_policy_passes_and_is_left_as_it_was() {
         .filter(|check| check.name == "dns-task")
         .map(|check| format!("{}: {}", check.host.as_ref().unwrap(), check.seen))
         .collect();
-    let seen = "one-a-verify-tasks.marathon.mesos: 192.168.0.3, says";
+    let seen = "one-a-verify-tasks.marathon.mesos: 192.168.0.3, according to";
     assert_eq!(dns, [format!("m1: {seen} Mesos-DNS"), format!("a2: {seen} the host's resolver")]);
     let known = |name: &str| services::apps::tasks::CHECKS.iter().any(|check| check.name == name);
     assert!(checks.iter().all(|check| known(&check.name)));
@@ -360,7 +360,7 @@ fn a_wall_that_is_missing_and_one_too_many_are_found() {
     let found = broken(&checks);
     assert!(
         found.contains(
-            &"task-reach: one-a → two-b on another agent: reached, but must be blocked: no inbound rule of netgroup verify-two matches"
+            &"task-reach: one-a → two-b on another agent: reached, but should be blocked: no inbound rule of netgroup verify-two matches"
                 .to_owned()
         )
     );
@@ -373,7 +373,7 @@ fn a_wall_that_is_missing_and_one_too_many_are_found() {
     let (checks, fake) = outcome(Fake { reaches: one_agent, ..Fake::new() });
     let found = broken(&checks);
     assert!(found.contains(
-        &"task-reach: one-a → one-b on another agent: not reached, but must be: outbound default of netgroup verify-one: \
+        &"task-reach: one-a → one-b on another agent: not reached, but should be reachable: outbound default of netgroup verify-one: \
           `allow`; inbound default of netgroup verify-one: `allow from netgroup verify-one`"
             .to_owned()
     ));
@@ -423,7 +423,7 @@ fn a_task_that_does_not_run_fails_with_its_reason_and_what_depends_on_it() {
         "{found:?}"
     );
     assert_eq!(found.len(), 15, "the task, and every pair that it is of");
-    assert!(found[1..].iter().all(|text| text.contains("not asked: one-b does not run")), "{found:?}");
+    assert!(found[1..].iter().all(|text| text.contains("not tested: one-b is not running")), "{found:?}");
     assert!(fake.elapsed >= Duration::from_secs(300));
 }
 
@@ -432,7 +432,9 @@ fn a_task_on_its_hosts_address_is_found() {
     let cluster = cluster(1, "mesos");
     let mut fake = Fake { inactive: true, reaches: |_, _| true, ..Fake::new() };
     let checks = run(&setup(&cluster), &mut fake);
-    assert!(broken(&checks).contains(&"task-runs: one-a: it has its host's address 10.0.0.11".to_owned()));
+    assert!(broken(&checks).contains(
+        &"task-runs: one-a: the task has its host's address 10.0.0.11 instead of its own".to_owned()
+    ));
 }
 
 #[test]
@@ -452,8 +454,12 @@ fn with_one_agent_what_needs_two_is_skipped() {
 fn where_nothing_would_be_proved_everything_is_skipped_and_nothing_launched() {
     let mesos = cluster(2, "mesos");
     for (setup, info, why) in [
-        (setup(&mesos), json!({"version": "1.5.0"}), "Marathon 1.5.0 no longer has net-groups"),
-        (Setup { hosts: Vec::new(), ..setup(&mesos) }, json!({"version": "1.1.2"}), "no agent is among"),
+        (setup(&mesos), json!({"version": "1.5.0"}), "Marathon 1.5.0 no longer supports netgroups"),
+        (
+            Setup { hosts: Vec::new(), ..setup(&mesos) },
+            json!({"version": "1.1.2"}),
+            "none of the queried hosts is an agent",
+        ),
     ] {
         let mut fake = Fake { info, ..Fake::new() };
         let checks = run(&setup, &mut fake);
@@ -477,10 +483,13 @@ fn with_the_role_task_dns_each_task_must_resolve_the_name() {
     let checks = run(&setup(&cluster), &mut Fake { configured: "a1", ..Fake::new() });
     let failed = ["one-b", "two-b", "both", "alone"].map(|task| {
         let name = "one-a-verify-tasks.marathon.mesos";
-        format!("dns-task: {name}: the resolver of the task {task}: it cannot resolve the name")
+        format!("dns-task: {name}: the resolver of the task {task}: cannot resolve the name")
     });
     assert_eq!(broken(&checks), failed);
-    assert_eq!(checks.iter().filter(|check| check.seen.contains("says the resolver of the task")).count(), 4);
+    assert_eq!(
+        checks.iter().filter(|check| check.seen.contains("according to the resolver of the task")).count(),
+        4
+    );
 }
 
 #[test]
@@ -490,8 +499,8 @@ fn a_name_that_mesos_dns_does_not_know_is_found_once_it_had_the_time() {
     assert_eq!(
         broken(&checks),
         [
-            format!("dns-task: {name}: Mesos-DNS: NXDOMAIN: there is no such name"),
-            format!("dns-task: {name}: the host's resolver: it knows no such name"),
+            format!("dns-task: {name}: Mesos-DNS: NXDOMAIN: the name does not exist"),
+            format!("dns-task: {name}: the host's resolver: name not found"),
         ]
     );
     assert!(fake.elapsed >= Duration::from_secs(90), "it reads the master's state every minute");
@@ -514,7 +523,7 @@ fn what_was_launched_is_removed_after_an_interruption_too() {
 fn what_marathon_does_not_let_go_of_is_told() {
     let (checks, _) = outcome(Fake { sticky: true, ..Fake::new() });
     let removed = checks.iter().find(|check| check.name == "tasks-removed").unwrap();
-    assert!(!removed.ok && removed.seen.contains("still has it after 90 s"), "{}", removed.seen);
+    assert!(!removed.ok && removed.seen.contains("has not removed the group after 90 s"), "{}", removed.seen);
     assert!(removed.seen.contains("curl -X DELETE"), "{}", removed.seen);
 }
 
@@ -573,7 +582,7 @@ fn many_groups_are_tested_in_turns_that_cover_every_rule() {
         Fake { reaches: |_, _| false, ..Fake::new() },
     );
     assert_eq!(broken(&checks), [""; 0]);
-    assert_eq!(checks.last().unwrap().seen, "the probes have tried 30 of 30 rules");
+    assert_eq!(checks.last().unwrap().seen, "the probes tested 30 of 30 rules");
     let launches = fake.requests.iter().filter(|request| request.starts_with("PUT")).count();
     assert!((3..=5).contains(&launches), "{launches}");
 }
