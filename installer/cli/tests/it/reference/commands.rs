@@ -18,8 +18,8 @@ pub(crate) fn page() -> String {
     tool.build();
     let mut page = head(
         "Commands",
-        "What `--help` and the man pages say, on one page. `calico-mesos-install man --out DIR` writes the man pages,\n\
-         `calico-mesos-install completions SHELL` the completions.",
+        "The text of `--help` and the man pages, on one page. `calico-mesos-install man --out DIR` writes the man pages,\n\
+         `calico-mesos-install completions SHELL` prints the completions.",
     );
     let visible = |command: &&Command| !command.is_hide_set() && command.get_name() != "help";
     for command in tool.get_subcommands().filter(visible) {
@@ -117,16 +117,16 @@ pub(crate) fn checks(data: &Data) -> String {
     let mut page = head(
         "Checks",
         "`plan`, `apply` and `validate --hosts` run these checks before any change, on all hosts at once. `--skip-check NAME`\n\
-         skips a check. Your own roles can define further ones ([Writing a role](../writing-a-role.md)). The level of a check is\n\
-         the consequence of a problem:\n\n\
-         - *excludes*: the host is not changed. The run goes on with the others, as if the host were unreachable, and ends with\n\
-           exit status 1: the problems of one host, which are its own claims, must not prevent changes to the others.\n\
-         - *refuses*: no host is changed, and the exit status is 4. These are problems of the cluster. The last check,\n\
+         skips a check. Your own roles can define more checks ([Writing a role](../writing-a-role.md)). The level of a check\n\
+         determines what happens if it fails:\n\n\
+         - *excludes*: the host is not changed. The run continues with the others, as if the host were unreachable, and\n\
+           exits with status 1: problems that one host reports about itself must not prevent changes to the others.\n\
+         - *refuses*: no host is changed, and the exit status is 4. These problems affect the whole cluster. The last check,\n\
            `remaining-hosts`, refuses a run if the others exclude more than half of its hosts, or so many with a role that no\n\
            majority remains for those that need it, for example the only master.\n\
-         - *warns*: the run goes on.\n\n\
+         - *warns*: the run continues.\n\n\
          Excluded hosts do not count as failures for `[rollout] max_failures`, which limits the failures that a change causes.\n\n\
-         | check | requires that | level | data | reason | remedy |\n|---|---|---|---|---|---|",
+         | check | requires that | level | data | reason | fix |\n|---|---|---|---|---|---|",
     );
     for check in checks::all(&roles) {
         let level = match check.level {
@@ -140,7 +140,7 @@ pub(crate) fn checks(data: &Data) -> String {
     }
     page.push_str(
         "\n## Requirements of roles\n\nThe requirements that role files define, with the check that each belongs to.\n\n\
-         | role | check | requires that | data | reason | remedy |\n|---|---|---|---|---|---|\n",
+         | role | check | requires that | data | reason | fix |\n|---|---|---|---|---|---|\n",
     );
     for role in roles.iter() {
         for requirement in &role.requires {
@@ -178,8 +178,8 @@ pub(crate) fn checks(data: &Data) -> String {
         }
     }
     page.push_str(
-        "\n## What `verify` proves\n\nEach is a `check` of its own with `--json`, and has an entry in\n\
-         [Troubleshooting](../troubleshooting.md).\n\n| check | proves that | asked in |\n|---|---|---|\n",
+        "\n## What `verify` proves\n\nEach check is a separate `check` line with `--json`, and has an entry in\n\
+         [Troubleshooting](../troubleshooting.md).\n\n| check | proves that | defined in |\n|---|---|---|\n",
     );
     for (name, about) in verify::all(&roles) {
         let rules = || roles.iter().flat_map(|role| role.verify.iter().map(move |rule| (role, rule)));
@@ -195,7 +195,7 @@ pub(crate) fn checks(data: &Data) -> String {
 pub(crate) fn exit_statuses() -> String {
     let mut page = String::from(
         "\n## Exit statuses\n\n\
-         The same for every command, except for a question to `policy`: there 0 means allowed, 1 denied, and 2 also that the answer\n\
+         They are the same for every command except `policy --from --to`, where 0 means allowed, 1 denied, and 2 also that the result\n\
          depends on addresses.\n\n| status | meaning |\n|---|---|\n",
     );
     for exit in Exit::ALL {

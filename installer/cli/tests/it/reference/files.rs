@@ -17,7 +17,7 @@ pub(crate) fn inventory() -> String {
     let schema = schema::inventory(&Catalogue::load(&data).unwrap(), &releases);
     let mut page = head(
         "The inventory",
-        "`calico-mesos-install init` prints a commented inventory, and `validate` reports all mistakes in one. Editors with\n\
+        "`calico-mesos-install init` prints a commented inventory, and `validate` reports all errors in an inventory. Editors with\n\
          TOML support use its schema, [inventory.schema.json](inventory.schema.json), which `calico-mesos-install schema`\n\
          prints with the variables of your own roles.",
     );
@@ -109,10 +109,10 @@ pub(crate) fn roles(data: &Data) -> String {
             let first = if rights.first_host { ", only on the first host" } else { "" };
             format!("{} in `{}`{first}", keys.join(" and "), rights.role.value)
         };
-        list("rights with TLS", role.rights.iter().map(rights).collect());
+        list("permissions with TLS", role.rights.iter().map(rights).collect());
         let flags =
             |directory: &RoleFlagDirectory| format!("`{}` of `{}`", directory.path, directory.program);
-        list("flag folders", role.flag_folders.iter().map(flags).collect());
+        list("flag directories", role.flag_folders.iter().map(flags).collect());
         let containerizer = |one: &RoleContainerizer| format!("`{}` ({})", one.name.value, one.description);
         list("containerizers", role.containerizers.iter().map(containerizer).collect());
         if !role.vars.is_empty() {

@@ -18,11 +18,11 @@ pub(super) fn page() -> String {
     fs_err::write(directory.path().join("inventory.toml"), inventory).unwrap();
     let mut page = super::head(
         "By hand",
-        "Everything that the tool does on a host can be done by a person, and is the same thing: this page is what `explain`\n\
+        "Everything that the tool does on a host can also be done manually, with the same result. This page is what `explain`\n\
          prints for a master and an agent of the inventory that `init` prints, with both containerizers and without\n\
          TLS. For your own inventory, with the packages' versions:\n\n\
          \x20   calico-mesos-install explain inventory.toml --host agent-1\n\n\
-         A host that was installed by hand from it has nothing left to do for `apply`.",
+         After you install a host with these steps, `apply` has nothing to change on it.",
     );
     for host in ["master-1", "agent-1"] {
         page.push('\n');
