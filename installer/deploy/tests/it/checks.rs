@@ -243,11 +243,11 @@ fn a_run_goes_on_unless_most_hosts_or_those_that_others_need_are_excluded() {
         (
             &one,
             &["m1"],
-            Some("without m1 no majority remains of the hosts with etcd, mesos-master, zookeeper,"),
+            Some("excluding m1 leaves no majority of the hosts with etcd, mesos-master, zookeeper,"),
         ),
-        (&one, &["m1", "a1", "a2"], Some("no host of the run remains")),
+        (&one, &["m1", "a1", "a2"], Some("all hosts in the run are excluded")),
         (&three, &["m1", "a1"], None),
-        (&three, &["m1", "m3"], Some("without m1, m3 no majority")),
+        (&three, &["m1", "m3"], Some("excluding m1, m3 leaves no majority")),
     ] {
         let mut bench = Bench::with(inventory);
         bench.skip.clear();
@@ -391,7 +391,7 @@ fn settings_of_others_on_a_host_are_found() {
     let mut bench = Bench::new();
     bench.fact("a1", "mesos_agent_systemd", "252");
     for (fact, value, expected) in [
-        ("host_missing_programs", "ss", "exclude programs a1: it lacks these programs: ss"),
+        ("host_missing_programs", "ss", "exclude programs a1: required programs are missing: ss"),
         (
             "docker_config_clashes",
             "hosts bip",
@@ -401,7 +401,7 @@ fn settings_of_others_on_a_host_are_found() {
         (
             "mesos_agent_control_groups",
             "freezer memory",
-            "exclude control-groups a1: it lacks these controllers of cgroups v1: freezer",
+            "exclude control-groups a1: required cgroup v1 controllers are missing: freezer",
         ),
         ("mesos_agent_programs", "noexec", "warn executables a1: noexec prevents"),
         ("calico_mesos_unpacks", "no", "warn executables a1: /tmp is mounted"),

@@ -123,7 +123,7 @@ fn only_a_restart_that_would_end_tasks_moves_them_first() {
     bench.forget_what_was_done();
     let done = bench.apply(&files(&[(0, 1), (1, 1)]), &packages);
     let step = done.plans[0].steps.iter().find(|step| step.action.to_string().starts_with("move")).unwrap();
-    assert_eq!(step.reason, "mesos.service is restarted, which ends tasks: web.1");
+    assert_eq!(step.reason, "mesos.service is restarted, which kills tasks: web.1");
     for host in bench.hosts.all() {
         assert_eq!(
             host.done,
@@ -152,7 +152,7 @@ fn the_inventory_decides_whether_tasks_are_moved() {
     let done = bench.apply(&files(&[(2, 1)]), &packages);
     let restart =
         done.plans[0].steps.iter().find(|step| step.action.to_string().starts_with("restart")).unwrap();
-    assert_eq!(restart.reason, "/etc/file-2 changes; this ends tasks: web.1");
+    assert_eq!(restart.reason, "/etc/file-2 changes; this kills tasks: web.1");
     assert!(bench.hosts.all().all(|host| host.lost == ["web.1"]));
 
     bench.cluster.rollout.drain = Drain::Always;
@@ -165,7 +165,7 @@ fn the_inventory_decides_whether_tasks_are_moved() {
 
 #[test]
 fn the_plan_names_the_tasks_that_a_stopped_service_loses() {
-    for (content, reason) in [(0, "it is failed"), (1, "it is failed; this ends tasks: web.1")] {
+    for (content, reason) in [(0, "it is failed"), (1, "it is failed; this kills tasks: web.1")] {
         let (bench, packages) = settled();
         bench.hosts.host("a").units.get_mut(&unit(2)).unwrap().active = "failed".to_owned();
         let done = bench.apply(&files(&[(2, content)]), &packages);

@@ -28,9 +28,9 @@ fn a_host_that_is_cut_off_undoes_the_change_itself() {
     assert_eq!(
         bench.hosts.host("a").done,
         [
-            "have the host undo the next changes after 2m",
+            "schedule a rollback of the next changes in 2m",
             "create /etc/ssh/sshd_config",
-            "confirm these changes by a new connection"
+            "confirm these changes over a new connection"
         ]
     );
     assert!(bench.apply(&sshd("Port 22\n"), &packages).is_empty());

@@ -276,11 +276,13 @@ fn a_restart_that_a_killed_run_missed_is_made_up_for() {
     assert_eq!(bench.hosts.host("a").done, ["replace /etc/file-1"]);
     bench.hosts.host("a").steps_left = None;
     let done = bench.apply(&three(&[(1, 7)]), &packages);
-    assert_eq!(done.plans[0].steps[0].reason, "an interrupted run did not complete it");
+    assert_eq!(done.plans[0].steps[0].reason, "an interrupted run did not complete the restart");
     // After the failed restart on `a`, the other hosts were not restarted either.
     for (plan, host) in done.plans.iter().zip(bench.hosts.all()) {
         let reasons = plan.steps.iter().map(|step| step.reason.as_str()).take(1);
-        assert!(reasons.into_iter().all(|reason| reason == "an interrupted run did not complete it"));
+        assert!(
+            reasons.into_iter().all(|reason| reason == "an interrupted run did not complete the restart")
+        );
         assert_eq!(host.done[..2], ["replace /etc/file-1", "restart mesos.service"]);
     }
 }

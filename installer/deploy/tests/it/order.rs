@@ -93,7 +93,7 @@ fn the_program_on_the_port_of_a_service_is_named() {
     bench.hosts.host("a").deaf = true;
     assert!(!await_it("zookeeper.service").0);
     let (is_displaced, what) = await_it("mesos-slave.service");
-    assert!(is_displaced && what.contains("the process `nc` (42) has its port"), "{what}");
+    assert!(is_displaced && what.contains("the process `nc` (42) is using its port"), "{what}");
 }
 
 #[test]
@@ -334,7 +334,7 @@ fn one_failed_read_of_a_setting_is_no_drift_and_no_change() {
     };
     assert_eq!([drift(1), drift(2)].concat(), [""; 0]);
     let seen = drift(3).concat();
-    assert!(seen.starts_with("the setting users is unknown: its script ends with status 1"), "{seen}");
+    assert!(seen.starts_with("cannot read the setting users: its script exited with status 1"), "{seen}");
 }
 
 #[test]
@@ -392,7 +392,13 @@ fn members_keep_running_until_the_remaining_one_can_do_without_them() {
         bench.hosts.host("a").steps_left = Some(0);
         let done = bench.apply(&hosts, &packages);
         assert!(!stopped(&done), "{done:?}");
-        assert!(done.of("b").error.as_deref().unwrap().contains("not ready to do without this one"));
+        assert!(
+            done.of("b")
+                .error
+                .as_deref()
+                .unwrap()
+                .contains("not ready, so this leaving member keeps running")
+        );
         bench.hosts.host("a").steps_left = None;
         let done = bench.apply(&hosts, &packages);
         assert!(done.all_well());
@@ -532,7 +538,7 @@ fn members_stop_while_they_are_healthy_and_before_the_others_forget_them() {
     bench.hosts.host("c").sick.push(unit(0));
     let done = bench.apply(&hosts, &packages);
     assert_eq!(restarted(&done.begun, "zookeeper"), Vec::new());
-    assert!(done.of("a").error.as_deref().unwrap().contains("keeps its list of members"), "{done:?}");
+    assert!(done.of("a").error.as_deref().unwrap().contains("keeps its old member list"), "{done:?}");
 }
 
 #[test]
@@ -592,7 +598,7 @@ fn a_dry_run_refuses_a_cycle_as_the_run_does() {
     let (bench, packages, mut hosts) = (Bench::new(), crate::bench::packages(&[(1, 0); 3]), three(&[]));
     hosts.iter_mut().for_each(|host| host.units[1].needs.push("net-modules".parse().unwrap()));
     let planned = bench.plan(&hosts, &Converge { repository: Some(&packages.repository) }).unwrap_err();
-    assert!(planned.to_string().contains("wait for each other: set pool to `pool 0` on a"), "{planned}");
+    assert!(planned.to_string().contains("dependency cycle: set pool to `pool 0` on a"), "{planned}");
     assert_eq!(bench.try_apply(&hosts, &packages).unwrap_err().to_string(), planned.to_string());
     assert!(bench.hosts.all().all(|host| host.done.is_empty() && host.receipt.is_none()));
 }

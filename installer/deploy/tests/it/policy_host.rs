@@ -82,7 +82,9 @@ fn an_agent_that_does_not_answer_holds_up_no_rule() {
     let done = site.apply(ALL).unwrap();
     assert_eq!(steps(&done), ["a2: set the rules of netgroup web"]);
     assert!(
-        done.findings.iter().any(|finding| finding.seen.ends_with("had a table: netgroup old")),
+        done.findings
+            .iter()
+            .any(|finding| finding.seen.ends_with("used to declare these groups: netgroup old")),
         "{done:#?}"
     );
 
@@ -110,7 +112,7 @@ fn a_rollback_returns_to_the_rules_that_another_agent_has_applied() {
 fn a_run_without_agents_is_refused_if_the_rules_differ() {
     let mut site = Site::new("netgroups.web.inbound = ['allow']");
     let unknown = site.apply(&["m1"]).unwrap();
-    assert!(unknown.findings[0].seen.contains("neither compared nor applied"), "{unknown:#?}");
+    assert!(unknown.findings[0].seen.contains("neither checked nor applied"), "{unknown:#?}");
 
     let directory = "/calico/v1/policy/profile";
     let keys = site.bench.hosts.host("a1").profiles.keys["ng_web"].clone();
@@ -126,7 +128,7 @@ fn a_run_without_agents_is_refused_if_the_rules_differ() {
 
     site.declare("netgroups.web.inbound = ['deny']");
     let Err(RunError::Checks(refusals)) = site.apply(&["m1"]) else { panic!("it was not refused") };
-    assert!(refusals[0].seen.starts_with("the cluster has other rules for netgroup web"), "{refusals:?}");
+    assert!(refusals[0].seen.starts_with("the cluster's rules for netgroup web differ"), "{refusals:?}");
 
     // They fail the run, and the master can be repaired meanwhile.
     ["a1", "a2"].into_iter().for_each(|agent| site.bench.hosts.host(agent).unreachable = true);

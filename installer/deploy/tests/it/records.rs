@@ -48,7 +48,7 @@ fn a_record_that_is_not_the_hosts_own_is_refused_for_that_host() {
     assert!(only_c_fails(&bench).contains("belongs to host `c` of cluster `other`"));
     let (bench, _) = changed();
     forge(&bench, |record| record["units"][0]["health"][0]["address"] = json!("10.0.0.1"));
-    assert!(only_c_fails(&bench).contains("for the address 10.0.0.1"));
+    assert!(only_c_fails(&bench).contains("for a different address, 10.0.0.1"));
 }
 
 #[test]
@@ -59,14 +59,14 @@ fn a_record_holds_data_and_no_script() {
     forge(&bench, |record| {
         record["units"][0]["settings"] = json!([{"name": "x", "read": "id", "write": "id"}])
     });
-    assert!(only_c_fails(&bench).contains("the record is damaged: unknown field `settings`"));
+    assert!(only_c_fails(&bench).contains("the run record is damaged: unknown field `settings`"));
 }
 
 #[test]
 fn what_a_later_version_wrote_is_left_alone() {
     let (bench, set) = changed();
     forge(&bench, |record| record["format"] = json!(99));
-    assert!(only_c_fails(&bench).ends_with("update the tool."));
+    assert!(only_c_fails(&bench).ends_with("upgrade the tool."));
     bench.hosts.host("a").later_receipt = Receipt::from_text(br#"{"format": 99}"#).err();
     let (before, desired) = (bench.hosts.host("a").host.clone(), three(&[(1, 8)]));
     for done in [
@@ -74,7 +74,7 @@ fn what_a_later_version_wrote_is_left_alone() {
         bench.apply(&desired[..1], &set),
         bench.rollback(&desired[..1], None),
     ] {
-        assert!(done.of("a").error.as_deref().unwrap().ends_with("update the tool."), "{done:?}");
+        assert!(done.of("a").error.as_deref().unwrap().ends_with("upgrade the tool."), "{done:?}");
         assert_eq!(bench.hosts.host("a").host, before);
     }
 }
@@ -113,7 +113,7 @@ fn every_field_of_a_record_is_checked() {
     ] {
         let (bench, _) = changed();
         forge(&bench, |record| *record.pointer_mut(pointer).unwrap() = value);
-        assert!(only_c_fails(&bench).contains("the record is damaged"), "{pointer}");
+        assert!(only_c_fails(&bench).contains("the run record is damaged"), "{pointer}");
     }
 }
 
@@ -127,7 +127,7 @@ fn a_record_has_as_many_entries_as_a_regular_host() {
     for (pointer, times) in [("/units", 1), ("/packages", 2000), ("/units/0/reads", 2000)] {
         let (bench, _) = changed();
         forge(&bench, |record| repeat(record, pointer, times));
-        assert!(only_c_fails(&bench).contains("more entries than any regular host"), "{pointer}");
+        assert!(only_c_fails(&bench).contains("too many entries or duplicate units"), "{pointer}");
     }
 }
 
@@ -148,7 +148,7 @@ fn a_record_makes_no_host_a_member_of_what_others_rely_on() {
 fn a_member_does_not_return_to_an_earlier_data_directory() {
     let (bench, _) = changed();
     forge(&bench, |record| record["data"]["zookeeper"][0] = json!("/old"));
-    assert!(only_c_fails(&bench).contains("`zookeeper` had other data folders"));
+    assert!(only_c_fails(&bench).contains("`zookeeper` used different data directories"));
 }
 
 /// A package is sent from the repository, by its digest; a record cannot name a file.
@@ -207,7 +207,7 @@ fn an_older_tool_changes_no_host_of_a_newer_one() {
         let (RunError::Checks(findings) | RunError::Whole(findings)) = refused.unwrap_err() else { panic!() };
         assert_eq!(findings.len(), 1, "{findings:?}");
         assert!(
-            findings[0].remedy.as_ref().unwrap().starts_with("Update the tool to 10.0.0"),
+            findings[0].remedy.as_ref().unwrap().starts_with("Upgrade the tool to 10.0.0"),
             "{findings:?}"
         );
     }

@@ -202,7 +202,7 @@ fn new_hosts_get_the_data_once_the_old_ones_are_off() {
     bench.skip.clone_from(&site.bench.skip);
     (site.bench, site.desired) = (bench, desired);
     // In memory, every port answers.
-    assert!(site.refusal(&[]).contains("still runs at 10.0.0.1:"));
+    assert!(site.refusal(&[]).contains("is still running at 10.0.0.1:"));
     site.bench.skip.insert("left-members");
     let done = site.restore(&[]).unwrap();
     assert!(done.all_well(), "{:#?}", done.reports);
@@ -214,7 +214,7 @@ fn the_plan_lists_only_connections_that_are_known_to_change() {
     let site = Site::new();
     let done = site.restore(&[]).unwrap();
     let step = policy_step(&done);
-    assert_eq!(step.written.len(), 2, "the backup may have other rules");
+    assert_eq!(step.written.len(), 2, "the backup may have different rules");
     assert_eq!(step.diff, "connections: none opens or closes for a task in one group\n");
     assert_eq!(step.effects, []);
 
@@ -259,18 +259,18 @@ fn the_operator_is_told_what_differs_from_the_backup() {
     let mut site = Site::new();
     let done = site.restore(&[]).unwrap();
     let is_said = |done: &Done, text: &str| done.findings.iter().any(|finding| finding.seen.contains(text));
-    assert!(is_said(&done, "returns to its state of 1970-01-01"));
-    let (other_release, no_data) = ("is of release", "has no data of");
+    assert!(is_said(&done, "is restored to its state at 1970-01-01"));
+    let (other_release, no_data) = ("is from release", "The backup has no ");
     assert!(!is_said(&done, other_release) && !is_said(&done, no_data), "{:#?}", done.findings);
     let mut steps = done.plans.iter().flat_map(|plan| &plan.steps);
-    assert!(steps.any(|step| step.reason == "the backup may have another value"));
+    assert!(steps.any(|step| step.reason == "the backup may have a different value"));
 
     site.archive.manifest.release = "0.27".to_owned();
     assert!(is_said(&site.restore(&[]).unwrap(), &format!("{other_release} 0.27")));
     assert_eq!(Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch(), None);
     site.archive.manifest.cluster = "other".to_owned();
     let mismatch = Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch();
-    assert!(mismatch.unwrap().contains("another cluster"));
+    assert!(mismatch.unwrap().contains("is a backup of the cluster `other`"));
 
     site.archive.manifest.parts.clear();
     let warnings = Restoration::new(&site.bench.cluster, &site.archive, "run").consequences();
@@ -335,6 +335,6 @@ fn data_of_a_host_returns_to_that_host_or_to_its_only_successor() {
         assert_eq!(data, expected, "from {saved:?} to {restored:?}");
 
         let steps = bench.hosts.all().next().unwrap().done.join(", ");
-        assert!(steps.contains("load the data of store, create /var/lib/store/myid"), "{steps}");
+        assert!(steps.contains("load the store data, create /var/lib/store/myid"), "{steps}");
     }
 }

@@ -181,13 +181,15 @@ fn links_in_a_users_directory_lead_nowhere() {
 
     for verb in ["write", "remove", "purge", "block", "unblock"] {
         let error = place.files(&[(verb, "user/way/secret", "")]).unwrap_err();
-        assert!(error.contains("/user/way on the way to it is a link"), "{verb}: {error}");
+        assert!(error.contains("/user/way in the path is a symbolic link"), "{verb}: {error}");
         place.assert_untouched();
     }
     // Reading the pipe would never end, and writing a block would give the user's file to root.
     place.user_does("mkfifo pipe; echo mine >hosts");
     place.files(&[("write", "user/pipe", "x")]).unwrap();
-    assert!(place.files(&[("block", "user/hosts", "x\n")]).unwrap_err().contains("no block is put into it"));
+    assert!(
+        place.files(&[("block", "user/hosts", "x\n")]).unwrap_err().contains("cannot add the managed block")
+    );
     place.files(&[("purge", "user/way", "")]).unwrap();
     place.assert_untouched();
     assert_eq!(place.leftovers(), Vec::<String>::new());
@@ -252,7 +254,7 @@ fn a_directory_that_becomes_a_link_meanwhile_is_not_entered() {
     let swap = "case $* in *%d:%i\\ .) rmdir way && ln -s ../root way ;; esac 2>/dev/null";
     place.program("stat", &format!("{swap}; PATH=${{PATH#*:}}; exec stat \"$@\""));
     let error = place.files(&[("write", "user/way/secret", "1")]).unwrap_err();
-    assert!(error.contains("way on the way to it was replaced meanwhile"), "{error}");
+    assert!(error.contains("way in the path was replaced during the operation"), "{error}");
     place.assert_untouched();
 }
 
@@ -287,7 +289,7 @@ fn a_full_disk_leaves_files_as_they_were() {
     let input = format!("write\t9\t0644\troot\troot\t0\t{path}\nhalf");
     let script = format!("{ENTER}\n{ON_DISK}\n{FILES}");
     let cut = judged(&place.run(&script, &[place.path("state").as_str(), "now"], &input));
-    assert!(cut.unwrap_err().contains("did not arrive whole") && !path.exists());
+    assert!(cut.unwrap_err().contains("the upload is incomplete") && !path.exists());
 }
 
 #[test]
@@ -302,7 +304,7 @@ fn files_are_on_the_disk_before_they_count() {
     assert_eq!(place.read("log"), format!("{etc} {a} {b}\n"), "all at once");
 
     place.program("sync", "[ \"$1\" = --help ] && exec echo --data\necho 'Input/output error' >&2; exit 1");
-    assert!(place.files(&[("write", "etc/a", "c")]).unwrap_err().contains("cannot be kept on the disk"));
+    assert!(place.files(&[("write", "etc/a", "c")]).unwrap_err().contains("cannot sync to disk"));
 
     // The `sync` of Enterprise Linux 7.
     place.program("sync", "[ \"$1\" = --help ]");
@@ -329,7 +331,7 @@ fn a_receipt_is_on_the_disk_before_it_has_its_name() {
     assert!(
         judged(&place.run(&script, &[receipt.as_str(), "9"], "{ "))
             .unwrap_err()
-            .contains("did not arrive whole")
+            .contains("the upload is incomplete")
     );
     assert_eq!(place.read("state/receipt.json"), "{}");
 }
@@ -354,7 +356,7 @@ fn labels_stay_out_of_directories_that_others_can_write() {
         "{said}"
     );
     let refused = place.run(&script, &["10.0.0.1"], &format!("label\tbin_t\t{}\n", place.path("user/file")));
-    assert!(text(&refused.stderr).contains("others than root can write"), "{refused:?}");
+    assert!(text(&refused.stderr).contains("non-root users can write"), "{refused:?}");
 }
 
 /// Starts a command that runs until it is released, with the script that executes all changes of a host.
@@ -440,7 +442,7 @@ fn a_command_outlives_its_connection_and_no_run_begins_beside_it() {
     assert_eq!(refused.status.code(), Some(75));
     let said = text(&refused.stderr);
     assert!(
-        said.starts_with("`install mesos`, begun by alice, whose connection was lost, is still at work\n"),
+        said.starts_with("`install mesos`, started by alice, whose connection was lost, is still running\n"),
         "{said}"
     );
 
@@ -448,7 +450,7 @@ fn a_command_outlives_its_connection_and_no_run_begins_beside_it() {
     let held = text(&lock(&place, "60").stdout);
     let left = held.trim_end_matches(['\n', '\0']).rsplit_once(' ').unwrap().1;
     let left = text(&base64::prelude::BASE64_STANDARD.decode(left).unwrap());
-    assert!(left.contains("went on by itself and ended with status 3\nbegun\nended"), "{left}");
+    assert!(left.contains("kept running and exited with status 3\nbegun\nended"), "{left}");
     assert_eq!(lock(&place, "0").stdout, b"held \n\0", "it is told once");
 }
 
@@ -489,7 +491,7 @@ fn a_command_without_its_whole_input_does_not_start() {
     let (state, log) = (place.path("state"), place.path("log"));
     let arguments = [state.as_str(), "-", "write", "9", "id", "5", "cp", "/dev/stdin", log.as_str()];
     let cut = place.run(WORK, &arguments, "1234");
-    assert!(!cut.status.success() && text(&cut.stderr).contains("did not arrive whole"), "{cut:?}");
+    assert!(!cut.status.success() && text(&cut.stderr).contains("input is incomplete"), "{cut:?}");
     assert!(!log.exists());
     assert!(place.run(WORK, &arguments, "12345").status.success());
     assert_eq!((place.read("log").as_str(), place.path("state/work.in").exists()), ("12345", false));
@@ -565,13 +567,13 @@ fn a_transaction_is_whole_or_an_error() {
     place.write("log", "");
     let records = "drop\ta-1-1.noarch\nreinstall\t/a.rpm\nexpect\ta\tabc\n";
     let cut = packages(&place, "abc\n", records).unwrap_err();
-    assert!(cut.contains("connection was lost"), "{cut}");
+    assert!(cut.contains("connection lost"), "{cut}");
     assert_eq!(place.read("log"), "");
     packages(&place, "abc\n", &format!("{records}end\n")).unwrap();
     assert_eq!(place.read("log"), "rpm -e --nodeps a-1-1.noarch\ndnf -y reinstall /a.rpm\n");
     // After an interrupted transaction rpm lists two versions, of which one is the desired one.
     let two = packages(&place, "abc\ndef\n", &format!("{records}end\n")).unwrap_err();
-    assert!(two.contains("these are not what was asked for: a"), "{two}");
+    assert!(two.contains("these packages do not match the requested ones: a"), "{two}");
     packages(&place, "abc\n", &format!("signed\n{records}end\n")).unwrap();
     assert!(place.read("log").ends_with("dnf -y --setopt=localpkg_gpgcheck=1 reinstall /a.rpm\n"));
 }
@@ -723,7 +725,7 @@ fn uploads_stay_for_as_long_as_a_record_needs_them() {
     remember("1", "aa bb", 5).unwrap();
     assert_eq!(left(), ["aa.rpm", "bb.rpm"]);
     remember("2", "bb", 2).unwrap();
-    assert!(remember("3", "b", 2).unwrap_err().contains("did not arrive whole"));
+    assert!(remember("3", "b", 2).unwrap_err().contains("the upload is incomplete"));
     assert_eq!(left(), ["aa.rpm", "bb.rpm"]);
     remember("3", "bb", 2).unwrap();
     assert_eq!(left(), ["bb.rpm"], "the first record is gone, and so is what only it needed");

@@ -31,7 +31,7 @@ fn data_needs_room_only_if_it_moves_to_another_file_system() {
 
     let elsewhere = with_data("/dev/shm".as_ref());
     let refusal = set_aside(elsewhere.path(), &aside, 1024).unwrap_err();
-    assert!(refusal.contains("has 1 MiB free, and the data to be kept there has 2 MiB"), "{refusal}");
+    assert!(refusal.contains("has 1 MiB free, but the data to be kept there needs 2 MiB"), "{refusal}");
     assert!(elsewhere.path().join("log").exists() && !aside.exists());
     set_aside(elsewhere.path(), &aside, 4096).unwrap();
     assert!(is_moved(elsewhere.path()));

@@ -207,7 +207,8 @@ fn permissive_only_where_the_operator_says_so() {
     let plan = apply(&host, &desired("selinux_permissive = true"));
     assert_eq!(
         of_system(&plan),
-        ["set selinux permissive (it is enforcing, and the inventory says `selinux_permissive = true`)"]
+        ["set selinux permissive (SELinux is enforcing, but the inventory sets `selinux_permissive = \
+             true`)"]
     );
 }
 

@@ -48,7 +48,7 @@ fn a_reset_takes_away_what_runs_installed_and_nothing_else() {
             "remove mesos-1-1.x86_64, remove net-modules-1-1.x86_64, remove zookeeper-1-1.x86_64",
             "remove the hold on packages",
             "reload systemd",
-            "remove the receipt, the records of runs and the uploads",
+            "remove the receipt, the run records and the uploads",
         ]
     );
     {
@@ -220,10 +220,7 @@ fn a_reset_with_data_keeps_a_directory_at_the_top_level_and_says_so() {
     bench.apply(&desired, &packages(&[(1, 0), (1, 0), (1, 0)]));
     bench.hosts.host("a").files.insert(data.clone(), file("data"));
     let said: Vec<String> = bench.reset(&desired, true).findings.into_iter().map(|it| it.seen).collect();
-    assert_eq!(
-        said,
-        ["data stays in /zookeeper: a folder at the top level may be shared with other software"]
-    );
+    assert_eq!(said, ["data is kept in /zookeeper: a top-level directory may be shared with other software"]);
     assert!(bench.hosts.host("a").files.contains_key(&data));
 }
 
@@ -377,7 +374,10 @@ fn a_rollback_does_not_take_tls_from_running_members() {
     assert!(bench.apply(&desired, &set).all_well());
     let Err(RunError::Checks(findings)) = bench.try_rollback(&desired, None, None) else { panic!() };
     let seen = &findings[0].seen;
-    assert!(seen.contains("runs with TLS between its members and is to run without it"), "{seen}");
+    assert!(
+        seen.contains("is running with TLS between its members, and would be restarted without it"),
+        "{seen}"
+    );
 }
 
 #[test]
@@ -389,7 +389,7 @@ fn a_rollback_does_not_bring_back_earlier_members_of_an_ensemble() {
     let done = bench.rollback(&three(&[(1, 7)]), None);
     for host in ["a", "b", "c"] {
         let why = done.of(host).error.as_deref().unwrap();
-        assert!(why.contains("members of `zookeeper` have changed since: a (10.0.0.1), b (10.0.0.2), c (10.0.0.3) then, a (10.0.0.1), b (10.0.0.2) now"), "{why}");
+        assert!(why.contains("members of `zookeeper` have changed since that run (before: a (10.0.0.1), b (10.0.0.2), c (10.0.0.3); now: a (10.0.0.1), b (10.0.0.2))"), "{why}");
         assert!(bench.hosts.host(host).done.is_empty());
     }
 }
@@ -404,7 +404,7 @@ fn a_rollback_is_refused_while_other_members_run() {
         host.values.insert("zookeeper_member".parse().unwrap(), said.to_owned());
     }
     let Err(RunError::Checks(findings)) = bench.try_rollback(&three(&[]), None, None) else { panic!() };
-    assert_eq!(findings[0].seen, "zookeeper has other members than the inventory");
+    assert_eq!(findings[0].seen, "the current zookeeper members differ from the inventory");
 }
 
 #[test]

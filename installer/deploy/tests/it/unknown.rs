@@ -19,7 +19,7 @@ fn an_unknown_setting_is_written_only_for_another_reason() {
     for report in [&planned[0], done.of("a")] {
         assert_eq!((report.outcome, report.changes), (Outcome::Failed, 0));
         assert!(
-            report.error.as_deref().unwrap().starts_with("the setting pool is unknown: its script"),
+            report.error.as_deref().unwrap().starts_with("cannot read the setting pool: its script"),
             "{report:?}"
         );
     }
@@ -43,7 +43,7 @@ fn a_directory_whose_content_is_unknown_is_not_deleted() {
     bench.hosts.host("a").receipt.as_mut().unwrap().data.clear();
     bench.hosts.host("a").unanswered.insert("found_data".parse().unwrap());
     let done = bench.reset(&three(&[]), true);
-    assert!(done.of("a").error.as_deref().unwrap().contains("no answer within 10 s"), "{done:?}");
+    assert!(done.of("a").error.as_deref().unwrap().contains("no response within 10 s"), "{done:?}");
     assert_eq!(bench.hosts.host("a").done, [""; 0]);
 }
 
@@ -54,7 +54,7 @@ fn an_unknown_setting_is_no_drift_even_if_apply_would_write_it() {
         bench.drift(&three(&[]), &packages).remove(0)
     };
     assert_eq!(drift(unreadable(), "a", 1), Ok(1), "only the start of the unit");
-    assert!(drift(unreadable(), "b", 0).unwrap_err().starts_with("the setting pool is unknown"));
+    assert!(drift(unreadable(), "b", 0).unwrap_err().starts_with("cannot read the setting pool"));
 
     let ((bench, packages), mut changed) = (unreadable(), three(&[]));
     changed[0].units[1].settings[0].wanted = "another pool".to_owned();

@@ -39,7 +39,7 @@ fn a_single_server_with_tls_gets_its_first_peers() {
     bench.fact("m1", "zookeeper_member", "member leader number=1 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3");
     bench.fact("m2", "zookeeper_member", "member follower number=2 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3");
     assert!(
-        bench.findings().contains("fail peer-tls m1: zookeeper.service runs without TLS"),
+        bench.findings().contains("fail peer-tls m1: zookeeper.service is running without TLS"),
         "{}",
         bench.findings()
     );
@@ -55,9 +55,13 @@ fn a_new_authority_is_not_put_beside_the_one_that_services_trust() {
     let there = FileFacts { content: Some(old.pem.clone().into_bytes()), ..some_file() };
     new.facts("m1").files.insert(etcd.parse().unwrap(), there.clone());
     let found = new.findings().replace(&ca(&new).note, "THE NEW ONE");
-    assert!(found.starts_with(&format!(
-        "exclude tls-authority m1: {etcd} holds another authority than the run would bring: THE NEW ONE | Put the authority's folder"
-    )), "{found}");
+    assert!(
+        found.starts_with(&format!(
+            "exclude tls-authority m1: {etcd} contains a different CA from the one that the run would \
+         install: THE NEW ONE | Restore the CA directory"
+        )),
+        "{found}"
+    );
     new.skip.insert("tls-authority");
     assert_eq!(new.findings(), "");
     let mut same = authority("old");

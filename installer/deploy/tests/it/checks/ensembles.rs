@@ -94,7 +94,7 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
         (
             three,
             &[("m1", "zookeeper", "member leader number=1".into()), ("m2", "zookeeper", "empty".into())],
-            &["m1 alone", "Repair m3"],
+            &["runs only on m1", "Repair m3"],
         ),
         // It pauses already: an interrupted run gave it the new list.
         (three, &beside(&format!("member number=1 {all}")), &[]),
@@ -109,7 +109,7 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
                 ("m1", "zookeeper", "member leader number=1".into()),
                 ("m2", "zookeeper", "member leader number=2".into()),
             ],
-            &["m1, m2 lead at once"],
+            &["m1, m2 are leaders at the same time"],
         ),
         (
             three,
@@ -117,7 +117,7 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
                 ("m1", "zookeeper", "member leader number=1 1@10.0.0.1 2@10.0.0.2".into()),
                 ("m3", "zookeeper", "member follower number=3 1@10.9.0.1 3@10.0.0.3".into()),
             ],
-            &["m3 serves", "do not know each other"],
+            &["m3 is serving", "are missing from each other's member lists"],
         ),
         (
             five,
@@ -186,7 +186,7 @@ fn a_member_with_data_in_another_directory_is_not_started_without_it() {
         .for_each(|answer| *answer = facts::Answer::Bytes(b"imok Mode: standalone".to_vec()));
     let findings = bench.findings();
     assert!(
-        findings.contains("exclude membership m1: zookeeper runs with another data folder"),
+        findings.contains("exclude membership m1: zookeeper is running with a data directory other than"),
         "{findings}"
     );
 }
@@ -238,7 +238,8 @@ fn a_limited_run_counts_the_members_that_it_leaves_out() {
         bench.findings()
     };
     let found = findings("10.0.0.2");
-    let expected = "exclude spare-members m1: while it restarts etcd.service, the others would be no majority without m2";
+    let expected = "exclude spare-members m1: restarting etcd.service would break the quorum, because it is \
+         unavailable on m2";
     assert!(found.contains(expected), "{found}");
     assert!(!findings("").contains("spare-members"), "{}", findings(""));
 }
@@ -267,7 +268,7 @@ fn two_dead_members_of_five_leave_before_others_take_their_place() {
     for replaced in [[1, 2, 3, 6, 7], [1, 2, 3, 5, 6]] {
         let findings = with(&replaced);
         assert!(findings.contains("fail membership"), "{findings}");
-        assert!(findings.contains("take the lost ones out of the inventory"), "{findings}");
+        assert!(findings.contains("remove the lost members from the inventory"), "{findings}");
     }
     assert_eq!(with(&[1, 2, 3]), "");
 }

@@ -107,7 +107,7 @@ fn no_server_gets_the_shorter_list_while_both_leaving_ones_run() {
 fn running_members_leave_only_if_the_others_can_do_without_them() {
     let list = |last: u8| (1..=last).map(|number| format!(" {number}@10.0.0.{number}")).collect::<String>();
     let serves = |last: u8| format!("member follower{}", list(last));
-    let silent = "m1 does not serve or was not asked";
+    let silent = "m1 is not serving or was not queried";
     type Case<'a> = (&'a str, &'a [u8], &'a [u8], Option<String>, &'a str);
     let cases: [Case<'_>; 11] = [
         ("zookeeper", &[1], &[2, 3], Some(serves(3)), ""),
@@ -287,7 +287,7 @@ fn no_ensemble_begins_anew_beside_its_former_members() {
     }
     let findings = bench.findings();
     for role in ["zookeeper", "etcd", "mesos-master"] {
-        let seen = format!("it had the role {role} and may have the data");
+        let seen = format!("the host had the role {role} and may still have the data");
         assert_eq!(findings.matches(&seen).count(), 4, "{findings}");
     }
 }
@@ -303,9 +303,9 @@ fn an_ensemble_that_has_lost_all_data_is_refused_if_a_backup_can_have_it() {
     bench.fact("m1", "mesos_master_member", "empty");
     let findings = bench.findings();
     let refusal =
-        findings.lines().find(|line| line.starts_with("fail membership m1: no member of zookeeper"));
+        findings.lines().find(|line| line.starts_with("fail membership m1: all zookeeper members have lost"));
     assert!(refusal.is_some_and(|line| line.contains("Run `restore`")), "{findings}");
-    assert!(findings.contains("warn membership m1: no member of mesos-master"), "{findings}");
+    assert!(findings.contains("warn membership m1: all mesos-master members have lost"), "{findings}");
 }
 
 /// The hosts as they are rendered with the existing members.

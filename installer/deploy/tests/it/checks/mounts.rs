@@ -110,16 +110,19 @@ fn a_reset_lists_the_volumes_of_an_agent_and_keeps_what_is_on_other_mounts() {
         drop(agent);
         Vec::from_iter(bench.reset(&desired, purge).findings.into_iter().map(|finding| finding.seen))
     };
-    let [deleted, kept] = ["will be deleted", "will stay on the disk, without a task"]
+    let [deleted, kept] = ["will be deleted", "will stay on disk, unused by any task"]
         .map(|fate| format!("1 persistent volume {fate}: /var/lib/mesos/volumes/roles/db/shop#data#1"));
     assert_eq!(reset(true, None), [deleted]);
     assert_eq!(reset(false, None), [&*kept]);
     assert_eq!(
         reset(true, Some(("/var/lib/mesos/volumes", MountState::Below))),
-        ["data stays in /var/lib/mesos/volumes: it is a mount below a data directory", &kept]
+        [
+            "data is kept in /var/lib/mesos/volumes: the directory is a mount point below a data directory",
+            &kept
+        ]
     );
     assert_eq!(
         reset(true, Some(("/var/lib/mesos", MountState::Missing))),
-        ["data stays in /var/lib/mesos: its disk is not mounted", &kept]
+        ["data is kept in /var/lib/mesos: the directory's disk is not mounted", &kept]
     );
 }

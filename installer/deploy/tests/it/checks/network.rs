@@ -15,7 +15,7 @@ fn a_port_is_only_taken_where_it_is_not_ours() {
     // A listener without a known process has just started. It belongs to the unit if that is starting.
     let unnamed = Listener { process: None, ..listener(2181, None) };
     bench.facts("m1").environment.listeners.push(unnamed);
-    let is_said = |bench: &mut Bench| bench.findings().contains("uses port 2181/tcp");
+    let is_said = |bench: &mut Bench| bench.findings().contains("is listening on port 2181/tcp");
     assert!(is_said(&mut bench));
     let starting = UnitFacts { active: "activating".to_owned(), ..UnitFacts::running() };
     bench.facts("m1").units.insert("zookeeper.service".parse().unwrap(), starting);
@@ -67,7 +67,7 @@ fn the_network_of_the_host_is_looked_at() {
     // The last address of a network with 4, one of a network with 8, and one alone.
     for (prefix, is_refused) in [(30, true), (29, false), (32, false)] {
         bench.facts("a1").environment.networks = vec![network("eth0", &format!("10.0.0.11/{prefix}"))];
-        assert_eq!(bench.findings().contains("first or last address"), is_refused, "{prefix}");
+        assert_eq!(bench.findings().contains("network or broadcast address"), is_refused, "{prefix}");
     }
 }
 
@@ -122,11 +122,17 @@ fn a_host_is_blamed_by_several_others_or_not_at_all() {
         other => closed(other),
     });
     let findings = bench.findings();
-    assert!(findings.starts_with("exclude reachability a1: it cannot reach m1 on 2181: "), "{findings}");
+    assert!(
+        findings.starts_with("exclude reachability a1: the host cannot reach m1 on 2181: "),
+        "{findings}"
+    );
     assert_eq!(findings.lines().count(), 1, "{findings}");
     bench.answer("a2", closed);
     let findings = bench.findings();
-    assert!(findings.starts_with("exclude reachability m1: a1, a2 cannot reach it on 2181: "), "{findings}");
+    assert!(
+        findings.starts_with("exclude reachability m1: a1, a2 cannot reach this host on 2181: "),
+        "{findings}"
+    );
     assert_eq!(findings.lines().count(), 1, "{findings}");
 
     // An agent that drops the packets of the only master, which does not rely on it.
@@ -138,7 +144,7 @@ fn a_host_is_blamed_by_several_others_or_not_at_all() {
         other => closed(other),
     });
     let findings = bench.findings();
-    assert!(findings.starts_with("warn reachability m1: it cannot reach a2 on 5051: "), "{findings}");
+    assert!(findings.starts_with("warn reachability m1: the host cannot reach a2 on 5051: "), "{findings}");
     assert_eq!(findings.lines().count(), 1, "{findings}");
 }
 

@@ -44,7 +44,7 @@ fn one_member_at_a_time_gets_another_address() {
         bench.findings()
     };
     let both = findings(["10.9.0.1", "10.9.0.2", "10.0.0.3"]);
-    assert!(both.contains("m1, m2 have other addresses in the inventory"), "{both}");
+    assert!(both.contains("the inventory addresses of m1, m2 differ"), "{both}");
     assert_eq!(findings(["10.9.0.1", "10.0.0.2", "10.0.0.3"]), "");
     assert_eq!(findings(["m1.example.org", "m2.example.org", "m3.example.org"]), "");
 }
@@ -152,5 +152,9 @@ fn a_member_keeps_its_number() {
     let mut bench = with(&[of("m1", ", vars = { zookeeper_id = 4 }")]);
     assert_eq!(numbers(&bench), [4]);
     bench.fact("m1", "zookeeper_member", "member leader number=2");
-    assert!(bench.findings().contains("it is number 2 of zookeeper, and the inventory would make it 4"));
+    assert!(
+        bench
+            .findings()
+            .contains("the host is zookeeper member number 2, but the inventory would make it number 4")
+    );
 }

@@ -11,7 +11,7 @@ fn a_run_without_one_says_that_the_policy_is_not_applied() {
     };
     let warned = findings("[netgroups.web]", "a1");
     assert!(
-        warned.starts_with("warn policy-host a1: the network policy is neither compared nor applied"),
+        warned.starts_with("warn policy-host a1: the network policy is neither checked nor applied"),
         "{warned}"
     );
     assert_eq!(findings("[netgroups.web]", "a2"), "");

@@ -130,17 +130,23 @@ fn only_the_file_of_the_hosts_replaces_their_secrets() {
     assert_eq!(installed.of_check("secrets", "m1"), "", "new hosts get new secrets");
     let said = |operator: &Operator, host| operator.without_tls().after(&installed).of_check("secrets", host);
     assert_eq!(said(&own, "m1"), "");
-    assert!(said(&other, "a1").starts_with("fail secrets a1: it has secrets, and "));
+    assert!(said(&other, "a1").starts_with("fail secrets a1: the host has secrets, but "));
     assert_eq!(other.0.path().read_dir().unwrap().count(), 0);
     other.without_tls().saved();
-    assert!(said(&other, "m1").ends_with("which may be another cluster's"));
+    assert!(said(&other, "m1").ends_with("which may belong to another cluster"));
 
     let without = |name: &'static str| move |text: &str| text.replace(&format!("\n{name}"), "\n#");
     own.write_secrets(without("mesos_agent_secret"));
     assert!(own.without_tls().cluster.drafts.lines[0].starts_with("generate the secret mesos_agent_secret "));
-    assert_eq!(said(&own, "a1"), "warn secrets a1: the run replaces its mesos_agent_secret");
+    assert_eq!(
+        said(&own, "a1"),
+        "warn secrets a1: the run replaces these secrets on the host: mesos_agent_secret"
+    );
     own.write_secrets(|text| format!("{text}mesos_agent_secret = 'of\"my\\own'\n"));
-    assert_eq!(said(&own, "m2"), "warn secrets m2: the run replaces its mesos_agent_secret");
+    assert_eq!(
+        said(&own, "m2"),
+        "warn secrets m2: the run replaces these secrets on the host: mesos_agent_secret"
+    );
     own.write_secrets(without("m"));
     assert!(said(&own, "m1").ends_with("secrets.toml is missing or empty"));
 }
@@ -153,7 +159,7 @@ fn a_new_host_alone_begins_no_cluster() {
         bench.desired.retain(|desired| desired.host.as_str() == host);
         bench.of_check("secrets", host)
     };
-    assert!(only("a2").ends_with("which `--limit` leaves out"));
+    assert!(only("a2").ends_with("which `--limit` excludes"));
     assert_eq!(only("m1"), "");
     operator.without_tls().saved();
     assert_eq!(only("a2"), "");
@@ -196,14 +202,16 @@ fn an_authority_is_replaced_in_three_steps_or_at_once() {
         assert_eq!(next.of_check("tls-authority", "m1") + &next.of_check("tls-revocation", "m1"), "");
         assert_eq!(next.takes_turns(), [true; 3]);
     }
-    for (from, to, seen) in [(0, 2, "lacks the authority"), (1, 3, "would lose"), (0, 3, "holds another")] {
+    for (from, to, seen) in
+        [(0, 2, "is missing the CA"), (1, 3, "would lose"), (0, 3, "contains a different CA")]
+    {
         assert!(go(from, to).of_check("tls-authority", "a1").contains(seen), "{from} to {to}");
     }
     assert_eq!(go(0, 3).takes_turns(), [false; 3]);
     // As `status` sees it without the folder.
     let mut without = go(0, 0);
     without.cluster.hosts.iter_mut().for_each(|host| host.credentials = None);
-    assert!(without.of_check("tls-authority", "m1").contains("lacks its certificate"));
+    assert!(without.of_check("tls-authority", "m1").contains("its certificate is missing"));
 }
 
 #[test]
@@ -217,7 +225,13 @@ fn changes_of_the_revoked_certificates_are_named() {
         "warn tls-revocation m1: the run revokes the certificate of a2"
     );
     fs_err::remove_dir_all(operator.0.path().join("tls/issued")).unwrap();
-    assert!(operator.run(0, "").after(&replaced).of_check("tls-revocation", "m1").contains("off the list"));
+    assert!(
+        operator
+            .run(0, "")
+            .after(&replaced)
+            .of_check("tls-revocation", "m1")
+            .contains("removes certificates from the revocation list")
+    );
 }
 
 #[test]
@@ -260,12 +274,13 @@ fn a_host_that_returns_is_told_from_an_old_copy_of_the_directory() {
     old.iter().for_each(|(path, content)| fs_err::write(path, content).unwrap());
 
     let mut run = operator.run(0, "").after(&revoked);
-    assert!(run.of_check("tls-revocation", "m1").contains("off the list"));
+    assert!(run.of_check("tls-revocation", "m1").contains("removes certificates from the revocation list"));
     run.facts("a2").files.clear();
     assert!(run.of_check("tls-revocation", "m1").contains("of a2 becomes valid again"));
     fs_err::remove_file(file("a1.pem")).unwrap();
     assert_eq!(
         operator.run(0, "").after(&revoked).of_check("tls-revocation", "m1"),
-        "fail tls-revocation m1: the certificate of a2 would stay revoked until that of a1 is replaced"
+        "fail tls-revocation m1: the certificate of a2 would stay revoked until the certificate of a1 is \
+         replaced"
     );
 }

@@ -13,8 +13,8 @@ fn paths_that_root_cannot_change_exclude_a_host_whose_plan_changes_them() {
     assert_eq!(
         seen,
         [
-            "exclude paths a1: root cannot change /etc/hosts, /usr",
-            "exclude paths a2: root cannot change /etc/hosts"
+            "exclude paths a1: root cannot write to /etc/hosts, /usr",
+            "exclude paths a2: root cannot write to /etc/hosts"
         ]
     );
 }
@@ -45,7 +45,7 @@ fn docker_and_what_is_provided_must_be_neither_too_old_nor_too_new() {
         }
         bench.fact("a1", "docker_version", "20.10.24+dfsg1");
         assert!(
-            bench.findings().contains("exclude versions a1: its docker_version is 20.10.24+dfsg1"),
+            bench.findings().contains("exclude versions a1: the host's docker_version is 20.10.24+dfsg1"),
             "{}",
             bench.findings()
         );
@@ -105,9 +105,7 @@ fn hosts_with_a_later_mesos_are_told_what_does_not_work() {
                 .insert("mesos".parse().unwrap(), installed(&format!("mesos-{version}-1.x86_64")));
         }
         let findings = bench.findings();
-        for (host, what) in
-            [("m1", "redirect"), ("m1", "without credentials"), ("a1", "no address of Calico")]
-        {
+        for (host, what) in [("m1", "redirect"), ("m1", "without credentials"), ("a1", "no Calico address")] {
             let tells =
                 |line: &str| line.starts_with(&format!("warn versions {host}")) && line.contains(what);
             assert_eq!(findings.lines().any(tells), is_told, "{findings}");
@@ -127,7 +125,8 @@ fn an_agent_without_docker_needs_the_image_of_its_node() {
     bench.set.manifest.packages.retain(|package| package.nevra.name.as_str() != "calico-node-image");
     let findings = bench.findings();
     assert!(
-        findings.contains("node-image a1: it lacks the archive") && !findings.contains("a2"),
+        findings.contains("node-image a1: the calico-node image archive is missing")
+            && !findings.contains("a2"),
         "{findings}"
     );
 }
@@ -136,7 +135,7 @@ fn an_agent_without_docker_needs_the_image_of_its_node() {
 fn a_requirement_whose_fact_is_unknown_does_not_pass() {
     let mut bench = Bench::new();
     bench.facts("m1").unanswered.insert("etcd_left_harm".parse().unwrap());
-    let unknown = "left-hosts m1: the fact `etcd_left_harm` is unknown: no answer within 10 s";
+    let unknown = "left-hosts m1: the fact `etcd_left_harm` is unknown: no response within 10 s";
     assert!(bench.findings().starts_with(&format!("warn {unknown}")), "{}", bench.findings());
 
     // With healthy services, nothing excuses a change without the check.

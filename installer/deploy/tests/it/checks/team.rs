@@ -118,7 +118,8 @@ fn a_placeholder_is_refused_unless_the_hosts_have_it_already() {
         });
         let run = || operator.cluster("t", SECRETS);
         let level = |bench: Bench| {
-            let problem = bench.problems_of("secrets").into_iter().find(|it| it.contains("is a placeholder"));
+            let problem =
+                bench.problems_of("secrets").into_iter().find(|it| it.contains("looks like a placeholder"));
             problem.unwrap()[..4].to_owned()
         };
         assert_eq!(level(run()), "fail");

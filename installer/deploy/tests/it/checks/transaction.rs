@@ -36,8 +36,9 @@ fn what_the_hosts_repositories_are_to_bring_must_be_there() {
     assert!(asked(&bench, "m1")[0].is_empty(), "a master needs no Docker");
     let found =
         findings(&mut bench, "a1", "No match for argument: docker\nError: Unable to find a match: docker\n");
-    let expected = "exclude provided a1: `[packages] provided` names docker: it is not installed, and no repository of the host \
-                    has it | Install docker, add a repository that contains it to the host, or remove it from `[packages] provided`.\n";
+    let expected = "exclude provided a1: `[packages] provided` lists docker, which is neither installed nor \
+         available from the host's repositories | Install docker, add a repository that contains it to the \
+         host, or remove it from `[packages] provided`.\n";
     assert_eq!(found, expected);
 
     // A package with another name can take its place.
@@ -55,8 +56,8 @@ fn every_objection_of_a_package_manager_has_its_remedy() {
         (
             "Error: Failed to download metadata for repo 'site': Cannot download repomd.xml: All mirrors were tried",
             "repositories",
-            "`site` does not answer",
-            "`enabled=0` below `[site]`",
+            "`site` does not respond",
+            "`enabled=0` under `[site]`",
         ),
         (
             "No match for argument: ./mesos.rpm\nError: Unable to find a match",
@@ -119,7 +120,7 @@ fn signed_packages_need_a_known_key() {
     bench.set.manifest.signed_by = Some("0123456789ABCDEF0123456789ABCDEF01234567".to_owned());
     let found =
         findings(&mut bench, "a1", "localpkg_gpgcheck=yes\ngpg-pubkey-8483c65d-5ccc5b19\nOperation aborted.");
-    assert!(found.contains("does not know their key 0123456789"), "{found}");
+    assert!(found.contains("does not have the signing key 0123456789"), "{found}");
     assert_eq!(
         findings(&mut bench, "a1", "localpkg_gpgcheck=yes\ngpg-pubkey-01234567-5ccc5b19\nOperation aborted."),
         ""
@@ -143,7 +144,7 @@ fn a_key_that_the_hosts_rpm_cannot_use_excludes_it() {
     bench.fact("a2", "package_keys_rpm", "4.16.1.3");
     let found = bench.findings();
     assert!(
-        found.starts_with("exclude package-manager a1: its rpm 4.14.3 cannot use the key aaaa"),
+        found.starts_with("exclude package-manager a1: rpm 4.14.3 on the host cannot use the key aaaa"),
         "{found}"
     );
     assert!(found.contains("rsa4096") && found.lines().count() == 1, "{found}");

@@ -52,10 +52,10 @@ fn a_copy_that_is_known_to_be_wrong_is_named_and_not_used() {
     let Err(RunError::Whole(refusals)) = site.bench.back_up_from(&site.desired, NEWEST) else {
         panic!("it was not refused")
     };
-    assert_eq!(refusals[0].seen, "no host of the run has a copy that can be used");
+    assert_eq!(refusals[0].seen, "no host in this run has a usable copy of the data");
 
     site.leave_copies("m1", "zookeeper", "100 zookeeper-old");
     assert_eq!(site.restore_copies(NEWEST).map(Option::unwrap), ["newer etcd of m1", "zookeeper-old"]);
     let omitted = site.archive.manifest.omitted.last().unwrap();
-    assert_eq!(omitted, "the data of etcd, of which there is no copy that can be used");
+    assert_eq!(omitted, "the etcd data, which has no usable copy");
 }

@@ -32,7 +32,7 @@ fn without_agent(saved: &[(&str, &str)]) -> Site {
 fn the_applications_of_an_agent_that_is_off_are_named_and_need_consent() {
     let mut site = without_agent(&[("/saved", "a1"), ("/elsewhere", "a2")]);
     list(&site.bench, &[("/newer", "a1")]);
-    let seen = "it is powered off, so the tasks of /newer, /saved would start again on empty volumes";
+    let seen = "the host is powered off, so the tasks of /newer, /saved would restart on empty volumes";
     assert_eq!(site.refusal(&["a1"]), seen);
 
     site.bench.hosts.host("m2").lines.remove(&Call::apps().path);

@@ -136,7 +136,7 @@ impl Simulation {
         };
         let paused = course.paused.iter().filter(|role| !may_pause(role));
         let paused = paused.map(|role| format!("{role}: a step takes the quorum away"));
-        let stuck = errors.iter().filter(|error| error.contains("wait for each other")).cloned();
+        let stuck = errors.iter().filter(|error| error.contains("dependency cycle")).cloned();
         let is_wanted =
             |event: &&String| self.change.after.iter().any(|it| event.contains(&format!(" on m{it}")));
         let stopped = course.trace.iter().filter(|event| event.ends_with("is stopped")).filter(is_wanted);
