@@ -36,7 +36,9 @@ impl TryFrom<String> for Pattern {
     type Error = InvalidValue;
 
     fn try_from(text: String) -> Result<Self, InvalidValue> {
-        let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().to_owned();
+        let why = |error: regex::Error| {
+            error.to_string().lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned()
+        };
         regex::Regex::new(&text).map(Self).map_err(|error| {
             InvalidValue::new(
                 format!("`{text}` is not a valid regular expression: {}", why(error)),

@@ -104,15 +104,18 @@ fn errors_are_told_without_what_is_secret() {
     };
     assert_eq!(
         said("gate_key = \"1 hidden\"\ndor_key = \"hidden-too\"\n"),
-        "line 1: `gate_key` cannot be such a text: use at least 8 characters of ASCII, without blanks\n\
+        "line 1: `gate_key` has an invalid value: use at least 8 ASCII characters, without spaces\n\
          line 2: no role has a secret variable `dor_key`: did you mean `door_key`?"
     );
     // This variable declares a `form`, which replaces the default rule.
-    assert_eq!(said("\ndoor_key = \"hidden/x\""), "line 2: `door_key` cannot be such a text: write no slash");
+    assert_eq!(said("\ndoor_key = \"hidden/x\""), "line 2: `door_key` has an invalid value: write no slash");
     for text in ["gate_key = \"a\"\ndoor_key = hidden\n", "gate_key = \"hidden\"\ngate_key = \"hidden\"\n"] {
         assert!(said(text).starts_with("line 2 is invalid"), "{text}");
     }
-    assert_eq!(said("$ANSIBLE_VAULT;1.1;AES256\n6162"), "it is encrypted with ansible-vault: decrypt it");
+    assert_eq!(
+        said("$ANSIBLE_VAULT;1.1;AES256\n6162"),
+        "the file is encrypted with ansible-vault: decrypt it"
+    );
     bench.write("");
     fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
     assert!(bench.load(Access::Read).unwrap_err().to_string().contains("chmod 600"));
@@ -140,12 +143,12 @@ fn a_secret_of_the_environment_is_used_and_never_written() {
 fn no_secret_is_generated_in_place_of_a_missing_variable() {
     let bench = Bench::new();
     for (value, cause) in [
-        ("{ env = 'UNSET' }", "variable UNSET, which is not set"),
-        ("{ env = 'EMPTY' }", "variable EMPTY, which is not set or empty"),
-        ("{ env = 'LINE' }", "it has a line break"),
+        ("{ env = 'UNSET' }", "variable UNSET, which is unset"),
+        ("{ env = 'EMPTY' }", "variable EMPTY, which is unset or empty"),
+        ("{ env = 'LINE' }", "it contains a line break"),
         ("{ env = '${GATE}' }", "line 1 is invalid"),
         ("{ env = 'GATE', default = 'hidden-default' }", "line 1 is invalid"),
-        ("'${A}'", "is a placeholder"),
+        ("'${A}'", "looks like a placeholder"),
     ] {
         let text = format!("gate_key = {value}\n");
         bench.write(&text);

@@ -399,14 +399,15 @@ fn what_a_service_of_others_asks_for_is_taken_from_its_files() {
     // First a key that does not match, then a missing CA certificate.
     bench.tls = format!("{external}cert = \"tls/m.pem\"\nkey = \"tls/a.example.com.key\"");
     let (_, diagnostics) = bench.load(Access::Read, now()).unwrap();
-    assert!(diagnostics.to_string().contains("is not the key of"), "{diagnostics}");
+    assert!(diagnostics.to_string().contains("does not match the certificate"), "{diagnostics}");
     bench.tls = external.replace("tls/ca.pem", "tls/none.pem");
     let (_, diagnostics) = bench.load(Access::Read, now()).unwrap();
-    assert!(diagnostics.to_string().contains("there is no authority's certificate"), "{diagnostics}");
+    let missing = format!("CA certificate {} does not exist", bench.path("tls/none.pem"));
+    assert!(diagnostics.to_string().contains(&missing), "{diagnostics}");
     // A server certificate is given instead of the CA certificate.
     bench.tls = external.replace("tls/ca.pem", "tls/m.pem");
     let (_, diagnostics) = bench.load(Access::Read, now()).unwrap();
-    assert!(diagnostics.to_string().contains("no certificate of a root authority"), "{diagnostics}");
+    assert!(diagnostics.to_string().contains("no root CA certificate"), "{diagnostics}");
 }
 
 #[test]
@@ -481,7 +482,7 @@ fn an_authority_between_the_root_and_a_host_belongs_behind_the_hosts_certificate
     bench.tls = bench.tls.replace("ca.pem", "between.pem");
     let diagnostics = bench.load(Access::Read, today).unwrap().1.to_string();
     insta::assert_snapshot!(diagnostics.replace(bench.path("").as_str(), "/operator/"), @"
-    inventory.toml:7:6: /operator/between.pem holds no certificate of a root authority
+    inventory.toml:7:6: /operator/between.pem holds no root CA certificate
       help: write that of the root into `ca`; an authority between the root and a certificate goes behind that certificate, into the same file
     ");
 }

@@ -488,7 +488,7 @@ fn what_a_role_takes_for_granted_and_proves_needs_no_rust() {
     };
     assert_eq!(
         found("1.8.1\n"),
-        ["its web_version is 1.8.1 and must be at least 1.9: pages are served by HTTP/2"]
+        ["the host's web_version is 1.8.1, but must be at least 1.9: pages are served by HTTP/2"]
     );
     for fine in ["1.10", "", "no version at all", "1.8\u{7}"] {
         assert_eq!(found(fine), [""; 0], "{fine}");
@@ -525,7 +525,7 @@ fn what_a_role_takes_for_granted_and_proves_needs_no_rust() {
             .map(|check| format!("{} {:?}: {}", check.name, check.host.map(String::from), check.seen))
             .collect()
     };
-    let old = r#"web-ready Some("web-2"): /state: it runs as 1.10, and the package nginx is 1.11"#;
+    let old = r#"web-ready Some("web-2"): /state: the running version is 1.10, but the package nginx has version 1.11"#;
     assert_eq!(broken(["primary", "standby"]), [old]);
     let two = "web-leader None: master-1: primary, web-2: primary";
     assert_eq!(broken(["primary", "primary"]), [two, old]);

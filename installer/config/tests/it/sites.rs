@@ -318,7 +318,7 @@ fn services_can_listen_elsewhere_than_others_connect_to() {
     assert!(etcd.contains("LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"), "{etcd}");
     assert!(file(SMALL, "m1", "/etc/default/mesos").is_some_and(|text| !text.contains("LIBPROCESS")));
     let one_for_all = SMALL.replace("release = ", "listen = \"10.0.0.1\", release = ");
-    assert!(diagnostics(&one_for_all).contains("can be the address of one host only"));
+    assert!(diagnostics(&one_for_all).contains("several hosts cannot listen on the same address"));
 }
 
 #[test]
@@ -351,7 +351,7 @@ fn directories_of_zookeeper_can_be_elsewhere() {
     let text = SMALL.replace("[vars]", "[vars]\nzookeeper_data_dir = \"/etc/zookeeper/zoo.cfg\"");
     let diagnostics = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap_err().to_string();
     assert!(
-        diagnostics.starts_with("inventory.toml:") && diagnostics.contains("write the path of a folder"),
+        diagnostics.starts_with("inventory.toml:") && diagnostics.contains("write the path of a directory"),
         "{diagnostics}"
     );
 }
@@ -391,7 +391,7 @@ fn an_empty_text_removes_what_is_inherited() {
     assert_eq!(cluster(&removed).host("a1").unwrap().vars.get("docker_config").unwrap().to_string(), "{}");
     let said =
         diagnostics(&text.replace("docker_config = { log-opts = { tag = \"\" } }", "docker_config = {}"));
-    assert!(said.contains("write `docker_config = \"\"` to remove what is inherited"), "{said}");
+    assert!(said.contains("write `docker_config = \"\"` to remove the inherited value"), "{said}");
     // A misspelt key would remove nothing, and nobody would notice.
     for line in [
         "vars = { mesos_agent_flags = { gc_dealy = \"\" } }",
@@ -399,7 +399,7 @@ fn an_empty_text_removes_what_is_inherited() {
         "attributes = { rack = \"\" }",
     ] {
         let said = diagnostics(&format!("{SMALL}{line}\n"));
-        assert!(said.contains("removes nothing"), "{line}: {said}");
+        assert!(said.contains("no inherited value to remove"), "{line}: {said}");
     }
 }
 
@@ -432,7 +432,7 @@ fn disks_of_their_own_are_offered_in_json() {
     let none = text.replace("disk = 9", "disk = 0");
     let none = file(&none, "a1", "/etc/mesos/agent-resources.json").unwrap();
     assert!(!none.contains("\"value\": 0.0"), "{none}");
-    assert!(diagnostics(&text.replace("size = 5, role", "size = 5, rol")).contains("other keys than"));
+    assert!(diagnostics(&text.replace("size = 5, role", "size = 5, rol")).contains("keys other than"));
 }
 
 #[test]
@@ -440,7 +440,7 @@ fn a_domain_of_hosts_is_not_that_of_tasks() {
     let text = SMALL
         .replace("\"a1\"", "\"a1.Example.org\"")
         .replace("[vars]", "[vars]\nmesos_dns_domain = \"example.org\"");
-    assert!(diagnostics(&text).contains("would deny that there is `a1.Example.org`"));
+    assert!(diagnostics(&text).contains("`a1.Example.org` is in the Mesos-DNS domain"));
     assert_eq!(diagnostics(&text.replace("\"example.org\"", "\"mesos.example.org\"")), "");
 }
 

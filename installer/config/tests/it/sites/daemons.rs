@@ -7,20 +7,20 @@ use data::Data;
 #[test]
 fn what_daemons_refuse_is_found_offline() {
     for (vars, words) in [
-        ("ip_pool = \"172.17.0.0/16\"", "and `docker_bridge_network`, 172.17.0.0/16, overlap"),
+        ("ip_pool = \"172.17.0.0/16\"", "overlaps `docker_bridge_network` (172.17.0.0/16)"),
         ("ip_pool = \"169.254.0.0/16\"", "link-local addresses"),
         ("mesos_agent_resources = { cpus = 4, \"cpus(*)\" = 2 }", "agents would add them up"),
         ("mesos_quorum = 2", "it is the majority of the masters"),
-        ("etcd_endpoints = [\"http://10.0.0.9:2379\"]", "outside the cluster in `[external.etcd]`"),
-        ("mesos_agent_resources = { cpu = 4 }", "frameworks ask for `cpus`"),
+        ("etcd_endpoints = [\"http://10.0.0.9:2379\"]", "declare the external service in `[external.etcd]`"),
+        ("mesos_agent_resources = { cpu = 4 }", "frameworks request `cpus`"),
         ("mesos_agent_flags = { registration_backoff_factor = \"61secs\" }", "write 1mins or less"),
         ("mesos_gc_delay = \"2days\"", "write it as `mesos_agent_flags = { gc_delay = … }`"),
-        ("docker_config = { dns = \"10.0.0.53\" }", "write for example `dns = [\"10.0.0.53\"]`"),
+        ("docker_config = { dns = \"10.0.0.53\" }", "for example, write `dns = [\"10.0.0.53\"]`"),
         ("ip_pool = \"224.0.0.0/8\"", "multicast and reserved"),
         ("ip_pool = \"172.20.0.0/27\"", "too small"),
         ("mesos_zk_path = \"/\"", "`mesos_zk_path`"),
         ("mesos_zk_path = \"/marathon\"", "would both use the path `/marathon`"),
-        ("etcd_heartbeat_interval = 500", "must be 2500 or more"),
+        ("etcd_heartbeat_interval = 500", "must be at least 2500"),
         ("docker_insecure_registries = [\"http://a.example.org:5000\"]", "HOST:PORT"),
         (
             "docker_options = [\"-H tcp://0.0.0.0:2375\"]\ndocker_hosts = []",
@@ -29,118 +29,133 @@ fn what_daemons_refuse_is_found_offline() {
         ("docker_options = [\"-Htcp://0.0.0.0:2375\"]\ndocker_hosts = []", "set the variable `docker_hosts`"),
         (
             "docker_options = [\"-D\"]\ndocker_config = { debug = true }",
-            "`debug` is in `docker_options` and in `docker_config`",
+            "`debug` is set in both `docker_options` and `docker_config`",
         ),
         (
             "docker_options = [\"-Dl info\"]\ndocker_config = { log-level = \"info\" }",
-            "`log-level` is in `docker_options` and in `docker_config`",
+            "`log-level` is set in both `docker_options` and `docker_config`",
         ),
-        ("docker_options = [\"-linfo\", \"--log-level=debug\"]", "twice, and takes one value"),
-        ("docker_options = [\"-l=loud\"]", "`--log-level` of `docker` cannot be `loud`"),
+        (
+            "docker_options = [\"-linfo\", \"--log-level=debug\"]",
+            "twice in `docker_options`, but takes only one value",
+        ),
+        ("docker_options = [\"-l=loud\"]", "`docker` does not accept `loud` for `--log-level`"),
         (
             "docker_options = [\"--log-opt a=b\"]\ndocker_config = { log-opts = { a = \"c\" } }",
-            "`log-opt` is in `docker_options` and in `docker_config`",
+            "`log-opt` is set in both `docker_options` and `docker_config`",
         ),
         ("docker_config = { storage-driver = \"aufs\" }", "set the variable `docker_storage_driver`"),
         ("etcd_environment = { ETCD_ENABLE_V2 = false }", "cannot be set here"),
-        ("zookeeper_settings = { \"server.1\" = \"a:1:2\" }", "made of the ZooKeeper hosts"),
+        ("zookeeper_settings = { \"server.1\" = \"a:1:2\" }", "derived from the ZooKeeper hosts"),
         ("marathon_options = { http_credential = \"a:b\" }", "did you mean `http_credentials`?"),
-        ("marathon_java_options = [\"-Dname=a b\"]", "without blanks in their values"),
+        ("marathon_java_options = [\"-Dname=a b\"]", "without quotes or spaces in their values"),
         ("mesos_agent_isolation = [\"cgroup/cpu\"]", "cgroups/cpu"),
-        ("mesos_agent_flags = { docker_puller = \"x\" }", "it is there in mesos before 0.27"),
-        ("mesos_agent_flags = { \"--gc_delay\" = \"1days\" }", "without `-` in front"),
+        ("mesos_agent_flags = { docker_puller = \"x\" }", "it is supported only in mesos before 0.27"),
+        ("mesos_agent_flags = { \"--gc_delay\" = \"1days\" }", "without the leading `-`"),
         (
             "mesos_master_flags = { weights = \"a=2,b=1\", roles = \"a\" }",
-            "the role `b`, and `roles` has not",
+            "the role `b` is in `weights` but not in `roles`",
         ),
         ("mesos_master_flags = { authenticate_http = true }", "`[access] secrets = \"secrets.toml\"`"),
-        ("marathon_options = { default_accepted_resource_roles = \"*, a\" }", "no resources of the role `a`"),
+        (
+            "marathon_options = { default_accepted_resource_roles = \"*, a\" }",
+            "not offered resources of the role `a`",
+        ),
         (
             "marathon_options = { mesos_role = \"a\" }\nmesos_master_flags = { roles = \"b\" }",
-            "whose role `a` is not one of theirs",
+            "its role `a` is not in their `roles`",
         ),
-        ("marathon_options = { plugin_dir = \"/x\" }", "only together"),
-        ("marathon_options = { local_port_min = 20000 }", "no ports for applications"),
+        ("marathon_options = { plugin_dir = \"/x\" }", "must be set together"),
+        (
+            "marathon_options = { local_port_min = 20000 }",
+            "port range for applications, 20000 to 20000, is empty",
+        ),
         (
             "mesos_agent_resources = { \"cpus(a)\" = 1 }\nmesos_master_flags = { roles = \"b\" }",
-            "reserved for `a`, which is not one of the masters' roles",
+            "reserved for `a`, because it is not one of the masters' roles",
         ),
-        ("marathon_options = { https_port = 5050 }", "on which `mesos-master` listens"),
+        ("marathon_options = { https_port = 5050 }", "`mesos-master` already listens on it"),
         ("marathon_options = { zk_session_timeout = 10 }", "write 100 milliseconds or more"),
         (
             "marathon_options = { zk_session_timeout = \"10secs\" }",
-            "write for example `zk_session_timeout = 60000`",
+            "for example, write `zk_session_timeout = 60000`",
         ),
-        ("marathon_java_options = [\"-Xms1025m\", \"-Xmx1G\"]", "write a greater `-Xmx`"),
-        ("zookeeper_settings = { minSessionTimeout = 60000 }", "at least 60000 ms, and at most 40000 ms"),
-        ("zookeeper_settings = { secureClientPort = 8080 }", "on which `marathon` listens"),
+        ("marathon_java_options = [\"-Xms1025m\", \"-Xmx1G\"]", "increase `-Xmx`"),
+        (
+            "zookeeper_settings = { minSessionTimeout = 60000 }",
+            "(60000 ms) is greater than the maximum (40000 ms)",
+        ),
+        ("zookeeper_settings = { secureClientPort = 8080 }", "`marathon` already listens on it"),
         (
             "zookeeper_settings = { secureClientPort = 2281 }",
             "org.apache.zookeeper.server.NettyServerCnxnFactory",
         ),
-        ("marathon_options = { http_endpoints = \"http://a\" }", "write `event_subscriber"),
-        ("mesos_agent_flags = { launcher = \"posix\" }", "tasks would have no network of their own"),
+        ("marathon_options = { http_endpoints = \"http://a\" }", "set `event_subscriber"),
+        ("mesos_agent_flags = { launcher = \"posix\" }", "tasks would not get their own network namespace"),
         ("etcd_environment = { ETCD_QOUTA_BACKEND_BYTES = 5 }", "did you mean `ETCD_QUOTA_BACKEND_BYTES`?"),
-        ("etcd_environment = { ETCD_LISTEN_METRICS_URLS = \"http://0.0.0.0:2181\" }", "`zookeeper` listens"),
+        (
+            "etcd_environment = { ETCD_LISTEN_METRICS_URLS = \"http://0.0.0.0:2181\" }",
+            "`zookeeper` already listens on it",
+        ),
         ("mesos_dns_resolvers = [\"203.0.113.2\"]", "203.0.113.2 is `m2`"),
         ("mesos_agent_isolation = [\"cgroups/cpu\", \"cgroups/perf_event\"]", "perf_events = \"cycles\""),
-        ("mesos_agent_isolation = [\"cgroups/cpuset\"]", "knows no `cgroups/cpuset`"),
-        ("mesos_agent_flags = { docker_registry = \"a.example.org:5000\" }", "write a URL"),
+        ("mesos_agent_isolation = [\"cgroups/cpuset\"]", "does not recognize `cgroups/cpuset`"),
+        ("mesos_agent_flags = { docker_registry = \"a.example.org:5000\" }", "use a URL"),
         ("docker_config = { log-drivr = \"journald\" }", "did you mean `log-driver`?"),
         ("docker_config = { max-download-attempts = 0 }", "write 1 or more"),
-        ("docker_config = { default-runtime = \"nvidia\" }", "knows no runtime `nvidia`"),
+        ("docker_config = { default-runtime = \"nvidia\" }", "the runtime `nvidia` is not defined"),
         ("docker_config = { log-opts = { max-file = 3 } }", "log-opts = { max-file = \"3\" }"),
         ("docker_config = { registry-mirrors = \"a.example.org\" }", "a URL without a path"),
-        ("docker_config = { metrics-addr = \"0.0.0.0:5051\" }", "on which `mesos-agent` listens"),
-        ("docker_config = { icc = false, iptables = false }", "`icc = false` needs iptables"),
-        ("docker_config = { ip6tables = true }", "write `experimental = true`, too"),
+        ("docker_config = { metrics-addr = \"0.0.0.0:5051\" }", "`mesos-agent` already listens on it"),
+        ("docker_config = { icc = false, iptables = false }", "`icc = false` requires iptables"),
+        ("docker_config = { ip6tables = true }", "also set `experimental = true`"),
         ("docker_options = [\"--icc=no\"]", "write `--icc=false`"),
         ("docker_options = [\"--log-drivr journald\"]", "did you mean `log-driver`?"),
-        ("docker_hosts = [\"tcp://0.0.0.0:5051\"]", "on which `mesos-agent` listens"),
-        ("mesos_agent_resources = { ports = \"[1-9000]\" }", "179 of `calico-node`, 5051 of `mesos-agent`"),
+        ("docker_hosts = [\"tcp://0.0.0.0:5051\"]", "`mesos-agent` already listens on it"),
+        ("mesos_agent_resources = { ports = \"[1-9000]\" }", "179 (`calico-node`), 5051 (`mesos-agent`)"),
         (
             "docker_hosts = [\"tcp://0.0.0.0:2375\"]\nmesos_agent_resources = { \"ports(*)\" = \"[1000-1999, 2000-4000]\" }",
-            "port 2375 of Docker's API would be offered to tasks",
+            "Docker API port 2375 would be offered to tasks",
         ),
-        ("docker_hosts = [\"unix:///run/x.sock\", \"tcp://127.0.0.1:31500\"]", "port 31500 of Docker's API"),
+        ("docker_hosts = [\"unix:///run/x.sock\", \"tcp://127.0.0.1:31500\"]", "Docker API port 31500"),
         ("docker_hosts = [\"tcp://0.0.0.0\"]", "an address with its port"),
-        ("zookeeper_settings = { \"metricsProvider.httpPort\" = 8080 }", "on which `marathon` listens"),
-        ("marathon_zk_protected = true", "of the release cannot protect"),
-        (
-            "marathon_options = { http_credentials = \"a:b\" }",
-            "all users of the host could read the password",
-        ),
+        ("zookeeper_settings = { \"metricsProvider.httpPort\" = 8080 }", "`marathon` already listens on it"),
+        ("marathon_zk_protected = true", "in this release cannot protect"),
+        ("marathon_options = { http_credentials = \"a:b\" }", "any user on the host could read the password"),
         ("mesos_agent_flags = { enforce_container_disk_quota = true }", "without the isolator `posix/disk`"),
-        ("docker_options = [\"--icc=false\", \"--iptables=false\"]", "`icc = false` needs iptables"),
-        ("docker_options = [\"-b br0\"]\ndocker_bridge_network = \"172.30.0.0/16\"", "exclude each other"),
+        ("docker_options = [\"--icc=false\", \"--iptables=false\"]", "`icc = false` requires iptables"),
+        (
+            "docker_options = [\"-b br0\"]\ndocker_bridge_network = \"172.30.0.0/16\"",
+            "are mutually exclusive",
+        ),
         (
             "docker_options = [\"--log-driver=journald\", \"--log-driver syslog\"]",
-            "twice, and takes one value",
+            "twice in `docker_options`, but takes only one value",
         ),
         (
             "docker_options = [\"--default-runtime=nvidia\", \"--add-runtime runsc=/x\"]\ndocker_config = { debug = true }",
-            "knows no runtime `nvidia`",
+            "the runtime `nvidia` is not defined",
         ),
         ("marathon_java_options = [\"-Xmx512\"]", "sizes with a unit"),
         (
             "mesos_agent_disks = { \"/mnt/a\" = { type = \"mount\", size = 5 } }",
-            "would offer no other `disk`",
+            "would not offer their default `disk`",
         ),
-        ("mesos_agent_disks = { \"/mnt/a\" = { size = 5 } }", "has no `type`"),
-        ("mesos_agent_disks = { a = 5 }", "`a` is not the folder of a disk"),
+        ("mesos_agent_disks = { \"/mnt/a\" = { size = 5 } }", "needs a `type`"),
+        ("mesos_agent_disks = { a = 5 }", "`a` is not the absolute path of a disk's directory"),
         (
             "zookeeper_settings = { \"4lw.commands.whitelist\" = \"stat\" }",
             "set the variable `zookeeper_commands`",
         ),
         // Names of other tools, and keys of other tables.
-        ("mesos_slave_work_dir = \"/x\"", "here it is `mesos_agent_work_dir`"),
-        ("mesos_version = \"0.28\"", "here it is `release` in `[cluster]`"),
+        ("mesos_slave_work_dir = \"/x\"", "use `mesos_agent_work_dir` instead"),
+        ("mesos_version = \"0.28\"", "in this tool, it is `release` in `[cluster]`"),
         ("docker_log_driver = \"journald\"", "write it as `docker_config = { log-driver = … }`"),
-        ("forks = 5", "it is a key of `[rollout]`"),
-        ("mesos_agent_work_dir = \"/var/lib\"", "in /var/lib, which belongs to the system"),
-        ("mesos_agent_work_dir = \"/var\"", "in /var, which belongs to the system"),
-        ("mesos_agent_resources = { ports = \"1-2,4-5\" }", "write for example `ports = \"[1-2,4-5]\"`"),
-        ("mesos_agent_resources = { mem = \"16 g\" }", "write for example `mem = 16384`, in MiB"),
+        ("forks = 5", "this key belongs in `[rollout]`"),
+        ("mesos_agent_work_dir = \"/var/lib\"", "in the system directory /var/lib\n"),
+        ("mesos_agent_work_dir = \"/var\"", "in the system directory /var\n"),
+        ("mesos_agent_resources = { ports = \"1-2,4-5\" }", "for example, write `ports = \"[1-2,4-5]\"`"),
+        ("mesos_agent_resources = { mem = \"16 g\" }", "for example, write `mem = 16384`, in MiB"),
         (
             "mesos_agent_resources = \"cpus(a):4; mem:8192;ports:[1-2]\"",
             "write `mesos_agent_resources = { \"cpus(a)\" = 4, mem = 8192, ports = \"[1-2]\" }`",
@@ -156,7 +171,7 @@ fn what_daemons_refuse_is_found_offline() {
         ),
         (
             "mesos_agent_flags = { docker_config = \"/root/.docker/config.json\" }",
-            "knows no `--docker_config`",
+            "does not recognize `--docker_config`",
         ),
         (
             "etcd_environment = { ETCD_QUOTA_BACKEND_BYTES = \"8GB\" }",
@@ -169,7 +184,7 @@ fn what_daemons_refuse_is_found_offline() {
         // Addresses that containers can have.
         (
             "mesos_dns_resolvers = [\"192.168.1.1\"]",
-            "`mesos_dns_resolvers` has the address 192.168.1.1, which is in `ip_pool`",
+            "`mesos_dns_resolvers` has the address 192.168.1.1, which is inside `ip_pool`",
         ),
         (
             "docker_environment = { HTTPS_PROXY = \"http://me@192.168.1.9:3128\" }",
@@ -177,12 +192,12 @@ fn what_daemons_refuse_is_found_offline() {
         ),
         (
             "docker_config = { default-address-pools = [{ base = \"192.168.0.0/16\", size = 24 }] }",
-            "Docker's address pool 192.168.0.0/16 and `ip_pool`, 192.168.0.0/16, overlap",
+            "Docker's address pool 192.168.0.0/16 overlaps with `ip_pool` (192.168.0.0/16)",
         ),
         // Numbers without a unit.
         (
             "marathon_task_launch_timeout = \"300000\"",
-            "write for example `marathon_task_launch_timeout = \"300s\"`",
+            "for example, write `marathon_task_launch_timeout = \"300s\"`",
         ),
         ("mesos_master_flags = { slave_ping_timeout = 15 }", "write `slave_ping_timeout = \"15secs\"`"),
         ("mesos_agent_flags = { fetcher_cache_size = 500 }", "write `fetcher_cache_size = \"500MB\"`"),
@@ -190,7 +205,7 @@ fn what_daemons_refuse_is_found_offline() {
             "mesos_agent_flags = { fetcher_cache_size = 2000000000 }",
             "write `fetcher_cache_size = \"2000000000B\"`",
         ),
-        ("[vars.zookeeper_settings]\nip_pool = \"192.168.0.0/16\"", "write it beside `zookeeper_settings`"),
+        ("[vars.zookeeper_settings]\nip_pool = \"192.168.0.0/16\"", "move it out of `zookeeper_settings`"),
     ] {
         let said = diagnostics(&SMALL.replace("[vars]", &format!("[vars]\n{vars}")));
         assert!(said.contains(words) && said.starts_with("inventory.toml:"), "{vars}: {said}");
@@ -198,10 +213,10 @@ fn what_daemons_refuse_is_found_offline() {
     // Files of the roles and flags of the inventory would say the same.
     let secrets = "[access]\nsecrets = \"secrets.toml\"\n[vars]\nmesos_master_flags = { credentials = \"/x\" }\n\
                    mesos_agent_flags = { credential = \"/x\" }\nmarathon_options = { mesos_authentication_principal = \"x\" }";
-    assert_eq!(
-        diagnostics(&SMALL.replace("[vars]", secrets)).matches("from `[access] secrets` already").count(),
-        3
-    );
+    let said = diagnostics(&SMALL.replace("[vars]", secrets));
+    let is_duplicate =
+        |line: &&str| line.contains(" already get") && line.ends_with("from `[access] secrets`");
+    assert_eq!(said.lines().filter(is_duplicate).count(), 3, "{said}");
     // Settings that go together.
     let right = r#"[vars]
 mesos_master_flags = { weights = "a=2,*=1", roles = "a,b" }
@@ -224,7 +239,7 @@ mesos_agent_resources = { disk = 5, "gpus(*)" = "{gpu-0, gpu-1}", ports = "[2000
         .replace("203.0.113.", "172.17.0.")
         .replace("[vars]", "[vars]\ndocker_bridge_network = \"172.30.0.1/16\"");
     let said = diagnostics(&invalid);
-    assert!(said.contains("an address in a network") && said.matches("help:").count() == 1, "{said}");
+    assert!(said.contains("has host bits set") && said.matches("help:").count() == 1, "{said}");
     // Versions from the hosts' own repositories can know other settings, but none that contradict each other.
     let own = SMALL.replace("[vars]", "[packages]\nprovided = [\"mesos\", \"docker-ce\", \"marathon\"]\n[vars]\nmarathon_zk_protected = true\nmesos_agent_isolation = [\"cgroups/pids\"]\ndocker_config = { new = 1 }");
     assert_eq!(diagnostics(&own), "");
@@ -268,32 +283,35 @@ fn docker_gets_only_options_with_which_it_starts() {
             "docker_storage_driver = \"devicemapper\"\ndocker_config = { storage-opts = [\"overlay2.size=20G\"] }",
             "`devicemapper` does not accept `overlay2.size=20G`",
         ),
-        ("docker_options = [\"--dns 10.0.0.53,10.0.0.54\"]", "write one address in each text"),
+        ("docker_options = [\"--dns 10.0.0.53,10.0.0.54\"]", "write one address per string"),
         (
             "docker_config = { dns-search = [\"a.example.org\", \"a b\"] }",
-            "`dns-search` of `docker` cannot be `a b`",
+            "`docker` does not accept `a b` for `dns-search`",
         ),
         ("docker_options = [\"--label=foo\"]", "write a name and a value"),
-        ("docker_config = { labels = [\"a=b\", \"a=c\"] }", "the label `a` with two values"),
+        ("docker_config = { labels = [\"a=b\", \"a=c\"] }", "label `a` has two different values"),
         ("docker_options = [\"--default-ulimit nofile=65536:1024\"]", "the soft limit is greater"),
         ("docker_config = { default-ulimits = { nofile = 65536 } }", "Soft = 1024, Hard = 65536"),
         (
             "docker_config = { default-address-pools = [{ base = \"172.30.0.0/16\" }] }",
-            "with the prefix length of its parts",
+            "with the prefix length of its subnets",
         ),
-        ("docker_options = [\"--mtu=x\"]", "`--mtu` is a whole number"),
+        ("docker_options = [\"--mtu=x\"]", "`--mtu` must be an integer"),
         ("docker_options = [\"--max-download-attempts 0\"]", "write 1 or more"),
         ("docker_config = { metrics-addr = \"9323\" }", "an address with its port"),
         ("docker_log_max_size = '10m'\ndocker_config = { log-driver = 'journald' }", "no files to rotate"),
         ("docker_log_max_size = '10m'\ndocker_config = { log-opts = { tag = 'x' } }", "with both"),
-        ("docker_log_max_size = '10m'\ndocker_options = ['--log-opt max-file=2']", "sets the rotation"),
+        (
+            "docker_log_max_size = '10m'\ndocker_options = ['--log-opt max-file=2']",
+            "also configures log rotation",
+        ),
         ("docker_log_max_size = '10 MB'", "a size with the unit"),
         ("docker_config = { ipv6 = true }", "`ipv6` needs a network"),
         ("docker_config = { tlsverify = true }", "`tls` needs `tlscert` and `tlskey`"),
         ("docker_config = { default-gateway = \"10.1.1.1\" }", "is not in `docker_bridge_network`"),
         (
             "docker_options = [\"--exec-opt native.cgroupdriver=systemd\", \"--cgroup-parent=x\"]",
-            "slices such as docker.slice",
+            "a slice such as docker.slice",
         ),
     ] {
         let said = diagnostics(&SMALL.replace("[vars]", &format!("[vars]\n{vars}")));
@@ -374,26 +392,29 @@ fn settings_of_daemons_reach_their_files() {
 #[test]
 fn settings_that_would_stop_a_daemon_are_refused() {
     for (vars, said) in [
-        ("zookeeper_java_options = [\"-Xms1g\"]", "than it may use, `-Xmx512m`"),
+        ("zookeeper_java_options = [\"-Xms1g\"]", "exceeds the maximum (`-Xmx512m`)"),
         ("mesos_agent_environment = { MESOS_PORT = 1 }", "set the variable `mesos_agent_port`"),
         (
             "marathon_environment = { MARATHON_HOME = \"/opt\" }",
             "remove it: it would be read as the option `home`",
         ),
-        ("mesos_agent_flags = { container_logger = \"org_example_Logger\" }", "load no module"),
+        (
+            "mesos_agent_flags = { container_logger = \"org_example_Logger\" }",
+            "`org_example_Logger` is not loaded",
+        ),
         (
             "marathon_java_options = [\"-Dcom.sun.management.jmxremote.port=8080\"]",
-            "on which `marathon` listens",
+            "`marathon` already listens on it",
         ),
         ("marathon_java_options = [\"-XX:+UseG1GC\", \"-XX:+UseSerialGC\"]", "several garbage collectors"),
         ("mesos_agent_flags = { docker_socket = \"unix:///run/docker.sock\" }", "without unix://"),
-        ("calico_node_options = [\"-d\"]", "the unit ends"),
+        ("calico_node_options = [\"-d\"]", "the unit stops"),
         (
             "mesos_agent_resources = { ports = \"[31000-32000]\", \"ports(a)\" = \"[31000-31001]\" }",
             "overlap",
         ),
-        ("[ssh]\njump = \"ssh -W %h:%p ops@bastion\"", "this is a command"),
-        ("[external.zookeeper]\nservers = [\"localhost:2181\"]", "on itself"),
+        ("[ssh]\njump = \"ssh -W %h:%p ops@bastion\"", "found a command"),
+        ("[external.zookeeper]\nservers = [\"localhost:2181\"]", "would connect to itself"),
         ("[external.etcd]\nendpoints = [\"https://etcd:2379\"]\nca = \"ca.pem\"", "add `cert` and `key`"),
         ("mesos_agent_modules = { logger = \"/lib/logger.so\" }", "must have a `file`"),
         ("[external.etcd]\nendpoints = [\"http://etcd.example.org:2380\"]", "usually 2379"),

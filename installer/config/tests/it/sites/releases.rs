@@ -58,13 +58,13 @@ fn a_package_that_the_release_lacks_is_reported_with_its_role() {
     let data = with_copy("0.28", |text| text.replace("packages.net-modules", "packages.other"));
     let said = diagnostics(&data, "copy", "");
     assert!(
-        said.contains("release `copy` lacks `net-modules`, which the role `net-modules` needs"),
+        said.contains("release `copy` is missing `net-modules`, which the role `net-modules` needs"),
         "{said}"
     );
     assert_eq!(diagnostics(&data, "copy", "[packages]\nprovided = [\"net-modules\"]"), "");
 
     let said = diagnostics(&with_copy("0.28", |_| "[packages.mesos]\nversion = 1".to_owned()), "copy", "");
-    assert!(said.starts_with("specs/releases/copy.toml:2:11: the release cannot be read"), "{said}");
+    assert!(said.starts_with("specs/releases/copy.toml:2:11: cannot parse the release file"), "{said}");
 }
 
 #[test]
@@ -101,7 +101,9 @@ fn a_role_can_still_name_releases() {
         description = "Settings"
         accepts = { releases = ["0.28", "lab"], only_in = { new = ["lab"] }, names = { text = ["new"] } }"#;
     data.insert("roles/web.toml", web);
-    for (release, words) in [("0.28", Some("it is there in release `lab`")), ("lab", None), ("copy", None)] {
+    for (release, words) in
+        [("0.28", Some("it is supported only in release `lab`")), ("lab", None), ("copy", None)]
+    {
         let text = inventory(release, "web_settings = { new = \"a\" }").replace("[\"agent\"]", "[\"web\"]");
         let said = testkit::fixtures::resolve(&text, &data).1.to_string();
         assert!(words.map_or(said.is_empty(), |words| said.contains(words)), "{release}: {said}");
@@ -111,5 +113,5 @@ fn a_role_can_still_name_releases() {
 #[test]
 fn an_empty_release_is_rejected() {
     let said = super::diagnostics(&super::SMALL.replace("\"0.28\"", "\"\""));
-    assert!(said.contains("`release` is empty") && said.matches("help:").count() == 1, "{said}");
+    assert!(said.contains("`release` must not be empty") && said.matches("help:").count() == 1, "{said}");
 }
