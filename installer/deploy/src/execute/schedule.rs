@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use planner::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The reason for skipping steps that can never begin.
-const DEADLOCK: &str = "the remaining steps have a dependency cycle, which is a bug in this tool: apply the inventory \
-     changes in separate runs, and report the bug with the plan";
+const DEADLOCK: &str = "the remaining steps have a dependency cycle, which is a bug in this tool: apply the \
+     inventory changes in separate runs, and report the bug with the plan";
 
 /// The result of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -235,7 +235,8 @@ mod tests {
         let repeated: Vec<String> = (0..30).map(|second| format!("[10:00:{second}] no leader\n")).collect();
         assert_eq!(
             Tail::of_journal(&format!("the connection was dropped\n{}", repeated.concat())).to_string(),
-            "; its journal ends:\n    the connection was dropped\n    (30 lines like this) [10:00:29] no leader"
+            "; last journal lines:\n    the connection was dropped\n    (30 similar lines) [10:00:29] no \
+             leader"
         );
     }
 }

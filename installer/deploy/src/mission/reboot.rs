@@ -66,8 +66,8 @@ impl<'a> Reboot<'a> {
                 Ok(false) => drop(self.boots.remove(&host)),
                 Err(error) => {
                     let seen = format!("cannot evaluate the `--if` command: {}", with_causes(&error));
-                    let remedy = "Make the command exit with status 0 if the host needs a reboot, and with status \
-                         1 if not.";
+                    let remedy = "Make the command exit with status 0 if the host needs a reboot, and with \
+                         status 1 if not.";
                     self.undecided.push(
                         Finding::new("condition", Some(&host), Level::Failed, seen).with_remedy(remedy),
                     );

@@ -110,8 +110,9 @@ impl Run<'_> {
 
     /// Reports the hosts whose packages were uploaded from the operator's machine although they have mirrors.
     pub(super) fn report_missed_mirrors(&mut self, operator: &impl Operator) {
-        let remedy = "Run `apply` for the mirrors, and check that the host can reach them. To upload a damaged \
-             package to a mirror again, delete it from /var/cache/calico-mesos-install on that mirror.";
+        let remedy = "Run `apply` for the mirrors, and check that the host can reach them. To upload a \
+             damaged package to a mirror again, delete it from /var/cache/calico-mesos-install on that \
+             mirror.";
         self.warn(operator, "mirrors", remedy, |host| host.connection.as_mut().ok()?.host.missed_mirrors());
     }
 

@@ -24,8 +24,8 @@ use repository::{PackageSet, RepositoryError};
 const ERROR_LIMIT: usize = 8000;
 
 /// The help text for queries that got no response.
-pub(super) const UNKNOWN_REMEDY: &str = "Check with `status` that the queried services are healthy; if they are, the host may be overloaded. \
-     Then run the command again.";
+pub(super) const UNKNOWN_REMEDY: &str = "Check with `status` that the queried services are healthy; if they \
+     are, the host may be overloaded. Then run the command again.";
 
 /// A host of a run, with everything learned about it.
 pub struct HostRun<'a> {
@@ -393,8 +393,8 @@ impl<'a> HostRun<'a> {
     /// Reports that the host has not joined its ensemble.
     pub(super) fn report_not_joined(&mut self) {
         let changes = self.report.take().map_or(0, |report| report.changes.saturating_sub(self.earlier));
-        let why = "the host has not joined its ensemble, because the existing members report that they are not \
-             ready to add it\nCheck the members with `calico-mesos-install verify`, and run the command \
+        let why = "the host has not joined its ensemble, because the existing members report that they are \
+             not ready to add it\nCheck the members with `calico-mesos-install verify`, and run the command \
              again.";
         self.report(Outcome::Skipped, changes, Some(why.to_owned()));
     }

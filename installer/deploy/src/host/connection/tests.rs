@@ -142,7 +142,10 @@ fn an_upload_continues_where_it_was_cut_for_as_long_as_it_advances() {
 fn an_upload_that_stands_still_or_goes_in_circles_fails() {
     for lengths in [[7; 7], [7, 1, 2, 3, 7, 1000, 5]] {
         let error = upload(&lengths).0.unwrap_err();
-        assert!(error.starts_with("the upload stands still at 7 of 100 bytes, on 6 connections"), "{error}");
+        assert!(
+            error.starts_with("the upload stalled at 7 of 100 bytes on 6 consecutive connections"),
+            "{error}"
+        );
     }
 }
 
