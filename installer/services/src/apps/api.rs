@@ -406,7 +406,7 @@ mod tests {
             AppState::read(&app).unwrap().sentence()
         };
         assert_eq!(after_a_drain(1), "1 of 1 tasks are running");
-        assert!(after_a_drain(0).ends_with("1 waiting; the last one that failed, on an agent: gone"));
+        assert!(after_a_drain(0).ends_with("1 waiting; last task failure on an agent: gone"));
         let info = Info::read(&json!({"version": "1.1.2", "build": "stand-in", "leader": "m:8080"}));
         assert_eq!(info.kind, Some("1.1.2".parse().unwrap()));
         assert_eq!(info.leader.as_deref(), Some("m:8080"));

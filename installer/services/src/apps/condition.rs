@@ -277,7 +277,9 @@ mod tests {
             json!({"tasks": [task("web.a", "TASK_RUNNING", "a"), task("web.b", "TASK_LOST", "b")]}),
         );
         assert!(
-            shown.starts_with("replaced: it runs on a replacement volume, without its data on b;"),
+            shown.starts_with(
+                "replaced: the application runs on a replacement volume, without its data on b;"
+            ),
             "{shown}"
         );
     }
@@ -292,7 +294,7 @@ mod tests {
         assert_eq!(waiting_for(format!("web#kept#{MADE}")), "waiting: ");
         assert_eq!(
             waiting_for(format!("web#gone#{MADE}")),
-            "stuck: a task waits for a volume that a no longer has"
+            "stuck: a task is waiting for a volume that a no longer has"
         );
         assert_eq!(
             waiting_for(format!("web#new#{}", MADE.replace("11ec", "11ff"))),
@@ -304,7 +306,7 @@ mod tests {
     #[test]
     fn an_application_that_lacks_tasks_has_the_cause() {
         let unique = json!({"instances": 2, "cpus": 2, "constraints": [["hostname", "UNIQUE"]]});
-        assert_eq!(condition(unique), "stuck: no agent satisfies its constraint: hostname UNIQUE");
+        assert_eq!(condition(unique), "stuck: no agent satisfies the constraint: hostname UNIQUE");
         assert_eq!(
             condition(json!({"instances": 2, "cpus": 3})),
             "stuck: no agent has enough free resources for a task (3 CPUs, 32 MiB)"
@@ -312,17 +314,17 @@ mod tests {
         let volume = json!({"volumes": [{"persistent": {"size": 60}}]});
         assert_eq!(
             condition(json!({"instances": 2, "disk": 50, "container": volume})),
-            "stuck: no agent has 110 MiB of `disk` free; the most is 100 MiB"
+            "stuck: no agent has 110 MiB of `disk` free; the largest free amount is 100 MiB"
         );
         let pinned = json!({"tasks": [], "constraints": [["hostname", "CLUSTER", "c"]]});
-        assert_eq!(condition(pinned), "stuck: a task would fit on c, which is away");
+        assert_eq!(condition(pinned), "stuck: a task would fit on c, which is not connected to the master");
         let cut_off = json!({"id": "web.a", "state": "TASK_RUNNING", "host": "c", "slaveId": "off"});
         assert_eq!(
             condition(json!({"tasks": [cut_off]})),
-            "stuck: the master has no connection to 1 of its tasks (on c)"
+            "stuck: the master has lost the connection to 1 of its tasks (on c)"
         );
         assert_eq!(condition(json!({"instances": 2})), "waiting: ");
-        assert!(condition(json!({"deployments": [{}]})).starts_with("stuck: its deployment"));
+        assert!(condition(json!({"deployments": [{}]})).starts_with("stuck: the deployment"));
         assert_eq!(
             condition(json!({"deployments": [{}], "version": "2030-01-01T11:59:30.000Z"})),
             "waiting: "
@@ -330,7 +332,10 @@ mod tests {
         let unready = json!({"deployments": [{}], "healthChecks": [{}]});
         assert_eq!(condition(unready), "stuck: 1 of its tasks (on a) have not passed their health checks");
         let away = json!({"tasks": [{"state": "TASK_STAGING", "host": "b", "localVolumes": [{}]}]});
-        assert_eq!(condition(away), "stuck: a task waits for its volume on b, which is away");
+        assert_eq!(
+            condition(away),
+            "stuck: a task is waiting for its volume on b, which is not connected to the master"
+        );
         let sick = json!({"id": "web.a", "state": "TASK_RUNNING", "healthCheckResults": [{"alive": false}]});
         assert!(condition(json!({"tasks": [sick]})).starts_with("unhealthy"));
         assert!(condition(json!({"tasks": [{"id": "web.b", "state": "TASK_RUNNING"}]})).starts_with("lost"));

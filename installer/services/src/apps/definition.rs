@@ -409,15 +409,18 @@ mod tests {
         "#);
         for (app, wrong) in [
             (json!({"id": "x"}), "needs `cmd`"),
-            (json!({"cmd": "x"}), "is missing: write for example"),
-            (json!({"id": "x", "cmd": "x", "env": {"PORT": 25}}), "/env/PORT: must be a text"),
-            (json!({"id": "x", "cmd": "x", "labels": {"ON": true}}), "/labels/ON: must be a text"),
-            (json!({"id": "x", "cmd": "x", "constraints": [["hostname", "unique"]]}), "one of UNIQUE"),
+            (json!({"cmd": "x"}), "is missing: set an ID such as"),
+            (json!({"id": "x", "cmd": "x", "env": {"PORT": 25}}), "/env/PORT: must be a string"),
+            (json!({"id": "x", "cmd": "x", "labels": {"ON": true}}), "/labels/ON: must be a string"),
+            (
+                json!({"id": "x", "cmd": "x", "constraints": [["hostname", "unique"]]}),
+                "one of the operators UNIQUE",
+            ),
             (
                 json!({"id": "x", "cmd": "x", "constraints": ["hostname", "UNIQUE"]}),
                 "/constraints/0: must be",
             ),
-            (json!([]), "an app is a JSON object"),
+            (json!([]), "an app must be a JSON object"),
             (json!({"id": "x", "container": {"type": "DOCKER"}}), "/container/docker: is missing"),
         ] {
             let error = AppDefinition::try_from(app).unwrap_err().to_string();

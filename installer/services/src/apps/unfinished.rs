@@ -205,7 +205,7 @@ mod tests {
         ] {
             assert_eq!(Record::read(text).unwrap().to_text(), text);
         }
-        assert!(Record::read(r#"{"format":2}"#).unwrap_err().help.unwrap().ends_with("update the tool."));
+        assert!(Record::read(r#"{"format":2}"#).unwrap_err().help.unwrap().ends_with("upgrade the tool."));
         let script =
             r#"{"format":1,"host":"m","change":"probes","images":[],"groups":[["a","network x;id"]]}"#;
         assert!(Record::read(script).unwrap_err().cause.starts_with("is damaged"));

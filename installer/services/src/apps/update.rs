@@ -222,8 +222,8 @@ impl Update<'_> {
     /// Why the update would be rejected, would never finish, or would separate a task from its volume.
     pub fn obstacle(&self) -> Option<Explanation> {
         if self.changes_reservation() {
-            let why = "Marathon cannot change an application's persistent volumes, or the cpus, mem, disk and \
-                 ports of an application that has such volumes";
+            let why = "Marathon cannot change an application's persistent volumes, or the cpus, mem, disk \
+                 and ports of an application that has such volumes";
             return Some(Explanation::new(why, "launch the application under a new ID, and copy its data"));
         }
         let difference = self.difference();

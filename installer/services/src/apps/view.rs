@@ -240,7 +240,10 @@ pub(crate) mod tests {
         let leader = http(&json!({"elected_time": 60.5, "orphan_tasks": [{"id": "web.a"}]}));
         let follower = http(&json!({"slaves": []}));
         assert_eq!(Master::elected([&follower, &leader]).unwrap().tasks, ["web.a".to_owned()].into());
-        assert_eq!(Master::elected([&follower, &Answer::Nothing]).unwrap_err(), "no elected master answers");
-        assert_eq!(Master::elected([&leader, &leader]).unwrap_err(), "several masters lead");
+        assert_eq!(Master::elected([&follower, &Answer::Nothing]).unwrap_err(), "no elected master responds");
+        assert_eq!(
+            Master::elected([&leader, &leader]).unwrap_err(),
+            "more than one master claims to be the leader"
+        );
     }
 }

@@ -39,8 +39,8 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// The time allowed for the masters and Marathon to recover after a restart.
 const SETTLES: Duration = Duration::from_secs(60);
 
-const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of this agent's \
-     tasks with `[rollout] drain = \"never\"`.";
+const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of \
+     this agent's tasks with `[rollout] drain = \"never\"`.";
 
 pub(super) struct MesosAgent;
 

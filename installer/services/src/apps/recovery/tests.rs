@@ -54,7 +54,7 @@ fn the_data_goes_to_the_replacement_and_never_to_another_replica() {
     assert_eq!(pairs(2, &both, all).unwrap(), "lost,too>next,new -", "on the same agent where possible");
 
     let twice = [lost, task("again", "a", 3, "LOST"), replica, new];
-    assert!(pairs(2, &twice, all).unwrap_err().starts_with("it is unclear"));
+    assert!(pairs(2, &twice, all).unwrap_err().starts_with("cannot determine which task"));
     assert_eq!(pairs(2, &twice, Choice { from: Some("db.lost"), ..all }).unwrap(), "lost>new -again");
     assert_eq!(
         pairs(2, &twice, Choice { from: Some("db.lost"), into: Some("db.replica"), ..all }).unwrap(),

@@ -13,7 +13,7 @@ use crate::components::{Undo, Undone};
 use facts::{Answer, HttpRequest};
 
 const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
-const LEAVES: &str = "have the agent end its tasks and leave the cluster";
+const LEAVES: &str = "make the agent kill its tasks and leave the cluster";
 const STOPS: &str = "stop the agent";
 const STARTS: &str = "start the agent again";
 
@@ -270,13 +270,17 @@ fn no_task_is_ended_that_has_no_place_elsewhere() {
         assert!(cluster.done.is_empty(), "{why}");
         why
     };
-    assert!(refusal(&[agent("a", 1.0)], json!([])).starts_with("it is the only active agent"));
+    assert!(refusal(&[agent("a", 1.0)], json!([])).starts_with("this is the only active agent"));
     let crowded = refusal(&[agent("a", 5.0), agent("b", 4.0)], json!([]));
-    assert_eq!(crowded, "its tasks use 5 CPUs, 0 MiB, and the other agents have only 4 CPUs, 1024 MiB free");
+    assert_eq!(
+        crowded,
+        "this agent's tasks use 5 CPUs, 0 MiB, but the other agents have only 4 CPUs, 1024 MiB free"
+    );
     let spread = refusal(&[agent("a", 1.0), agent("b", 0.0)], json!([["hostname", "GROUP_BY", "2"]]));
     assert_eq!(
         spread,
-        "other agents can take 1 of its 2 tasks of /web (0.01 CPUs, 0 MiB, hostname GROUP_BY 2)"
+        "other agents can run only 1 of this agent's 2 tasks of /web (0.01 CPUs, 0 MiB, hostname GROUP_BY \
+         2)"
     );
 }
 
@@ -284,13 +288,17 @@ fn no_task_is_ended_that_has_no_place_elsewhere() {
 fn an_agent_takes_the_tasks_back_that_do_not_come_elsewhere() {
     let mut cluster = Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], &moving(1));
     cluster.app[1]["constraints"] = json!([["@zone", "IS", "x"]]);
-    let lacking = "/web (2 of 3, perhaps because of @zone IS x)";
+    let lacking = "/web (2 of 3, possibly because of the constraint @zone IS x)";
     assert!(
-        drain(&mut cluster)
-            .starts_with(&format!("after 1m other agents do not run all of its tasks: {lacking}"))
+        drain(&mut cluster).starts_with(&format!(
+            "timed out after 1m waiting for the tasks to run on other agents: {lacking}"
+        ))
     );
     assert_eq!(cluster.done, [LEAVES, STARTS]);
-    assert_eq!(Vec::from_iter(cluster.waits), [format!("its tasks to run on other agents: {lacking}")]);
+    assert_eq!(
+        Vec::from_iter(cluster.waits),
+        [format!("the agent's tasks to run on other agents: {lacking}")]
+    );
 }
 
 /// An application with both its tasks on the agent, at first and after each change of the drain.
@@ -344,13 +352,19 @@ fn only_a_short_lock_of_marathon_is_waited_for() {
     let mut after_a_wipe = locked(10);
     assert_eq!(drain(&mut after_a_wipe), "");
     assert_eq!(after_a_wipe.done, [DOWN, LEAVES, UP]);
-    assert_eq!(drain(&mut locked(30)), "Marathon does not end the tasks of /web that have volumes");
+    assert_eq!(
+        drain(&mut locked(30)),
+        "Marathon did not accept the request to kill the tasks of /web that have persistent volumes"
+    );
 }
 
 #[test]
 fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
     let mut deaf = Cluster::new(&[], &resident()[..1]);
-    assert_eq!(drain(&mut deaf), "the tasks of /web that have volumes do not end");
+    assert_eq!(
+        drain(&mut deaf),
+        "timed out waiting for the tasks of /web that have persistent volumes to exit"
+    );
     assert_eq!(deaf.done, [DOWN, UP, STARTS]);
 
     let mut interrupted = Cluster { requests_left: 3, ..Cluster::new(&[], &resident()) };
@@ -374,7 +388,7 @@ fn a_replica_ends_only_when_the_last_one_is_back() {
     cluster.app[0]["deployments"] = json!([{}]);
     let stopped = procedure("2 web.1 web.2", "1 web.1").run(&mut cluster);
     assert!(
-        matches!(stopped, Err(Stop::Because(why)) if why.cause.starts_with("after 1m no other agent serves /web"))
+        matches!(stopped, Err(Stop::Because(why)) if why.cause.starts_with("timed out after 1m waiting for another agent to serve /web"))
     );
     assert!(cluster.done.is_empty());
 }
@@ -407,7 +421,5 @@ fn a_split_ends_only_when_the_agent_has_registered_again() {
         )
     };
     assert_eq!(split(true), Ok(()));
-    assert!(
-        matches!(split(false), Err(Stop::Because(why)) if why.cause.contains("has not registered again"))
-    );
+    assert!(matches!(split(false), Err(Stop::Because(why)) if why.cause.contains("has not re-registered")));
 }
