@@ -256,7 +256,7 @@ fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
     let steps = plan.unwrap()["steps"].to_string();
     // A plan shows the beginning of an id: the application and eight characters.
     let shown = |id: &str| id[..=id.rfind('.').unwrap() + 8].to_owned();
-    let ended = format!("this ends tasks: {}", shown(&docker));
+    let ended = format!("this kills tasks: {}", shown(&docker));
     assert!(steps.contains(&ended) && !steps.contains(&shown(&plain)), "{steps}");
     eventually("another task in Docker beside the same plain one", LIMIT, || {
         let now = running(lab);

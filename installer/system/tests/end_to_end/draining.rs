@@ -25,7 +25,7 @@ pub(crate) fn tasks_run_elsewhere_before_their_agent_gets_other_attributes(mut l
     agent.as_table_mut().unwrap().insert("attributes".to_owned(), toml::toml! { rack = "b" }.into());
     lab.set("rollout", "drain", "never");
     let lost = reason(&lab.run("plan", &[]).exit(0).events, "restart");
-    assert!(lost.contains("this ends tasks: web.") && lost.matches("web.").count() == 5, "{lost}");
+    assert!(lost.contains("this kills tasks: web.") && lost.matches("web.").count() == 5, "{lost}");
 
     lab.set("rollout", "drain", "auto");
     let run = lab.apply().exit(0);

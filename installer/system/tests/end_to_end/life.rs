@@ -113,7 +113,7 @@ time.sleep(1e6)"#;
     lab.on("agent-1", "chmod o+w /var/lib/calico-mesos-install");
     let run = lab.run("plan", &[]).exit(1);
     assert_eq!(run.totals(), [0, 2, 1, 0, 0], "{run}");
-    assert!(run.error("agent-1").contains("/var/lib/calico-mesos-install belongs to"), "{run}");
+    assert!(run.error("agent-1").contains("/var/lib/calico-mesos-install is not owned by root"), "{run}");
     lab.on("agent-1", "chmod o-w /var/lib/calico-mesos-install");
 }
 

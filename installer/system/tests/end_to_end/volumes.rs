@@ -23,7 +23,11 @@ impl Lab {
         let mut options = options.cloned().unwrap_or_default();
         options.insert("mesos_role".to_owned(), role.into());
         self.set("vars", "marathon_options", options);
-        self.apply().exit(0).assert_check("marathon-framework", "master-1", &["restarts the elected one"]);
+        self.apply().exit(0).assert_check(
+            "marathon-framework",
+            "master-1",
+            &["restarts the elected master last"],
+        );
         self.run("verify", &[]).exit(0);
     }
 }
@@ -219,7 +223,7 @@ fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
     let old = lab.on("agent-1", DIRECTORY);
     let removed = lab.apps("remove", &["/store"]).exit(0);
     let said = json!(removed.events).to_string();
-    assert!(said.contains(&format!("on agent-1, whose data stays in {old}")), "{said}");
+    assert!(said.contains(&format!("on agent-1 is released; its data stays in {old}")), "{said}");
     for agent in ["agent-1", "agent-2"] {
         let is_gone = "! grep -qa store# /var/lib/mesos/meta/resources/resources.info";
         lab.eventually_on(agent, "the end of the volume", is_gone);
@@ -230,10 +234,10 @@ fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
     lab.run("restore", &[backup.as_str(), "--yes", "--abandon-volumes"]).exit(0);
     let status = eventually("a failure for each dropped volume", LIMIT, || {
         let status = lab.run("status", &[]);
-        let failures = status.to_string().matches("has dropped its volume").count();
+        let failures = status.to_string().matches("has dropped the volume").count();
         so(failures >= 2, status.to_string()).map(|()| status)
     });
-    assert!(status.to_string().contains("/store is stuck: a task waits for a volume"), "{status}");
+    assert!(status.to_string().contains("/store is stuck: a task is waiting for a volume"), "{status}");
     status.exit(1).assert_check("volumes-in-use", "agent-1", &[&old, "#a-lost-volume"]);
     lab.run("verify", &[]).exit(1).assert_check("volumes-in-use", "agent-1", &[&old]);
 

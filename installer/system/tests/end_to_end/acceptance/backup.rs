@@ -69,7 +69,7 @@ pub(super) fn restore_on_another_master(lab: &mut Lab) {
         lab.set_roles(old, &[]);
         lab.set_roles(new, &["master"]);
         let refused = lab.run("restore", &[file.as_str(), "--yes", "--limit", "@master,@agent"]).exit(4);
-        assert!(refused.to_string().contains("etcd still runs at"), "{refused}");
+        assert!(refused.to_string().contains("etcd is still running at"), "{refused}");
         lab.run("restore", &[file.as_str(), "--yes"]).exit(0);
         lab.on(old, "! systemctl is-active etcd zookeeper mesos-master marathon");
         lab.run("verify", &[]).exit(0);
@@ -91,7 +91,7 @@ fn plan_without_an_agent_that_is_off(lab: &mut Lab, file: &str) {
 /// Kills the tool when the services are stopped, and some data is in place.
 fn interrupt_a_restore(lab: &Lab, file: &str) {
     let mut restore = lab.begin_command("restore", &[file, "--yes"]);
-    assert!(restore.until(|event| event["step"] == "load the data of etcd"), "{}", restore.end());
+    assert!(restore.until(|event| event["step"] == "load the etcd data"), "{}", restore.end());
     restore.kill();
     lab.apply().exit(4).assert_check("unfinished-restore", "agent-1", &["Run `restore` again"]);
 }

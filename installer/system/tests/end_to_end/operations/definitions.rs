@@ -99,7 +99,7 @@ fn the_output_of_tasks_is_shown(lab: &Lab) {
     let docker = json!({"image": "site/notes:1", "parameters": [{"key": "net", "value": "nowhere"}]});
     let refused =
         launch_with(lab, &json!({"id": "/t/lost", "container": {"docker": docker}}), &["--dry-run"]).exit(1);
-    assert!(refused.to_string().contains("Docker has no network `nowhere`"), "{refused}");
+    assert!(refused.to_string().contains("Docker network `nowhere` does not exist"), "{refused}");
     lab.apps("remove", &["/t"]).exit(0);
 }
 
@@ -123,11 +123,11 @@ fn an_edited_app_equals_its_file(lab: &Lab) {
     let other = shown("/edit/other");
 
     let fewer = json!({"id": "/edit/web", "cmd": "true", "instances": 0, "dependencies": ["/infra/db"]});
-    assert_eq!(difference(&fewer), "it would be changed\n- env.OLD");
+    assert_eq!(difference(&fewer), "the app would be updated\n- env.OLD");
     assert_eq!(shown("/edit/web")["env"]["OLD"], "hunter2");
     for app in [fewer, json!({"id": "/edit/web", "args": ["true"], "instances": 0})] {
         lab.launch_file(&app).exit(0);
-        assert_eq!(difference(&app), "it equals its definition");
+        assert_eq!(difference(&app), "the app matches its definition");
     }
     let web = shown("/edit/web");
     assert_eq!([&web["cmd"], &web["env"]], [&Value::Null, &json!({})]);
@@ -154,12 +154,12 @@ fn a_group_waits_for_those_that_it_depends_on(lab: &Lab) {
         lab.apps("launch", &[&["--file", file.as_str()], options].concat())
     };
     let stuck = launch(1, &["--timeout", "10s"]).exit(1);
-    assert!(stuck.to_string().contains("not launched, because it depends on /store/db/main"), "{stuck}");
+    assert!(stuck.to_string().contains("not launched, because its dependency /store/db/main"), "{stuck}");
     let known = lab.on("master-1", &ask_marathon("/v2/apps"));
     assert!(known.contains("/store/mail/sender") && !known.contains("/store/web/front"), "{known}");
 
     let locked = launch(0, &[]).exit(1);
-    assert!(locked.to_string().contains("cancel it by adding --force"), "{locked}");
+    assert!(locked.to_string().contains("pass --force to cancel it"), "{locked}");
     launch(0, &["--force"]).exit(0);
     // A removal needs no force.
     launch(1, &["--no-wait"]).exit(0);

@@ -36,7 +36,7 @@ pub(super) fn tasks_resolve_the_clusters_and_the_sites_names(lab: &Lab) {
 
     let verified = lab.run("verify", &["--tasks"]).exit(0);
     for task in ["one-a", "red-a"] {
-        let seen = format!("says the resolver of the task {task}");
+        let seen = format!("according to the resolver of the task {task}");
         assert!(verified.events.iter().any(|event| event.to_string().contains(&seen)), "{verified}");
     }
     let app = serde_json::json!({"id": "/named", "cpus": 0.1, "mem": 32, "ipAddress": {"groups": ["named"]},

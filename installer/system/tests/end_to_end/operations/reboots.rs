@@ -77,7 +77,11 @@ pub(crate) fn a_quorum_is_kept_despite_a_limit(lab: &Lab) {
 /// The cluster has one master and one agent, which is unreachable afterwards.
 pub(super) fn a_host_that_does_not_return_stops_the_run(lab: &Lab) {
     let [master, agent] = ["master-1", "agent-1"].map(|host| boot(lab, host));
-    lab.run("reboot", &[]).exit(2).assert_check("outage", "master-1", &["outage of zookeeper"]);
+    lab.run("reboot", &[]).exit(2).assert_check(
+        "outage",
+        "master-1",
+        &["zookeeper", "will be down until the host is back"],
+    );
     let failed = lab.run("reboot", &["--yes", "--run", "echo no mirror | tr a-z A-Z; exit 3"]).exit(1);
     assert!(failed.error("agent-1").contains("NO MIRROR"), "{failed}");
     assert_eq!(boot(lab, "agent-1"), agent);
@@ -85,6 +89,6 @@ pub(super) fn a_host_that_does_not_return_stops_the_run(lab: &Lab) {
     let run = lab
         .run("reboot", &["--yes", "--timeout", "5s", "--run", "touch /etc/ssh/sshd_not_to_be_run"])
         .exit(1);
-    assert!(run.error("agent-1").contains("has not returned with a new boot"), "{run}");
+    assert!(run.error("agent-1").contains("has not come back from the reboot"), "{run}");
     assert_eq!((run.outcome("master-1"), boot(lab, "master-1")), ("skipped", master));
 }
