@@ -51,9 +51,9 @@ pub enum BuildError {
     },
     /// The distribution's profile declares that it has no package for a build requirement.
     #[error(
-        "{file}: {distro} has no package for `{name}`, which is required to build this release\nbuild the \
-         release for another distribution, or define `{name}` in [build_requires] if you have a package \
-         for it"
+        "{file}: {distro} has no package for the build requirement `{name}`, which this release \
+         needs\nbuild the release for another distribution, or define `{name}` in [build_requires] if you \
+         have a package for it"
     )]
     UnpackagedRequirement {
         /// The profile's file.

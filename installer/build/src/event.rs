@@ -121,7 +121,7 @@ impl std::fmt::Display for Reason {
         f.write_str(match self {
             Self::New => "not in the repository",
             Self::Changed => "changed since it was built",
-            Self::Damaged => "its file in the repository is missing or damaged",
+            Self::Damaged => "its RPM in the repository is missing or damaged",
         })
     }
 }

@@ -196,7 +196,9 @@ impl Release {
         {
             let place = file.place(&["packages", first.as_str(), "needs"]);
             let message = format!("dependency cycle involving {}", list(&ring));
-            diagnostics.push(Diagnostic::new(place, message).help("remove one of their `needs` entries"));
+            diagnostics.push(
+                Diagnostic::new(place, message).help("remove a `needs` entry from one of these packages"),
+            );
         }
         diagnostics
     }

@@ -25,8 +25,8 @@ impl Release {
                     file: format!("--source {name}=…"),
                     problem: Explanation::new(
                         format!(
-                            "cannot override `{name}`: release {} takes it from this tool or from the \
-                             distribution",
+                            "cannot override the source `{name}`: in release {}, it is provided by this \
+                             tool or by the distribution",
                             self.name
                         ),
                         "omit the option, or use a release that builds it from upstream source",

@@ -166,9 +166,10 @@ pub fn render(
         let bytes = templates.source_file(name, package, &plain)?.ok_or_else(|| {
             fail(Explanation::new(
                 format!(
-                    "the spec lists the source `{name}`, which is in neither the release nor specs/files/"
+                    "the spec lists the source `{name}`, which is not defined in the release or found in \
+                     specs/files/"
                 ),
-                "add it to one of them, or correct the name",
+                "add the source to the release or to specs/files/, or correct the name",
             ))
         })?;
         beside.insert(name.to_owned(), bytes);

@@ -103,9 +103,9 @@ pub(super) fn warn(builder: &Builder, observe: &(dyn Fn(BuildEvent) + Sync)) {
     }
     if *isolation == Isolation::None {
         warn(
-            "builds are not isolated, because namespaces are unavailable or util-linux is too old for \
-             `setpriv --pdeathsig`; they can reach the network, and their processes may outlive an \
-             interrupted run: build with --backend mock or container",
+            "builds are not isolated, so they can access the network and may leave processes running \
+             after an interruption (namespaces are unavailable, or util-linux is too old for `setpriv \
+             --pdeathsig`): build with --backend mock or container",
         );
     }
 }

@@ -27,14 +27,16 @@ impl Release {
             let Some(claim) = claim.filter(|claim| Some(*claim) >= present) else { continue };
             let reason = match claim {
                 Evidence::Given => "the file name passed to --source contains no version".to_owned(),
-                Evidence::InUse if built.contains(&former.version) => format!("{out} contains that version"),
+                Evidence::InUse if built.contains(&former.version) => {
+                    format!("{out} already contains a build of that version")
+                }
                 Evidence::InUse => "the lock file pins that version".to_owned(),
                 Evidence::Named => "--source selects that version".to_owned(),
                 Evidence::Chosen => "--package-version selects that version".to_owned(),
             };
             notes.push(format!(
-                "{name} stays at version {}, because {reason}; to use the default for new clusters, pass \
-                 --package-version {name}={}",
+                "keeping {name} at version {}, because {reason}; to switch to the version that new \
+                 clusters get, pass --package-version {name}={}",
                 former.version, recipe.version
             ));
             (recipe.version, recipe.sources) = (former.version, former.sources);
@@ -57,7 +59,7 @@ impl Release {
                 return Err(BuildError::File {
                     file: format!("--package-version {package}={version}"),
                     problem: Explanation::new(
-                        format!("release {} has no such version", self.name),
+                        format!("release {} does not offer this version of the package", self.name),
                         format!("Use {}.", known.join(" or ")),
                     ),
                 });

@@ -74,7 +74,7 @@ pub(super) fn obtain(
     {
         return match error {
             SourceError::Process(ProgramError::Failed { stderr, .. }) => Ok(Err(Explanation::new(
-                format!("apt could not download it: {stderr}"),
+                format!("apt could not download the packages: {stderr}"),
                 "Update the package lists (apt-get update), or check the network.",
             ))),
             other => Err(other),

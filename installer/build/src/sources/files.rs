@@ -150,7 +150,8 @@ impl<'a> WantedFile<'a> {
     ) -> Result<Obtained, SourceError> {
         self.context.search(self.url, |mirror| match mirror {
             Some(_) if self.expected.is_none() => {
-                let problem = format!("{} has no known digest, so mirrors are not used", self.url);
+                let problem =
+                    format!("cannot fetch {} from a mirror, because its checksum is unknown", self.url);
                 Err(self.context.wanted.unavailable(problem))
             }
             Some(Mirror::Directory(directory)) => self.copied(directory),

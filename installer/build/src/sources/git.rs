@@ -345,7 +345,9 @@ impl<'r> Objects<'r> {
         let repository = self.repository;
         let wrong = |has: &str| {
             GitError::Problem(Explanation::new(
-                format!("{repository} is a partial clone or damaged: the content of {what} ({name}) {has}"),
+                format!(
+                    "{repository} is damaged or is a partial clone: the content of {what} ({name}) {has}"
+                ),
                 "Fetch the complete repository, or pass another clone.",
             ))
         };
@@ -355,7 +357,7 @@ impl<'r> Objects<'r> {
         take(size, &mut content)?;
         io::copy(&mut content, &mut io::sink())?;
         if hex::encode(content.sum.finalize()) != name {
-            return Err(wrong("does not match its ID"));
+            return Err(wrong("does not match its object ID"));
         }
         let mut end = [0];
         Ok(self.answers.read_exact(&mut end)?)

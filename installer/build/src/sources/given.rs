@@ -22,8 +22,8 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
     let key = given_key(file);
     if let Some(before) = options.lock.get(&key).filter(|before| before.sha256 != digest) {
         let cause = format!(
-            "{path} differs from the file that was recorded at first use\n  expected SHA-256 {}\n  \
-             found    SHA-256 {digest}",
+            "{path} does not match the checksum that was recorded when it was first used\n  expected \
+             SHA-256 {}\n  found    SHA-256 {digest}",
             before.sha256
         );
         let help = format!(

@@ -85,8 +85,8 @@ pub(crate) fn replacement(wanted: &SourceRequest<'_>, options: &Options) -> Opti
         return None;
     };
     let (how, digest) = match options.overrides.get(wanted.name) {
-        Some(path) if path.is_dir() => ("given", digest_of(&path.join(wanted.source.file()?)).ok()?),
-        Some(path) => ("given", digest_of(path).ok()?),
+        Some(path) if path.is_dir() => ("supplied", digest_of(&path.join(wanted.source.file()?)).ok()?),
+        Some(path) => ("supplied", digest_of(path).ok()?),
         None => ("locked", options.lock.get(url)?.sha256),
     };
     (digest != *known).then(|| {

@@ -82,7 +82,7 @@ fn mixed_builds_are_refused(tool: &Tool, out: &camino::Utf8Path, set: &camino::U
     fs_err::write(&manifest, mixed.to_string()).unwrap();
     let refused = plan(&[]);
     assert_eq!(refused.status, 4, "{}", refused.stderr);
-    assert!(refused.stderr.contains("net-modules was built against a different mesos"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("net-modules was built against mesos ("), "{}", refused.stderr);
     assert_ne!(plan(&["--allow-mixed-builds"]).status, 4);
     fs_err::write(&manifest, whole).unwrap();
 }
@@ -166,7 +166,7 @@ fn errors_are_refused_before_anything_is_built() {
     for backend in ["host", "container", "mock"] {
         refused(
             &["--release", "lab", "--distro", "el9", "--backend", backend, "etcd"],
-            "Enterprise Linux 9 has no package for `dpkg-deb`",
+            "Enterprise Linux 9 has no package for the build requirement `dpkg-deb`",
         );
     }
     data.write("releases/tiny.toml", &Data::RELEASE.replace("needs", "nedes"));

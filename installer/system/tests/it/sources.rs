@@ -271,7 +271,11 @@ fn a_mirror_serves_only_what_is_pinned() {
     for verb in ["lock", "fetch"] {
         let refused = place.run(verb, &["--mirror", &mirror, "--mirror", "folder"]);
         assert_eq!(refused.status, 1);
-        assert!(refused.stderr.contains("so mirrors are not used"), "{}", refused.stderr);
+        assert!(
+            refused.stderr.contains("from a mirror, because its checksum is unknown"),
+            "{}",
+            refused.stderr
+        );
     }
     assert_eq!(server.asked(), [""; 0]);
     assert!(!place.directory.join("data/specs/sources.lock").exists());
@@ -629,7 +633,7 @@ fn no_object_of_a_given_repository_can_be_replaced() {
         assert_eq!(refused.status, 1, "{what}");
         assert!(
             refused.stderr.contains(&format!("the content of {what} ("))
-                && refused.stderr.contains(") does not match its ID"),
+                && refused.stderr.contains(") does not match its object ID"),
             "{}",
             refused.stderr
         );

@@ -65,7 +65,7 @@ fn a_new_user_gets_marathon_1_1_5_and_who_has_1_1_7_keeps_it() {
     let has = |version: &str| {
         tool.out().join(format!("0.28/debian12/x86_64/marathon-{version}-1.debian12.noarch.rpm")).exists()
     };
-    run("build --source marathon=any.jar").ended(0).says(&["marathon stays at version 1.1.7"]);
+    run("build --source marathon=any.jar").ended(0).says(&["keeping marathon at version 1.1.7"]);
     assert!(has("1.1.7"));
     assert_eq!(version("--lock new.lock"), "1.1.7", "the output directory has it");
     run("build --source marathon=any.jar --package-version marathon=1.1.5").ended(0);

@@ -174,7 +174,7 @@ fn a_saved_archive_and_its_record_of_format_1_stay_in_use() {
     for given in [["--mirror", "images"], ["--source", "thing=images/old.tar"]] {
         let refused = place.run("fetch", &given);
         assert!(
-            refused.stderr.contains("differs from the file that was recorded at first use"),
+            refused.stderr.contains("does not match the checksum that was recorded when it was first used"),
             "{}",
             refused.stderr
         );
