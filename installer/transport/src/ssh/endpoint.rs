@@ -107,7 +107,7 @@ pub(super) fn endpoint(
     let user = settings.user.clone().or_else(local_user).ok_or_else(|| {
         TransportError::unreachable(Explanation::new(
             format!("cannot determine the SSH user for {label}"),
-            "set `user`",
+            "set `user` under [ssh] in the inventory",
         ))
     })?;
     let port = settings.port.unwrap_or(22);
@@ -124,7 +124,7 @@ pub(super) fn endpoint(
                     "the SSH configuration uses `{path}` for {label}, but the environment variable \
                      {variable} is not set"
                 ),
-                "set the variable",
+                "set the environment variable, or remove it from the SSH configuration",
             ))
         })
     };

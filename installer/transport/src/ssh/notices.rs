@@ -49,8 +49,8 @@ pub(super) fn notices<'a>(
                 format!("{place}: `{keyword}` applies to {named}, but this tool does not support it")
             }
             Reason::Elsewhere => format!(
-                "{place}: `HostName` overrides the SSH address of {named}; set `ssh = {{ address = … }}` \
-                 in the inventory to take precedence"
+                "{place}: `HostName` overrides the SSH address of {named}; to prevent this, set `ssh = {{ \
+                 address = … }}` in the inventory"
             ),
         }
     };

@@ -112,7 +112,9 @@ fn jumps(
         if index == 0 {
             if !seen.insert(name.clone()) {
                 return Err(TransportError::unreachable(Explanation::new(
-                    format!("the route to the jump host {name} leads through that host itself"),
+                    format!(
+                        "cannot reach the jump host {name}: it is configured to be reached through itself"
+                    ),
                     "fix its `jump` in the inventory, or its ProxyJump in the SSH configuration",
                 )));
             }

@@ -166,7 +166,7 @@ impl SshSession {
         let remedy = if said.contains("No space left") {
             "free up space on that file system"
         } else if said.contains(SIZE_MISMATCH) {
-            "another process changed the file: remove it"
+            "another process changed the file: remove the file"
         } else {
             "fix the problem on the host"
         };
@@ -209,8 +209,8 @@ impl Session for SshSession {
         if upload.offset > length {
             return Err(TransportError::broken(Explanation::new(
                 format!(
-                    "cannot resume the upload: {path} has {length} bytes, but {} bytes are reported to be \
-                     in {} on {} already",
+                    "cannot resume the upload: {path} has only {length} bytes, but {} bytes were reported \
+                     for the partial copy {} on {}",
                     upload.offset,
                     upload.target,
                     self.endpoint.place()
@@ -288,8 +288,8 @@ pub(super) fn not_started(endpoint: &Endpoint, finished: &Finished, stdout: &[u8
 pub(super) fn one_channel(endpoint: &Endpoint) -> Explanation {
     Explanation::new(
         format!(
-            "{} allows only one session per connection, but a run needs two: one for its lock and one for \
-             its commands",
+            "{} allows only one SSH session per connection, but this tool needs two: one to hold the lock \
+             and one to run commands",
             endpoint.place()
         ),
         "set MaxSessions to at least 2 in its sshd_config",

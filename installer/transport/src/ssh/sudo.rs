@@ -133,7 +133,7 @@ impl SudoError {
             ),
             SudoError::WrongPassword => Explanation::new(
                 format!("user `{user}` cannot become root on {host}: sudo rejected the password"),
-                format!("provide the password that lets `{user}` run `sudo -k true` on that host"),
+                format!("provide the sudo password of `{user}`; to test it, run `sudo -k true` on that host"),
             ),
             SudoError::NotAllowed => Explanation::new(
                 format!("user `{user}` cannot become root on {host}: the sudoers policy does not allow it"),

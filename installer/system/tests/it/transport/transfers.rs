@@ -57,11 +57,11 @@ fn an_upload_never_appends_at_the_wrong_place() {
     for offset in [6, 8] {
         let error = upload(&mut *session, &source, offset, target.as_str()).unwrap_err();
         assert!(error.contains(&format!("the file holds 7 bytes, not {offset}")), "{error}");
-        assert!(error.contains("remove it"), "{error}");
+        assert!(error.contains("remove the file"), "{error}");
     }
     assert_eq!(fs_err::read(&target).unwrap(), b"seven b");
     let error = upload(&mut *session, &source, 1_000_001, target.as_str()).unwrap_err();
-    assert!(error.contains("has 1000000 bytes, but 1000001"), "{error}");
+    assert!(error.contains("has only 1000000 bytes, but 1000001"), "{error}");
     assert!(session.run(&Command::new("true")).unwrap().success());
 }
 

@@ -43,7 +43,7 @@ impl Attempts<'_> {
             }
         };
         if let Some((cause, remedy)) = key.defect(file) {
-            self.tried.push(format!("key file {file}: skipped because {cause}: {remedy}"));
+            self.tried.push(format!("key file {file}: skipped because {cause}; {remedy}"));
             return Ok(Vec::new());
         }
         let certificates = self.certificates(&key);

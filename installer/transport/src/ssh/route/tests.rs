@@ -157,7 +157,7 @@ fn another_port_of_the_same_machine_is_another_host() {
 fn loops_are_refused() {
     let error =
         resolve("Host 10.*\n ProxyJump a\nHost a\n ProxyJump b\nHost b\n ProxyJump a\n", |_| ()).unwrap_err();
-    assert!(error.contains("through that host itself"), "{error}");
+    assert!(error.contains("reached through itself"), "{error}");
     let error = resolve("ProxyJump a:b\n", |_| ()).unwrap_err();
     assert!(error.contains("[USER@]HOST[:PORT]"), "{error}");
 }
