@@ -101,7 +101,8 @@ fn remove_below(id: &LabId, below: &str) -> Result<(), Error> {
 /// Removes a cgroup once its last process has exited, which takes a moment after a kill.
 fn remove_when_empty(group: &std::path::Path) -> Result<(), Error> {
     let what = format!("the last process in {} to exit", group.display());
-    let remedy = "its PID is in that cgroup's cgroup.procs file; run the command again after it has exited";
+    let remedy =
+        "find the process in the cgroup's cgroup.procs file, and run the command again after it has exited";
     wait::until(
         &what,
         remedy,

@@ -59,8 +59,8 @@ pub enum Error {
     },
     /// The existing lab has another subnet.
     #[error(
-        "the lab in {dir} has the subnet {is}, not {asked}\nremove the lab with `lab down --dir {dir}` \
-         first, or pass another --dir"
+        "the lab in {dir} already uses the subnet {is}, not {asked}\nremove the lab with `lab down --dir \
+         {dir}` first, or pass another --dir"
     )]
     OtherSubnet {
         /// The lab directory.
@@ -116,8 +116,8 @@ pub enum Error {
     },
     /// The number of masters is even.
     #[error(
-        "the number of masters must be odd: {masters} masters tolerate no more failures than one master \
-         fewer\npass an odd number to --masters, for example 1 or 3"
+        "the number of masters must be odd, but is {masters}: an even number adds no fault \
+         tolerance\npass an odd number to --masters, for example 1 or 3"
     )]
     EvenMasters {
         /// The number of masters.
@@ -231,7 +231,10 @@ impl fmt::Display for Missing {
             write!(f, "\n  missing: {}", self.programs.join(", "))?;
         }
         if self.root {
-            write!(f, "\n  not root: booting hosts needs namespaces, mounts and a bridge")?;
+            write!(
+                f,
+                "\n  not running as root, which is required to create namespaces, mounts and a bridge"
+            )?;
         }
         if let Some(install) = &self.install {
             write!(f, "\ninstall the missing packages: {install}")?;
