@@ -88,8 +88,8 @@ impl Change {
                 few(stored.tasks.get(group)?)
             );
             let remedy = format!(
-                "Remove these tasks first, or keep the table `{}`. If the tasks have already exited, run \
-                 `apply` with the table in place to release their leaked addresses.",
+                "Remove these tasks first, or keep `{}` in the inventory. If the tasks have already \
+                 exited, keep the table and run `apply` to release their leaked addresses.",
                 group.header()
             );
             Some(Obstacle { seen, remedy })

@@ -102,7 +102,7 @@ impl Declared {
                 (None, None, "no rule applies to this connection between a task and its own host".to_owned())
             }
             Cause::NoRule if party.groups.is_empty() => {
-                (None, None, format!("a task without a group has no {direction} rules"))
+                (None, None, format!("the task is not in any group, so it has no {direction} rules"))
             }
             Cause::NoRule => {
                 let list = party.groups.iter().find_map(|group| self.list(group, direction));

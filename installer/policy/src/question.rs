@@ -37,8 +37,8 @@ impl Declared {
                 return Err(error(format!("`{names}` is an IPv6 address"), "tasks have only IPv4 addresses"));
             }
             Some(IpNet::V4(address)) if self.site.pool.contains(&address) => {
-                let help = format!("also specify the task's group: `GROUP@{}`", address.addr());
-                return Err(error(format!("`{names}` is in the task IP pool"), help));
+                let help = format!("specify the task's group as well, as in `GROUP@{}`", address.addr());
+                return Err(error(format!("`{names}` is in the IP pool for tasks"), help));
             }
             Some(IpNet::V4(address)) => self.site.machine(address),
             None if names.is_empty() => {
@@ -94,8 +94,8 @@ impl Declared {
         for name in names.split(',').map(str::trim) {
             let party = self.named(name)?;
             if party.kind != Some(Kind::Netgroup) {
-                let help =
-                    "a list describes one task in several netgroups; query networks and hosts separately";
+                let help = "only netgroups can be combined in a list, which stands for a task that is in all of \
+                     them; query networks and hosts separately";
                 return Err(error(format!("`{name}` is not a netgroup"), help));
             }
             groups.extend(party.groups);

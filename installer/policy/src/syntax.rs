@@ -281,7 +281,7 @@ impl<'a> Parser<'a> {
         if keyword.is("ports") {
             once(!side.ports.is_empty(), "port list")?;
             if !self.written.rule.protocol.is_some_and(Protocol::has_ports) {
-                let help = "write `tcp` or `udp` as the second word; for both, write two rules";
+                let help = "add `tcp` or `udp` after the action; to match both protocols, write two rules";
                 self.errors.push(keyword.error("`ports` requires the protocol `tcp` or `udp`", help));
             }
             side.ports = value.ports()?;

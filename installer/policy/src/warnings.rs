@@ -115,11 +115,13 @@ impl Review<'_> {
         let is_outside =
             |side: &Side| side.ipv4().is_some_and(|cidr| !pool.contains(&cidr) && !cidr.contains(&pool));
         if is_outside(own) || own.tag.as_ref().is_some_and(|tag| !self.may_have(tag)) {
-            let why = format!("{direction} packets always go {keyword} a task of {group}");
+            let why = format!("{direction} packets always travel {keyword} a task in the {group}");
             return Some(never(place, &why, format!("specify the peer after `{other}`")));
         }
         if rule.sides().into_iter().any(|side| side.tag.is_some() && is_outside(side)) {
-            let why = format!("it requires a task with an address outside the IP pool {pool}");
+            let why = format!(
+                "it combines a group with addresses outside the IP pool {pool}, which no task can have"
+            );
             return Some(never(place, &why, "write one rule for the group, and one for the addresses"));
         }
         let has_no_port = rule.sides().into_iter().any(|side| side.ports == [Ports::one(0)]);
@@ -138,7 +140,7 @@ impl Review<'_> {
         let site = &self.declared.site;
         let is_of_hosts =
             |cidr: Ipv4Net| [cidr.network(), cidr.broadcast()].iter().all(|end| site.hosts.contains_key(end));
-        let why = "with IP-in-IP, packets from a host have its tunnel address as their source";
+        let why = "with IP-in-IP, the source address of a host's packets is its tunnel address";
         let help = "use `cidr` with the address that `ip address show tunl0` prints on that host";
         (site.has_tunnel && rule.from.ipv4().is_some_and(is_of_hosts)).then(|| never(place, why, help))
     }
@@ -179,10 +181,10 @@ fn shadowed(
     }
     let warning = never(
         place,
-        "earlier rules already match all its packets",
+        "earlier rules already match every packet that it would match",
         "move the rule up, or remove it: the first matching rule applies",
     );
-    Some(warning.also(first?, "this rule comes first"))
+    Some(warning.also(first?, "this earlier rule matches first"))
 }
 
 /// Whether `wide` matches every packet that `narrow` matches, ignoring the destination port. A tag implies an address
