@@ -337,7 +337,7 @@ impl Texts {
             "write values as `{{ name }}`, blocks as `[% if … %]` … `[% endif %]`, and comments as `[# … \
              #]`"
         } else {
-            "use a defined variable, with filters that accept its type"
+            "check that the variable is defined and that its filters accept its type"
         };
         let place = self.named(report.filename()).place(report.span().range.clone());
         Diagnostic::new(&place, format!("template: {}", report.message())).help(help)
@@ -353,7 +353,7 @@ impl Texts {
             at(self.named(words.next()?), line, column)
         });
         Diagnostic::new(&place.unwrap_or_else(|| self.main.place(0..0)), format!("template: {message}"))
-            .help("use a name that Tera defines, with the arguments that it accepts")
+            .help("check that Tera defines this name, and that the arguments are correct")
     }
 }
 

@@ -110,7 +110,8 @@ impl PlainScript {
                 "cannot separate this script's inputs after rendering",
             )
             .help(
-                "close each block on the line that opens it, and do not use values that contain a NUL byte",
+                "close each template block on the line that opens it, and do not use values that contain \
+                 a NUL byte",
             ));
         }
         let (text, mut script, mut done) = (self.source.text(), String::new(), 0);
