@@ -26,8 +26,8 @@ impl Manifest {
                     }
                     Some(other) if other.key != *key => {
                         return Some(format!(
-                            "{package} was built against a different {need} ({}) than the one in the \
-                             repository ({})",
+                            "{package} was built against {need} ({}), but the repository has a different \
+                             build ({})",
                             key.short(),
                             other.key.short()
                         ));
@@ -44,7 +44,7 @@ impl Manifest {
         }
         let identity = self.identity.filter(|identity| *identity != self.identify())?;
         Some(format!(
-            "the builds in build.json have the digest {}, but its recorded identity is {}",
+            "build.json is inconsistent: its builds have the digest {}, but it records the digest {}",
             self.identify().short(),
             identity.short()
         ))
@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn what_is_not_from_one_build_is_named() {
         assert_eq!(problem(|_| {}), "");
-        assert!(problem(|manifest| manifest.builds.clear()).contains("its recorded identity is"));
+        assert!(problem(|manifest| manifest.builds.clear()).contains("but it records the digest"));
         assert_eq!(
             problem(|manifest| {
                 manifest.builds.clear();

@@ -34,7 +34,10 @@ impl PackageFile {
     /// The file was not verified, or cannot be read.
     pub fn open(&self) -> io::Result<fs_err::File> {
         let Some(verified) = &self.verified else {
-            return Err(io::Error::other(format!("{} was not verified", self.path)));
+            return Err(io::Error::other(format!(
+                "cannot open {}: the file has not been verified",
+                self.path
+            )));
         };
         let (file, _) = fs_err::File::open(format!("/proc/self/fd/{}", verified.as_raw_fd()))?.into_parts();
         Ok(fs_err::File::from_parts(file, self.path.as_std_path()))
