@@ -27,6 +27,6 @@ module Bridge
   end
 
   def ip(*arguments)
-    system("sudo", "ip", *arguments) || Kernel.raise("`ip #{arguments.join(' ')}` failed, see above")
+    system("sudo", "ip", *arguments) || Kernel.raise("`ip #{arguments.join(' ')}` failed; see the output above")
   end
 end

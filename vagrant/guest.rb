@@ -23,7 +23,7 @@ module CalicoMesosInstall
       build_packages if builds?
       tool("apply inventory.toml --yes")
       tool("verify inventory.toml")
-      @provisioner.say("the cluster works: vagrant ssh #{@machine.name} -c 'cd #{folder} && #{@tool} status inventory.toml'")
+      @provisioner.say("the cluster is ready; check it with: vagrant ssh #{@machine.name} -c 'cd #{folder} && #{@tool} status inventory.toml'")
     end
 
     private
@@ -112,7 +112,7 @@ module CalicoMesosInstall
       status = @machine.communicate.execute("mkdir -p #{folder} && cd #{folder} && #{command}", error_check: false) do |_, data|
         @machine.ui.info(data, new_line: false, prefix: false)
       end
-      raise Failed, "`#{command}` failed on #{@machine.name}, see above. When its cause is gone: `vagrant provision`" unless status.zero?
+      raise Failed, "`#{command}` failed on #{@machine.name}; fix the error above, then run `vagrant provision`" unless status.zero?
     end
 
     # Uploads files, given by their target paths in the folder, and replaces `instead_of` with them. Does

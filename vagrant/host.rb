@@ -89,8 +89,8 @@ module CalicoMesosInstall
 
     def compile
       unless Vagrant::Util::Which.which("cargo")
-        raise Failed, "this computer has neither #{NAME} nor Rust: install Rust as https://rustup.rs says, " \
-                      "or let the first machine do the work with CLUSTER_PROVISION_FROM=guest"
+        raise Failed, "neither #{NAME} nor Rust is installed on this computer: install Rust from https://rustup.rs, " \
+                      "or set CLUSTER_PROVISION_FROM=guest to provision from inside the first machine"
       end
       target = CHECKOUT.join("target")
       run("cargo", "build", "--locked", "--manifest-path", CHECKOUT.join("Cargo.toml").to_s, "--target-dir", target.to_s)
@@ -101,7 +101,7 @@ module CalicoMesosInstall
     def run(*command)
       @ui.info(command.join(" "))
       done = Vagrant::Util::Env.with_original_env { system(*command) }
-      raise Failed, "`#{command.join(' ')}` failed, see above. When its cause is gone: `#{@again}`" unless done
+      raise Failed, "`#{command.join(' ')}` failed; fix the error above, then run `#{@again}`" unless done
     end
   end
 end

@@ -71,7 +71,7 @@ module CalicoMesosInstall
       )
       host.run_tool("apply", cluster.file.to_s, "--yes")
       host.run_tool("verify", cluster.file.to_s)
-      say("the cluster works: #{host.tool} status #{cluster.file}")
+      say("the cluster is ready; check it with: #{host.tool} status #{cluster.file}")
     end
 
     def host_key(made)

@@ -82,28 +82,28 @@ class Settings
   # Refuses what cannot work on this computer. Machines can be destroyed nevertheless.
   def check_computer
     if Computer.arm?
-      raise Mistake, "this computer has an Arm processor, and the box and the cluster's programs exist for x86-64 only: " \
+      raise Mistake, "this computer has an Arm CPU, but the box and the cluster's software are only available for x86-64: " \
                      "use an x86-64 computer"
     end
-    refuse(:provision_from, "the tool runs on Linux only; give guest") unless Computer.linux? || from_guest?
+    refuse(:provision_from, "the tool runs on Linux only; set it to guest") unless Computer.linux? || from_guest?
   end
 
   # Refuses settings that name missing files. Machines can be destroyed nevertheless.
   def check_files(provider)
     wanted, name = release_of(provider)
     if packages.empty?
-      refuse(name, "give one of #{data('releases').join(', ')}") unless data("releases").include?(wanted)
+      refuse(name, "expected one of #{data('releases').join(', ')}") unless data("releases").include?(wanted)
     elsif packages_folder.glob("#{wanted}/*/*/build.json").empty?
-      refuse(:packages, "no packages of release #{wanted} are there; " \
-                        "`calico-mesos-install build --release #{wanted} --out #{packages}` puts them there")
+      refuse(:packages, "the directory has no packages for release #{wanted}; " \
+                        "build them with `calico-mesos-install build --release #{wanted} --out #{packages}`")
     end
-    refuse(:distro, "give one of #{data('distros').join(', ')}") unless data("distros").include?(distro)
-    refuse(:tool, "there is no such program") unless tool.empty? || program?(tool)
-    refuse(:lxc_distro, "give one of #{data('distros').join(', ')}") unless ["", *data("distros")].include?(lxc_distro)
+    refuse(:distro, "expected one of #{data('distros').join(', ')}") unless data("distros").include?(distro)
+    refuse(:tool, "no such executable file") unless tool.empty? || program?(tool)
+    refuse(:lxc_distro, "expected one of #{data('distros').join(', ')}") unless ["", *data("distros")].include?(lxc_distro)
     return if !from_guest? || tool_for_guest?(provider)
 
-    refuse(:tool, "this box cannot compile the tool; give a binary that runs on it, " \
-                  "or CLUSTER_PACKAGES with the package calico-mesos-install")
+    refuse(:tool, "this box cannot compile the tool; set it to a binary that runs on the box, " \
+                  "or set CLUSTER_PACKAGES to a directory with the calico-mesos-install package")
   end
 
   private
@@ -137,7 +137,7 @@ class Settings
   def read(name, text, default)
     return text unless default.is_a?(Integer)
 
-    Integer(text, 10, exception: false) || raise(Mistake, "CLUSTER_#{name.to_s.upcase} is #{text.inspect}: give a whole number")
+    Integer(text, 10, exception: false) || raise(Mistake, "CLUSTER_#{name.to_s.upcase} is #{text.inspect}: expected an integer")
   end
 
   # Other programs also have variables with the prefix CLUSTER_, so only names similar to a setting are refused.
@@ -145,19 +145,19 @@ class Settings
     names = ENV.keys.select { |name| name.start_with?(PREFIX) }.map { |name| name.delete_prefix(PREFIX).downcase }
     (names - @known).each do |name|
       meant = DidYouMean::SpellChecker.new(dictionary: @known).correct(name).first
-      raise Mistake, "there is no setting #{PREFIX}#{name.upcase}: did you mean #{PREFIX}#{meant.upcase}?" if meant
+      raise Mistake, "unknown setting #{PREFIX}#{name.upcase}: did you mean #{PREFIX}#{meant.upcase}?" if meant
     end
   end
 
   def check
-    refuse(:masters, "give an odd number, for example 1 or 3") unless masters.odd? && masters.positive?
-    refuse(:agents, "give 0 or more") if agents.negative?
-    raise Mistake, "#{masters + agents} machines: the subnet has room for 154" if masters + agents > 154
-    %i[master_memory agent_memory build_memory].each { |name| refuse(name, "give MB, at least 256") if public_send(name) < 256 }
-    refuse(:cpus, "give 1 or more") unless cpus.positive?
-    refuse(:subnet, "give the first three numbers of an address, for example 192.168.61") unless subnet.empty? || subnet?(subnet)
-    refuse(:containerizers, "give mesos, docker or mesos,docker") unless containerizers?(containerizers)
-    refuse(:provision_from, "give host or guest") unless ["", "host", "guest"].include?(provision_from)
+    refuse(:masters, "expected a positive odd number, for example 1 or 3") unless masters.odd? && masters.positive?
+    refuse(:agents, "expected 0 or more") if agents.negative?
+    raise Mistake, "cannot create #{masters + agents} machines: the subnet has room for only 154" if masters + agents > 154
+    %i[master_memory agent_memory build_memory].each { |name| refuse(name, "expected at least 256 (MB)") if public_send(name) < 256 }
+    refuse(:cpus, "expected 1 or more") unless cpus.positive?
+    refuse(:subnet, "expected the first three octets of an IPv4 address, for example 192.168.61") unless subnet.empty? || subnet?(subnet)
+    refuse(:containerizers, "expected mesos, docker or mesos,docker") unless containerizers?(containerizers)
+    refuse(:provision_from, "expected host or guest") unless ["", "host", "guest"].include?(provision_from)
   end
 
   def refuse(name, remedy)

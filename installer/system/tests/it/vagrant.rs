@@ -113,7 +113,7 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     ];
     let said = vagrant.ok(&["up", "--provider=lxc"], &settings);
     assert!(said.contains("apply: 2 changed"), "{said}");
-    assert!(said.contains("the cluster works"), "{said}");
+    assert!(said.contains("the cluster is ready"), "{said}");
 
     // Machines resolve each other's names, and their own name to an address outside the loopback network.
     for (host, then) in [("master-1", "true"), ("agent-1", "sudo systemctl stop mesos-slave")] {
@@ -133,7 +133,7 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     assert!(reset.status.success(), "{}", text(&reset));
     let inside = [("CLUSTER_PROVISION_FROM", "guest"), ("CLUSTER_TOOL", "")];
     let said = vagrant.ok(&["provision"], &inside);
-    assert!(said.contains("apply: 2 changed") && said.contains("the cluster works"), "{said}");
+    assert!(said.contains("apply: 2 changed") && said.contains("the cluster is ready"), "{said}");
     let uploading = "uploading";
     assert!(said.contains(uploading), "{said}");
     let said = vagrant.ok(&["provision"], &inside);
@@ -178,15 +178,15 @@ fn apart(program: &str, directory: &tempfile::TempDir) -> Command {
 #[test]
 fn settings_that_cannot_be_are_refused() {
     let cases = [
-        ("CLUSTER_MASTERS=2", "CLUSTER_MASTERS is 2: give an odd number"),
-        ("CLUSTER_AGENTS=two", "CLUSTER_AGENTS is \"two\": give a whole number"),
-        ("CLUSTER_AGENT=3", "there is no setting CLUSTER_AGENT: did you mean CLUSTER_AGENTS?"),
+        ("CLUSTER_MASTERS=2", "CLUSTER_MASTERS is 2: expected a positive odd number"),
+        ("CLUSTER_AGENTS=two", "CLUSTER_AGENTS is \"two\": expected an integer"),
+        ("CLUSTER_AGENT=3", "unknown setting CLUSTER_AGENT: did you mean CLUSTER_AGENTS?"),
         ("CLUSTER_TOKEN=1", "CLUSTER_TOKEN=1 is taken"),
-        ("CLUSTER_AGENT_MEMORY=2", "CLUSTER_AGENT_MEMORY is 2: give MB"),
-        ("CLUSTER_CPUS=0", "CLUSTER_CPUS is 0: give 1 or more"),
-        ("CLUSTER_SUBNET=172.24.300", "CLUSTER_SUBNET is \"172.24.300\": give the first three numbers"),
-        ("CLUSTER_CONTAINERIZERS=doker", "CLUSTER_CONTAINERIZERS is \"doker\": give mesos, docker"),
-        ("CLUSTER_PROVISION_FROM=gest", "CLUSTER_PROVISION_FROM is \"gest\": give host or guest"),
+        ("CLUSTER_AGENT_MEMORY=2", "CLUSTER_AGENT_MEMORY is 2: expected at least 256 (MB)"),
+        ("CLUSTER_CPUS=0", "CLUSTER_CPUS is 0: expected 1 or more"),
+        ("CLUSTER_SUBNET=172.24.300", "CLUSTER_SUBNET is \"172.24.300\": expected the first three octets"),
+        ("CLUSTER_CONTAINERIZERS=doker", "CLUSTER_CONTAINERIZERS is \"doker\": expected mesos, docker"),
+        ("CLUSTER_PROVISION_FROM=gest", "CLUSTER_PROVISION_FROM is \"gest\": expected host or guest"),
     ];
     let directory = tempfile::tempdir().unwrap();
     let mut ruby = apart("ruby", &directory);
@@ -201,8 +201,12 @@ fn settings_that_cannot_be_are_refused() {
 #[test]
 fn settings_that_name_what_is_not_there_are_refused_before_anything_is_made() {
     for (name, value, remedy) in [
-        ("CLUSTER_LXC_RELEASE", "0.82", "CLUSTER_LXC_RELEASE is \"0.82\": give one of 0.26, 0.27, 0.28, lab"),
-        ("CLUSTER_PACKAGES", "/nowhere", "no packages of release lab are there"),
+        (
+            "CLUSTER_LXC_RELEASE",
+            "0.82",
+            "CLUSTER_LXC_RELEASE is \"0.82\": expected one of 0.26, 0.27, 0.28, lab",
+        ),
+        ("CLUSTER_PACKAGES", "/nowhere", "the directory has no packages for release lab"),
     ] {
         let directory = tempfile::tempdir().unwrap();
         let mut up = apart("vagrant", &directory);

@@ -60,7 +60,7 @@ fn arm_is_refused_also_under_rosetta() {
     for computer in
         [["Linux", "aarch64", "#1 SMP"], ["Darwin", "arm64", version], ["Darwin", "x86_64", version]]
     {
-        refused(computer, &[("CLUSTER_PROVISION_FROM", "guest")], &["this computer has an Arm processor"]);
+        refused(computer, &[("CLUSTER_PROVISION_FROM", "guest")], &["this computer has an Arm CPU"]);
     }
 }
 
