@@ -105,10 +105,7 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
     // The cluster has no load balancer.
     let checkout = Checkout::new(&["marathon-lb-image"]);
     let (succeeded, said) = checkout.quickstart(&[]);
-    assert!(
-        succeeded && said.contains("trusted at its first download") && said.contains("3 booted"),
-        "{said}"
-    );
+    assert!(succeeded && said.contains("trusted on first download") && said.contains("3 booted"), "{said}");
     assert!(said.contains("calico-mesos-install lab down"), "it does not say what to try next:\n{said}");
     let lock = checkout.read("sources.lock");
     for source in ["calico_mesos", "mesosphere/marathon:", "calico/node:", "calico/node-libnetwork:"] {
