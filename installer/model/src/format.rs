@@ -28,7 +28,8 @@ impl LaterFormat {
     pub fn explanation(&self) -> Explanation {
         let Self { found, known } = self;
         let cause = format!(
-            "was written by a later version of calico-mesos-install: it has format {found}, and version {} reads formats up to {known}",
+            "was written by a later version of calico-mesos-install: it has format {found}, but version \
+             {} only reads formats up to {known}",
             env!("CARGO_PKG_VERSION")
         );
         Explanation::new(cause, "Leave the file unchanged, and upgrade the tool.")

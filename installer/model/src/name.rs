@@ -187,7 +187,7 @@ name!(
 name!(
     /// The name of a kernel module, kernel parameter or SELinux type.
     SystemWord,
-    "kernel module, sysctl or SELinux type name",
+    "name for a kernel module, sysctl or SELinux type",
     "use letters, digits and `._-`",
     |text| {
         !text.is_empty()

@@ -186,8 +186,8 @@ impl<'a> Spot<'a> {
                 format!("the top level of {table}")
             };
             return Some(format!(
-                "move this key to {home}; it is now in `{}`, because a key belongs to the table header \
-                 above it",
+                "move this key to {home}; it is currently in `{}`, because in TOML a key belongs to the \
+                 table header above it",
                 self.table
             ));
         }

@@ -75,7 +75,7 @@ impl Value {
             Kind::String(_) => "a string",
             Kind::Integer(_) => "a number",
             Kind::Float(_) => "a floating-point number",
-            Kind::Bool(_) => "true or false",
+            Kind::Bool(_) => "a boolean",
             Kind::Datetime(_) => "a date or time",
             Kind::List(_) => "a list",
             Kind::Table(_) => "a table",
