@@ -30,8 +30,13 @@ pub(crate) fn warn(table: &Table, warnings: &mut Diagnostics) {
 fn warn_of_value(value: &Value, warnings: &mut Diagnostics) {
     match &value.kind {
         Kind::String(text) if is_whole(text) => warnings.push(
-            Diagnostic::new(&value.place, format!("`{text}` is not expanded and is used literally")).help(
-                "write the value here or in an included file; only secrets come from the environment, see docs/credentials.md",
+            Diagnostic::new(
+                &value.place,
+                format!("`{text}` is used literally, because placeholders are not expanded"),
+            )
+            .help(
+                "write the value here or in an included file; only secrets can be read from environment \
+                 variables (see docs/credentials.md)",
             ),
         ),
         Kind::List(items) => items.iter().for_each(|item| warn_of_value(item, warnings)),

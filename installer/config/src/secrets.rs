@@ -83,7 +83,10 @@ fn load_with(
         if access != Access::Offline {
             return Err(wrong(vec![remedy]));
         }
-        cluster.notes.push(Diagnostic::new(place, format!("the secrets in {path} are skipped")).help(remedy));
+        cluster.notes.push(
+            Diagnostic::new(place, format!("cannot read the secrets in {path}, so they are skipped"))
+                .help(remedy),
+        );
         return Ok(());
     }
     let source = Source::decode(path.as_str(), &bytes)
@@ -107,8 +110,8 @@ fn load_with(
     cluster.placeholders = placeholders.map(|(name, _)| name.clone()).collect();
     let variables: Vec<&str> = lines.iter().filter_map(Line::variable).collect();
     if access == Access::Offline && !variables.is_empty() {
-        let note = Diagnostic::new(place, format!("the secrets in {} are skipped", list(variables)));
-        cluster.notes.push(note.help("commands that contact hosts need these environment variables"));
+        let note = Diagnostic::new(place, format!("the secrets from {} are skipped", list(variables)));
+        cluster.notes.push(note.help("only commands that contact hosts need these environment variables"));
     }
 
     // Only role secrets count as specific to this cluster. Clusters can share registry passwords and environment

@@ -134,7 +134,8 @@ impl TryFrom<String> for Endpoint {
         if tls && server.0.parse::<Ipv4Addr>().is_ok() {
             return Err(InvalidValue::new(
                 format!(
-                    "`{text}` uses an IP address, and not all programs can verify a certificate against one"
+                    "`{text}` uses an IP address, but some programs can verify a TLS certificate only \
+                     against a host name"
                 ),
                 "use the host name in the server's certificate",
             ));
@@ -212,7 +213,8 @@ impl ExternalTable {
             diagnostic(
                 &name.place,
                 message,
-                "add `ca = \"ca.pem\"`: the CA that issued the server certificates",
+                "set `ca` to the certificate of the CA that issued the server certificates, for example \
+                 `ca = \"ca.pem\"`",
             );
         }
         if let (Some(one), None) | (None, Some(one)) = (&self.cert, &self.key) {

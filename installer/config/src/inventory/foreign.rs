@@ -32,11 +32,11 @@ fn recognise(source: &Source, has_cluster: bool) -> Option<Diagnostic> {
             .take(1000)
     };
     let what = if text.trim_start().starts_with(['{', '<']) {
-        if text.trim_start().starts_with('{') { "a JSON file" } else { "an XML file" }
+        if text.trim_start().starts_with('{') { "JSON" } else { "XML" }
     } else if lines().next() == Some("---")
         || lines().filter(|line| is_yaml(line)).count() * 2 > lines().count()
     {
-        "a YAML file"
+        "YAML"
     } else if !has_cluster
         && !lines().any(is_header)
         && lines().filter(|line| is_ini(line) || is_toml(line)).count() * 2 < lines().count()
@@ -53,7 +53,10 @@ fn recognise(source: &Source, has_cluster: bool) -> Option<Diagnostic> {
         Some(_) => "an included file must be TOML or JSON",
         None => "an inventory must be TOML",
     };
-    Some(Diagnostic::new(&source.place(0..0), format!("this is {what}, but {expected}")).help(help))
+    Some(
+        Diagnostic::new(&source.place(0..0), format!("this file appears to be {what}, but {expected}"))
+            .help(help),
+    )
 }
 
 /// Whether the line looks like `[name]` or `[[name]]`.

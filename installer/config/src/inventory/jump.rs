@@ -47,7 +47,7 @@ impl TryFrom<String> for Hop {
         match hop.user.as_ref().and_then(|user| user.split_once(':')) {
             Some((user, _)) => Err(InvalidValue::new(
                 "a jump host cannot have a password",
-                format!("write `{user}@{shown}`, and log in to it with a key"),
+                format!("write `{user}@{shown}`, and use an SSH key to log in to the jump host"),
             )),
             None => Ok(Self(hop)),
         }

@@ -24,7 +24,7 @@ impl TryFrom<String> for Everywhere {
             EVERYWHERE => Ok(Self(())),
             _ if text.parse::<Ipv4Addr>().is_ok_and(|address| address.is_loopback()) => {
                 Err(InvalidValue::new(
-                    format!("other hosts cannot reach `{text}`"),
+                    format!("`{text}` is a loopback address, which other hosts cannot reach"),
                     format!("write \"{EVERYWHERE}\" for all interfaces"),
                 ))
             }

@@ -138,7 +138,8 @@ pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Dia
         let missing = Diagnostic::new(&key.place, format!("identity file {} does not exist", key.value));
         match key.as_str().contains('{') {
             true => diagnostics.push(missing.help(
-                "ranges are expanded only in the `ssh` table of a host or group, to one file per host",
+                "a range is expanded only in the `ssh` table of a host or group, where it assigns one \
+                 file to each host",
             )),
             // A range expands to one file per host; report it only once.
             false if notes.iter().any(|note| note.place == key.place) => {}

@@ -57,7 +57,7 @@ fn range(item: &str) -> Result<(u64, u64), &'static str> {
         Some((first, last)) if first <= last => Ok((first, last)),
         Some(_) => Err("a range starts with the larger number"),
         None if item.parse::<u64>().is_ok() => {
-            Err("a single number must also be written as a range, such as 80-80")
+            Err("a single number must be written as a range, such as 80-80")
         }
         None => Err("each item must be a range of two numbers"),
     }

@@ -177,7 +177,10 @@ impl OwnSsh {
     pub(super) fn fits(&self, hosts: usize, document: &mut Document) {
         let mut check = |count: usize, place: &Place, what: &str| {
             if count != 1 && count != hosts {
-                let message = format!("found {count} SSH {what} for {}", quantity(hosts, "host"));
+                let message = format!(
+                    "the range does not match the number of hosts: found {count} SSH {what} for {}",
+                    quantity(hosts, "host")
+                );
                 let help = "write one value for all hosts, or a range with one value per host";
                 document.push(Diagnostic::new(place, message).help(help));
             }

@@ -34,9 +34,9 @@ pub(super) fn host_name(text: &str) -> Result<HostName, (String, String)> {
     }
     let first = text.split('.').next().unwrap_or_default();
     if first.eq_ignore_ascii_case("localhost") {
-        let help = "write a unique name by which the other hosts also know this host".to_owned();
+        let help = "use a unique name that the other hosts also use for this host".to_owned();
         return Err((
-            format!("`{text}` cannot be a host name: it refers to the local machine on every host"),
+            format!("`{text}` is not a valid host name: it always refers to the local machine"),
             help,
         ));
     }
@@ -80,7 +80,7 @@ pub(super) fn host_address(text: &str, is_range: bool) -> Result<IpAddr, (String
     match text.parse::<IpAddr>().or_else(|error| beyond().ok_or(error)) {
         Ok(IpAddr::V4(address)) if is_host(address) => Ok(IpAddr::V4(address)),
         Ok(IpAddr::V4(address)) if address.is_loopback() || address.is_link_local() => Err((
-            format!("other hosts cannot reach `{text}`"),
+            format!("`{text}` is a loopback or link-local address, which other hosts cannot reach"),
             format!(
                 "write the address at which the other hosts reach this host; if SSH needs a different \
                  one, add `ssh = {{ address = \"{text}\" }}`"
@@ -90,9 +90,10 @@ pub(super) fn host_address(text: &str, is_range: bool) -> Result<IpAddr, (String
             "is a reserved or multicast address, not a host address",
             "write the address at which the other hosts reach this host",
         ),
-        Ok(IpAddr::V6(_)) => {
-            not("is an IPv6 address", "write an IPv4 address: not all services listen on IPv6")
-        }
+        Ok(IpAddr::V6(_)) => not(
+            "is an IPv6 address, which is not supported",
+            "write an IPv4 address: not all services listen on IPv6",
+        ),
         Err(_) if text.trim() != text => not("has leading or trailing whitespace", "write only the address"),
         Err(_) if text.contains('/') => {
             not("is a network, not a host address", "write only the address, without `/` and the mask")
@@ -129,14 +130,18 @@ pub(super) fn count_mismatch(
     let fitting = Pattern::parse(address).ok().and_then(|pattern| pattern.with_len(names));
     let help = match fitting {
         Some(text) => format!(
-            "write `address = \"{text}\"`, or use a range of {addresses} in `name`, such as \
+            "write `address = \"{text}\"`, or use a range of {addresses} items in `name`, such as \
              `{{1..{addresses}}}`"
         ),
-        None => format!("use a range of {names} in `address` too"),
+        None => format!("make `address` a range of the same length as `name` ({names})"),
     };
     Diagnostic::new(
         &address.place,
-        format!("found {} for {}", plural(addresses, "address", "addresses"), quantity(names, "name")),
+        format!(
+            "the numbers of addresses and host names differ: found {} for {}",
+            plural(addresses, "address", "addresses"),
+            quantity(names, "name")
+        ),
     )
     .also(&name.place, "the name is set here")
     .help(help)

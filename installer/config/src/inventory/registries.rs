@@ -60,8 +60,8 @@ pub(super) fn check(
             let diagnostic =
                 Diagnostic::new(&name.place, format!("`{}` is not a valid registry name", name.value));
             document.push(diagnostic.help(
-                "use the registry's prefix in image names, which contains a dot or a port: \
-                 `[registries.\"registry.example.org:5000\"]`",
+                "use the registry's host name as it appears in image names; it must contain a dot or a \
+                 port: `[registries.\"registry.example.org:5000\"]`",
             ));
         }
         let login = table.login(access).unwrap_or_else(|diagnostic| {

@@ -58,7 +58,7 @@ impl SelectorError {
     pub fn explanation(&self) -> Explanation {
         match self {
             Self::Empty(selector) => Explanation::new(
-                format!("the selector `{selector}` has an empty part"),
+                format!("the host selector `{selector}` has an empty item"),
                 "write a comma-separated list of names, globs, @roles or @groups",
             ),
             Self::BadGlob { text, why } => Explanation::new(

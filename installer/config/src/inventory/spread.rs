@@ -62,7 +62,11 @@ fn kind(text: String) -> Kind {
 /// Rejects ranges whose length differs from the number of hosts.
 pub(super) fn fits(values: usize, hosts: usize, place: &Place, document: &mut Document) {
     if values != hosts {
-        let message = format!("found {} for {}", quantity(values, "value"), quantity(hosts, "host"));
+        let message = format!(
+            "the range does not match the number of hosts: found {} for {}",
+            quantity(values, "value"),
+            quantity(hosts, "host")
+        );
         let help = "braces denote a range, not a set: write one value for all hosts, or a range with one value \
              per host";
         document.push(Diagnostic::new(place, message).help(help));

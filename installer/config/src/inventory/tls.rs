@@ -169,10 +169,12 @@ impl TlsTable {
         };
         let is_list = |names: &[String]| !names.is_empty() && names.iter().all(is_name);
         if let Some(names) = self.authorities.as_ref().filter(|names| !is_list(&names.value)) {
-            document
-                .push(Diagnostic::new(&names.place, "invalid list of CA names").help(
-                    "write `ca`, or `ca_` followed by up to 20 letters and digits: [\"ca\", \"ca_2\"]",
-                ));
+            document.push(
+                Diagnostic::new(&names.place, "`authorities` is not a valid list of CA names").help(
+                    "each name must be `ca`, or `ca_` followed by up to 20 letters and digits, for \
+                     example [\"ca\", \"ca_2\"]",
+                ),
+            );
         }
         let authorities = self.authorities.map(|names| names.value).filter(|names| is_list(names));
         Generate {

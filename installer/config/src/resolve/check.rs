@@ -23,8 +23,11 @@ pub(super) fn names(inventory: &Inventory, roles: &Catalogue) -> Diagnostics {
     if inventory.containerizers.is_empty() && !inventory.incomplete {
         let known = || roles.containerizers().map(|known| known.name.as_str());
         let example = known().next().unwrap_or("…");
-        let help =
-            format!("write `containerizers = [\"{example}\"]`; the containerizers are {}", list(known()));
+        let help = format!(
+            "set `containerizers`, for example `containerizers = [\"{example}\"]`; the available \
+                 containerizers are {}",
+            list(known())
+        );
         let message = "no containerizer is selected for the agents";
         diagnostics.push(Diagnostic::new(&inventory.containerizers_place, message).help(help));
     }
@@ -90,7 +93,7 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
         let (release, names) = (&cluster.release, list(&lacking));
         let (role, need) = if roles.len() == 1 { ("role", "needs") } else { ("roles", "need") };
         let message =
-            format!("release `{release}` is missing {names}, which the {role} {} {need}", list(roles));
+            format!("release `{release}` does not include {names}, which the {role} {} {need}", list(roles));
         let help = format!(
             "add {names} to specs/releases/{release}.toml, or to `[packages] provided` to install from \
              the hosts' own repositories"
@@ -212,11 +215,11 @@ fn needs<'a>(
             )
             .help(match &need.containerizer {
                 Some(_) if host.containerizers.len() > 1 => format!(
-                    "add \"{needed}\" to these roles, or limit this host's containerizers, for example \
+                    "add \"{needed}\" to the host's `roles`, or limit its containerizers, for example \
                      `containerizers = [{}]`",
                     other(host, need).map(|name| format!("\"{name}\"")).unwrap_or_default()
                 ),
-                _ => format!("add \"{needed}\" to these roles, or use a role that includes both"),
+                _ => format!("add \"{needed}\" to the host's `roles`, or use a role that includes both"),
             }),
             Where::Cluster
                 if !inventory.incomplete
@@ -274,7 +277,7 @@ fn attributes(cluster: &Cluster, host: &ClusterHost, asked: &Host, diagnostics: 
     if !asked.attributes.is_empty() && !roles().any(|role| host.has(role.name.as_str())) {
         diagnostics.push(Diagnostic::new(&host.place, "`attributes` has no effect on this host").help(
             format!(
-                "remove the key: it applies only to hosts with {}",
+                "remove the key: it applies only to hosts with the role {}",
                 list(roles().map(|role| role.name.as_str()))
             ),
         ));
@@ -301,10 +304,12 @@ fn containerizers(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Di
         }
     }
     for (place, _) in used.into_values().filter(|(_, is_used)| !is_used) {
-        diagnostics.push(
-            Diagnostic::new(place, "`containerizers` has no effect on these hosts")
-                .help(format!("remove the key: it applies only to hosts with {}", list(&dependent))),
-        );
+        diagnostics.push(Diagnostic::new(place, "`containerizers` has no effect on these hosts").help(
+            format!(
+                "remove the key: it applies only to hosts that have one of the roles {}",
+                list(&dependent)
+            ),
+        ));
     }
 }
 
@@ -399,13 +404,16 @@ fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnosti
         let same = hosts.iter().all(|host| asked(host).is_some_and(|other| other.value == at.value));
         let (name, count) = (if same { &at.value } else { &role.name }, hosts.len());
         diagnostics.push(
-            Diagnostic::new(&at.place, format!("an even number of hosts ({count}) has the role `{name}`"))
-                .help(format!(
-                    "use {} or {} hosts: {count} tolerate no more failures than {}",
-                    count - 1,
-                    count + 1,
-                    count - 1
-                )),
+            Diagnostic::new(
+                &at.place,
+                format!("the role `{name}` needs an odd number of hosts for its quorum, but has {count}"),
+            )
+            .help(format!(
+                "use {} or {} hosts: {count} hosts tolerate no more failures than {}",
+                count - 1,
+                count + 1,
+                count - 1
+            )),
         );
     }
 }

@@ -200,8 +200,9 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
                 continue;
             };
             let place = host.place_of(cluster, var, name).unwrap_or(&host.place);
-            let message =
-                format!("`{short}` and `{name}` are the same resource, and agents would add them up");
+            let message = format!(
+                "`{short}` and `{name}` are the same resource, so agents would offer the sum of both"
+            );
             diagnostics.push(
                 Diagnostic::new(place, message)
                     .help("keep one of them; an empty string removes an inherited resource"),
@@ -217,10 +218,16 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
             };
             let place = host.place_of(cluster, var, name).unwrap_or(&host.place);
             let (message, help) = match is_mistyped(name) {
-                true => (format!("frameworks request `{known}`, not `{name}`"), format!("write `{known}`")),
+                true => (
+                    format!("`{name}` is not a standard Mesos resource: frameworks request `{known}`"),
+                    format!("rename the resource to `{known}`"),
+                ),
                 false => (
-                    format!("if `{name}` is set without `{known}`, agents offer no `{known}`"),
-                    format!("add `{known}` with its amount"),
+                    format!(
+                        "agents would offer no `{known}`: Mesos does not auto-detect `{known}` if a \
+                         resource is named `{name}`"
+                    ),
+                    format!("set `{known}` explicitly"),
                 ),
             };
             diagnostics.push(Diagnostic::new(place, message).help(help));
@@ -249,7 +256,7 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
                 let taken: BTreeSet<(PortRange, &RoleName)> =
                     taken.iter().map(|(ports, role, _)| (*ports, &role.name)).collect();
                 let taken = commas(taken.iter().map(|(ports, role)| format!("{ports} (`{role}`)")));
-                let message = format!("ports that services use would be offered to tasks: {taken}");
+                let message = format!("ports that are used by services would be offered to tasks: {taken}");
                 diagnostics.push(Diagnostic::new(place, message).help(help));
             }
         }

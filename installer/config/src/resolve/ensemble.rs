@@ -199,8 +199,11 @@ pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEns
 fn not_a_number(name: &VarName, value: &Value, roles: &Catalogue) -> Diagnostic {
     let most = roles.variable(name.as_str()).and_then(|variable| variable.max);
     let numbers = most.map_or_else(|| "from 1".to_owned(), |most| format!("from 1 to {most}"));
-    Diagnostic::new(&value.place, format!("`{name}` cannot be 0 when other hosts have explicit numbers"))
-        .help(format!("use numbers {numbers}"))
+    Diagnostic::new(
+        &value.place,
+        format!("`{name}` cannot be 0 when other hosts set their member numbers explicitly"),
+    )
+    .help(format!("number the members {numbers}"))
 }
 
 fn taken(role: &Role, declared: &RoleEnsemble, one: &Member, other: &Member, place: &Place) -> Diagnostic {

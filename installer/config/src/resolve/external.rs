@@ -92,8 +92,8 @@ fn loopback(external: &External) -> Option<Diagnostic> {
             format!("`{server}` is a loopback address, so each host would connect to itself"),
         )
         .help(
-            "write addresses that all hosts can reach; for a proxy on every host, write a name that resolves \
-         to the local proxy",
+            "use addresses that all hosts can reach; if each host runs a local proxy, use a host name \
+             that resolves to that proxy",
         ),
     )
 }
@@ -106,7 +106,7 @@ fn missing_certificate(role: &Role, external: &External, cluster: &Cluster) -> O
     let client =
         cluster.roles.iter().find(needs_one).filter(|_| external.tls && external.client.is_none())?;
     let message =
-        format!("`{}` uses TLS for `{}` only if it has a client certificate", client.name, role.name);
+        format!("`{}` needs a client certificate to connect to `{}` over TLS", client.name, role.name);
     Some(
         Diagnostic::new(&external.place, message)
             .help("add `cert` and `key`, even if the servers do not require a client certificate"),

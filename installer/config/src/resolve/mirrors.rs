@@ -15,10 +15,16 @@ pub(super) fn find(
 ) -> Option<Mirrors> {
     let place = inventory.packages.mirror.as_ref()?;
     if inventory.packages.keys.is_empty() {
-        diagnostics.push(Diagnostic::new(place, "mirrors distribute only signed packages").help(
-            "sign the packages with `build --sign KEY`, and list the public key here: `keys = \
+        diagnostics.push(
+            Diagnostic::new(
+                place,
+                "package mirrors require signed packages, but no signing key is configured",
+            )
+            .help(
+                "sign the packages with `build --sign KEY`, and list the public key here: `keys = \
              [\"packages.asc\"]`",
-        ));
+            ),
+        );
     }
     let roles = || cluster.roles.iter().filter(|role| role.serves_uploads.is_some());
     let mirrors = roles().map(|role| Mirrors { role: role.name.clone(), servers: servers(cluster, role) });
@@ -26,7 +32,7 @@ pub(super) fn find(
     if found.is_none() && !inventory.incomplete {
         let names = list(roles().map(|role| role.name.as_str()));
         diagnostics.push(
-            Diagnostic::new(place, "no host is a package mirror")
+            Diagnostic::new(place, "`distribution` is \"mirror\", but no host is a package mirror")
                 .help(format!("give at least one host a mirror role: {names}")),
         );
     }

@@ -129,7 +129,8 @@ fn unsupported(
     inventory: &Inventory,
 ) -> Option<Diagnostic> {
     let Some(role) = role else {
-        let help = "a copy of a built-in role is missing the `[policy]` table: update or delete the copy";
+        let help =
+            "a local copy of a built-in role is missing the `[policy]` table: update or delete the copy";
         return Some(Diagnostic::new(place, "no role applies a network policy").help(help));
     };
     let containerizer = &role.plugin(kind).containerizer;

@@ -186,8 +186,10 @@ impl Check<'_> {
                 && variable.kind.is_table()
             {
                 if table.entries.is_empty() && self.is_inherited(owner, name, None) {
-                    let message =
-                        format!("an empty table for `{name}` has no effect, because tables are merged");
+                    let message = format!(
+                        "an empty table for `{name}` has no effect, because it is merged with the \
+                             inherited table"
+                    );
                     let help =
                         format!("write `{name} = \"\"` to remove the inherited value, or remove the line");
                     diagnostics.push(Diagnostic::new(&value.place, message).help(help));
@@ -197,7 +199,7 @@ impl Check<'_> {
                 diagnostics.extend(strayed.iter().map(|entry| {
                     let message = format!("`{}` is a variable, not a setting in `{name}`", entry.key.value);
                     let help = format!(
-                        "move it out of `{name}`: in TOML, keys below a header belong to that header's \
+                        "move it out of `{name}`: in TOML, every key after a table header belongs to that \
                          table"
                     );
                     Diagnostic::new(&entry.key.place, message).help(help)
@@ -298,7 +300,7 @@ impl Check<'_> {
         if let Some(here) = self.roles.iter().find_map(|role| role.other_names.get(name)) {
             return Some(match here.parse::<VarName>() {
                 Ok(variable) => format!("use `{variable}` instead"),
-                Err(_) => format!("in this tool, it is {here}"),
+                Err(_) => format!("the equivalent in this tool is {here}"),
             });
         }
         if let Some(help) = belongs_to::<InventoryFile>(name) {

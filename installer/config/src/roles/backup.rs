@@ -112,11 +112,12 @@ impl RoleBackup {
             _ => {}
         }
         if self.kind == BackupKind::Seeded && !can_join {
-            let help =
-                "set `member` in `[ensemble]` and `first_start` in the role's unit, or use another `kind`";
+            let help = "set `member` in `[ensemble]` and `first_start` in the role's unit, or use a different \
+                 backup `kind`";
             diagnostic(
                 &self.contains,
-                "a `seeded` backup needs a way for the role's other hosts to join the first host",
+                "a `seeded` backup is restored on one host, but the role does not define how the other \
+                 hosts join that host",
                 help,
             );
         }
@@ -125,7 +126,8 @@ impl RoleBackup {
             diagnostic(
                 entry,
                 "invalid file or directory name",
-                "write the name of an entry directly in a `data` directory, without `/` or `*`",
+                "use the name of a file or directory directly inside a `data` directory, without `/` or \
+                 `*`",
             );
         }
     }

@@ -92,7 +92,10 @@ impl TryFrom<String> for Each {
         }
         let var = text.strip_prefix("vars.").and_then(|name| name.parse().ok());
         var.map(Self::Var).ok_or_else(|| {
-            InvalidValue::new(format!("`{text}` is not a map"), "use `host.attributes` or `vars.NAME`")
+            InvalidValue::new(
+                format!("`{text}` is not a valid value for `each`"),
+                "use `host.attributes` or `vars.NAME`",
+            )
         })
     }
 }
@@ -207,13 +210,15 @@ impl RoleFile {
             ];
             for (key, _) in given.into_iter().filter(|(_, given)| *given) {
                 let message = format!("`block` and `{key}` cannot be used together");
-                let help = "remove one of them: a block is only part of a file that this tool does not own";
+                let help = "remove one of the two keys: a block is a section of a shared file, which this tool \
+                     does not own";
                 document.push(Diagnostic::new(&block.place, message).help(help));
             }
         }
         let (path, key) = (&self.path, PathPattern::KEY);
         if self.restarts_nothing && (path.has_key() || path.fixed().is_none()) {
-            let diagnostic = Diagnostic::new(&path.place, "`restarts_nothing` needs a fixed path");
+            let diagnostic =
+                Diagnostic::new(&path.place, "`restarts_nothing` requires a path without placeholders");
             document.push(diagnostic.help("remove the key, and move the file to a role without units"));
         }
         match (path.has_key(), &self.each) {

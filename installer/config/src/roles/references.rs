@@ -68,9 +68,10 @@ impl Check<'_> {
                 self.diagnostics.push(
                     Diagnostic::new(
                         &requirement.about.place,
-                        "a version condition needs both a version source and a bound",
+                        "a version condition must specify both the software to check and the allowed \
+                         versions",
                     )
-                    .help("set `packages` or `fact`, and `min`, `below` or `matches`"),
+                    .help("set `packages` or `fact`, and at least one of `min`, `below` and `matches`"),
                 );
             }
         }

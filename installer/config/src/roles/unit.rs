@@ -259,7 +259,10 @@ impl RoleUnit {
                 "a quorum member cannot have a script health check, because the other members cannot \
                      run it",
             );
-            document.push(diagnostic.help("check a port instead, or use the script as `rejoined`"));
+            document.push(diagnostic.help(
+                "use a health check that connects to a port, or move the script to the unit's `rejoined` \
+                 key",
+            ));
         }
         for port in self.health.iter().filter_map(RoleHealth::port) {
             if let PortRef::Range(range) = &port.value {

@@ -37,7 +37,7 @@ impl Variable {
             (VarKind::Secret, _) => {
                 let diagnostic = Diagnostic::new(
                     &value.place,
-                    format!("`{name}` is a secret and does not belong in this file"),
+                    format!("`{name}` is a secret and must not be set in this file"),
                 );
                 Err(diagnostic.help("move it to the secrets file (`[access] secrets`)").into())
             }
@@ -150,7 +150,7 @@ impl Variable {
         let (mut all, mut diagnostics) = (Vec::<Json>::new(), Diagnostics::new());
         if let Some(min) = self.min.filter(|min| i64::try_from(items.len()).is_ok_and(|count| count < *min)) {
             let diagnostic = Diagnostic::new(place, format!("`{name}` has too few entries"));
-            diagnostics.push(diagnostic.help(format!("list at least {min}")));
+            diagnostics.push(diagnostic.help(format!("the minimum number of entries is {min}")));
         }
         if self.kind == VarKind::Options
             && let Some(Value { kind: Kind::String(text), place }) = items.first()
@@ -306,7 +306,7 @@ impl Variable {
             }
             VarKind::Environment if text.contains(['"', '\'', '$', '`', '\\']) || text.trim() != text => {
                 let message = format!(
-                    "the value of `{}` contains a quote, `$`, `\\`, or leading or trailing whitespace, \
+                    "the value of `{}` must not contain quotes, `$`, `\\` or surrounding whitespace, \
                      which programs parse differently",
                     entry.key.value
                 );
@@ -379,8 +379,8 @@ impl Variable {
         let help = match (least, most) {
             (least, i64::MAX) => format!("use {least} or more"),
             (i64::MIN, most) => format!("use {most} or less"),
-            (least, most) if least == most => format!("remove it: it is always {least}"),
-            (least, most) => format!("use {least} to {most}"),
+            (least, most) if least == most => format!("remove the key: the only allowed value is {least}"),
+            (least, most) => format!("use a value from {least} to {most}"),
         };
         Err(Diagnostic::new(&value.place, format!("`{name}` is out of range")).help(help).into())
     }

@@ -128,8 +128,8 @@ impl Line {
                 let value = if access == Access::Offline { Some(format!("(env:{variable})")) } else { value };
                 let missing = || {
                     format!(
-                        "`{name}` comes from the environment variable {variable}, which is unset or \
-                         empty: export it"
+                        "`{name}` is read from the environment variable {variable}, which is unset or \
+                         empty: export the variable"
                     )
                 };
                 return Ok(Some((name.clone(), value.ok_or_else(missing)?)));

@@ -32,9 +32,9 @@ pub enum TlsError {
     },
     /// A file is damaged.
     #[error(
-        "{path} is damaged: it contains no {what}\nRestore it from a backup. If there is no backup, \
-         delete it: a host's certificate and key are reissued, and if the CA's files are lost, all hosts \
-         get new certificates."
+        "{path} is damaged: it contains no {what}\nRestore the file from a backup, or delete it if there \
+         is no backup.\nA deleted host certificate or key is reissued. If the CA's files are lost, all \
+         hosts get new certificates."
     )]
     Damaged {
         /// The file.
@@ -59,8 +59,8 @@ pub enum TlsError {
     /// The CA's key or certificate is missing, or the two do not match.
     #[error(
         "the CA in {dir} is incomplete: {name}.key and {name}.pem must both exist and match\nRestore the \
-         missing file from a backup. If there is no backup, move the directory away: all hosts then get \
-         new certificates."
+         missing file from a backup. If there is no backup, rename or move the directory; all hosts then \
+         get new certificates."
     )]
     HalfAnAuthority {
         /// The CA directory.
@@ -70,8 +70,8 @@ pub enum TlsError {
     },
     /// A certificate must be issued, but the CA key is not on this machine.
     #[error(
-        "{host} needs a new certificate, but {key} is missing\nRun `plan` on the machine that has the \
-         key, or restore the key from a backup. If it is lost, see docs/tls.md."
+        "{host} needs a new certificate, but the CA key {key} is missing\nRun `plan` on the machine that \
+         has the key, or restore the key from a backup. If the key is lost, see docs/tls.md."
     )]
     NoKey {
         /// The path of the CA key.

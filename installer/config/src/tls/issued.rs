@@ -58,8 +58,8 @@ pub(super) fn load(
     }
     let Some(authority) = settings.authorities.first().and_then(|name| all.get(name)) else { return Ok(()) };
     let pem = all.values().map(|it| to_pem(&it.certificate)).collect::<Result<String, _>>()?;
-    let others = if all.len() > 1 { "all authorities, first " } else { "" };
-    let what = format!("{others}the certificate of {}'s authority", cluster.name);
+    let others = if all.len() > 1 { "CA bundle that includes " } else { "" };
+    let what = format!("{others}the CA certificate of cluster {}", cluster.name);
     let ca = described(&what, pem, &authority.certificate)?;
     for host in &mut cluster.hosts {
         if let Some(pair) = directory.host(host, authority, access)? {

@@ -49,7 +49,7 @@ fn is_left_out(key: &Utf8Path, access: Access) -> bool {
 
 fn left_out(at: &Spanned<Utf8PathBuf>, key: &Utf8Path) -> Diagnostic {
     Diagnostic::new(&at.place, format!("{key} is missing or encrypted, so its certificate is skipped"))
-        .help("commands that contact hosts need this key")
+        .help("only commands that contact hosts need this key")
 }
 
 /// Reads the certificates for external services, and returns the errors in their files.
@@ -83,13 +83,16 @@ pub(super) fn external(inventory: &Inventory, cluster: &mut Cluster, access: Acc
                      `{role}`"
                 );
                 diagnostics.push(
-                    Diagnostic::new(&cert.place, format!("{} is not valid for clients", cert.value))
-                        .help(help),
+                    Diagnostic::new(
+                        &cert.place,
+                        format!("{} cannot be used as a client certificate", cert.value),
+                    )
+                    .help(help),
                 );
             }
-            Some((described(format!("the hosts' certificate for {role}"), &chain)?, Arc::new(text)))
+            Some((described(format!("the hosts' client certificate for {role}"), &chain)?, Arc::new(text)))
         });
-        let ca = ca.as_ref().and_then(|ca| described(format!("the authority's certificate of {role}"), ca));
+        let ca = ca.as_ref().and_then(|ca| described(format!("the CA certificate for {role}"), ca));
         if let Some(ca) = ca {
             cluster.external.insert(role.clone(), ExternalCredentials { ca, client: client.flatten() });
         }
@@ -147,7 +150,7 @@ impl Check<'_> {
         };
         let own = described(&format!("the certificate of {}", self.host.name), &pem, first)?;
         Some(Credentials {
-            ca: described("the authority's certificate", ca, authorities.first()?)?,
+            ca: described("the CA certificate", ca, authorities.first()?)?,
             certificate: Certificate { replace_from: replace_from(first), ..own },
             key: Arc::new(text),
         })
@@ -163,16 +166,15 @@ impl Check<'_> {
         let missing = subject.missing(certificate);
         if !missing.is_empty() {
             let message = format!("{path} is not valid for {}", list(missing));
-            let help = "get a certificate whose subjectAltName includes the host's name and addresses: services \
-                 connect to the host by all of them";
+            let help = "get a certificate whose subjectAltName includes the host's name and all its addresses, \
+                 because services use each of them to connect";
             self.diagnostic(&self.files.cert, message, help);
         }
         let (name, host) = (certificate::common_name(certificate), self.host.name.as_str());
         if self.files.host_rights && name != host {
             let message = format!("{path} has the common name `{name}` instead of `{host}`");
-            let help = "get a certificate with the host name as its common name, which services use to determine \
-                 the host's permissions; or set `host_rights = false` in [tls], which gives every \
-                 certificate full access";
+            let help = "get a certificate whose common name is the host name, which determines the host's \
+                 permissions,\nor set `host_rights = false` in [tls] to give every certificate full access";
             self.diagnostic(&self.files.cert, message, help);
         }
     }
@@ -186,7 +188,7 @@ impl Check<'_> {
         if ends <= self.now {
             self.diagnostic(&self.files.cert, format!("{path} expired at {ends}"), "get a new certificate");
         } else if begins > self.now {
-            let help = "wait until then, or check this machine's clock";
+            let help = "wait until the certificate is valid, or check this machine's clock";
             self.diagnostic(&self.files.cert, format!("{path} is not valid until {begins}"), help);
         }
     }
@@ -204,7 +206,7 @@ impl Check<'_> {
         let refused: Vec<&str> =
             uses.into_iter().filter(|(_, purpose)| !is_issued(Some(*purpose))).map(|(who, _)| who).collect();
         if !refused.is_empty() {
-            let message = format!("{path} is not valid for {}", refused.join(" and "));
+            let message = format!("{path} cannot be used by TLS {}", refused.join(" and "));
             let help = "get a certificate with the extended key usage `serverAuth, clientAuth`: ensemble members \
                  are both servers and clients of each other";
             self.diagnostic(&self.files.cert, message, help);

@@ -90,8 +90,8 @@ impl Copies {
         let mut names: Vec<&String> = owners.values().collect();
         names.sort();
         let note = match names.as_slice() {
-            [] => "a list without revoked certificates".to_owned(),
-            names => format!("the list of revoked certificates, of {}", few(names)),
+            [] => "an empty certificate revocation list".to_owned(),
+            names => format!("the certificate revocation list, with entries for {}", few(names)),
         };
         let pem = match authority.signer() {
             Some(signer) => {

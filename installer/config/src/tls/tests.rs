@@ -180,7 +180,10 @@ fn certificates_without_a_host_are_revoked() {
     fs_err::remove_file(bench.path("tls/m.pem")).unwrap();
     let replaced = bench.issue(later(21 * 24));
     let list = revoked(&bench, &replaced);
-    assert!(list.starts_with("the list of revoked certificates, of m\n") && list.contains(&old), "{list}");
+    assert!(
+        list.starts_with("the certificate revocation list, with entries for m\n") && list.contains(&old),
+        "{list}"
+    );
     assert!(!list.contains(&serial(&bench, "m")));
     assert_eq!(list, revoked(&bench, &bench.issue(later(22 * 24))), "equal lists have equal texts");
     assert_eq!(list, revoked(&bench, &bench.load(Access::Read, later(22 * 24)).unwrap().0));

@@ -56,8 +56,11 @@ impl<'a> Work<'_, 'a> {
             match done {
                 Ok((content, path)) if file.is_block() && self.has_secret(&template.reads, &content) => {
                     self.diagnostics.push(
-                        Diagnostic::new(&file.path.place, format!("the block in {path} contains a secret"))
-                            .help("write a separate file with `secret = true`"),
+                        Diagnostic::new(
+                            &file.path.place,
+                            format!("the managed block in {path} must not contain a secret"),
+                        )
+                        .help("put the secret in a separate file that has `secret = true`"),
                     );
                 }
                 Ok((content, _)) if content.is_empty() => {}
@@ -239,7 +242,7 @@ impl<'a> Work<'_, 'a> {
             match client {
                 Some((_, key)) if holds(key.expose_secret()) && !file.secret => return Err(Leak),
                 Some((certificate, key)) if holds(key.expose_secret()) => {
-                    return Ok(Some(format!("with the key of {}", certificate.note)));
+                    return Ok(Some(format!("contains the private key for {}", certificate.note)));
                 }
                 Some((certificate, _)) if holds(&certificate.pem) => {
                     return Ok(Some(certificate.note.clone()));

@@ -350,10 +350,11 @@ impl<'a> Work<'_, 'a> {
             // Scripts appear in plans, and other users of the host can see them.
             Ok(text) if self.has_secret(&template.reads, &text) => {
                 self.diagnostics.push(
-                    Diagnostic::new(&role.place, format!("the script `{name}` contains a secret")).help(
-                        "make the script read the secret from a file of the role that has `secret = \
-                             true`",
-                    ),
+                    Diagnostic::new(&role.place, format!("the script `{name}` must not contain a secret"))
+                        .help(
+                            "put the secret in one of the role's files with `secret = true`, and make the \
+                         script read that file",
+                        ),
                 );
                 None
             }

@@ -114,7 +114,10 @@ impl<'a> Work<'_, 'a> {
             self.diagnostics.push(
                 Diagnostic::new(
                     &unit.name.place,
-                    format!("`{}` and `{}` both run {}", other.role, role.name, other.name),
+                    format!(
+                        "the roles `{}` and `{}` both define the unit {}",
+                        other.role, role.name, other.name
+                    ),
                 )
                 .also(place, "the other unit is defined here")
                 .help("define the unit in only one role, and list that role in the other role's `needs`"),

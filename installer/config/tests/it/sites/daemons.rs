@@ -9,7 +9,7 @@ fn what_daemons_refuse_is_found_offline() {
     for (vars, words) in [
         ("ip_pool = \"172.17.0.0/16\"", "overlaps `docker_bridge_network` (172.17.0.0/16)"),
         ("ip_pool = \"169.254.0.0/16\"", "link-local addresses"),
-        ("mesos_agent_resources = { cpus = 4, \"cpus(*)\" = 2 }", "agents would add them up"),
+        ("mesos_agent_resources = { cpus = 4, \"cpus(*)\" = 2 }", "agents would offer the sum of both"),
         ("mesos_quorum = 2", "it is the majority of the masters"),
         ("etcd_endpoints = [\"http://10.0.0.9:2379\"]", "declare the external service in `[external.etcd]`"),
         ("mesos_agent_resources = { cpu = 4 }", "frameworks request `cpus`"),
@@ -149,7 +149,7 @@ fn what_daemons_refuse_is_found_offline() {
         ),
         // Names of other tools, and keys of other tables.
         ("mesos_slave_work_dir = \"/x\"", "use `mesos_agent_work_dir` instead"),
-        ("mesos_version = \"0.28\"", "in this tool, it is `release` in `[cluster]`"),
+        ("mesos_version = \"0.28\"", "the equivalent in this tool is `release` in `[cluster]`"),
         ("docker_log_driver = \"journald\"", "write it as `docker_config = { log-driver = … }`"),
         ("forks = 5", "this key belongs in `[rollout]`"),
         ("mesos_agent_work_dir = \"/var/lib\"", "in the system directory /var/lib\n"),

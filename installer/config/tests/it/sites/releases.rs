@@ -58,7 +58,7 @@ fn a_package_that_the_release_lacks_is_reported_with_its_role() {
     let data = with_copy("0.28", |text| text.replace("packages.net-modules", "packages.other"));
     let said = diagnostics(&data, "copy", "");
     assert!(
-        said.contains("release `copy` is missing `net-modules`, which the role `net-modules` needs"),
+        said.contains("release `copy` does not include `net-modules`, which the role `net-modules` needs"),
         "{said}"
     );
     assert_eq!(diagnostics(&data, "copy", "[packages]\nprovided = [\"net-modules\"]"), "");
