@@ -112,6 +112,6 @@ fn show_unfinished(common: &Common, cluster: &str) {
         }
     }
     if !common.json {
-        println!("This run makes a new plan from the current state of the hosts.\n");
+        println!("This run creates a new plan from the current state of the hosts.\n");
     }
 }

@@ -110,8 +110,8 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
     if is_even {
         return Err(Failure::usage(Explanation::new(
             format!(
-                "{} masters: an even number of masters tolerates no more failures than the next lower odd \
-                 number",
+                "{} masters: an even number tolerates no more failures than a cluster with one master \
+                 fewer",
                 args.masters
             ),
             "use an odd number, for example 1, 3 or 5",
@@ -120,7 +120,7 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
     for (count, what) in [(args.masters, "masters"), (args.agents, "agents")] {
         if count > LARGEST {
             let message = Explanation::new(
-                format!("{count} {what} are too many for one inventory"),
+                format!("cannot generate an inventory with {count} {what}"),
                 format!("use at most {LARGEST}"),
             );
             return Err(Failure::usage(message));

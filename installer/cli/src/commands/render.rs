@@ -59,12 +59,16 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     write(&loaded.hosts, &args.out).map_err(Failure::usage)?;
     if let Some(secrets) = loaded.inventory.access.secrets.as_ref().filter(|secrets| !secrets.exists()) {
         eprintln!(
-            "{} credentials and their settings are omitted until `plan` or `apply` creates {secrets}",
+            "{} credentials and the settings that use them are not rendered until `plan` or `apply` \
+             creates {secrets}",
             "note:".cyan()
         );
     }
     if loaded.cluster.tls && loaded.cluster.hosts.iter().any(|host| host.credentials.is_none()) {
-        eprintln!("{} certificates and keys are omitted until `plan` or `apply` issues them", "note:".cyan());
+        eprintln!(
+            "{} certificates and keys are not rendered until `plan` or `apply` issues them",
+            "note:".cyan()
+        );
     }
     let (hosts, files) = (loaded.hosts.len(), loaded.hosts.iter().map(|host| host.files.len()).sum());
     if common.json {

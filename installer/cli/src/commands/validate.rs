@@ -82,7 +82,10 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
         Ok(found) if !found.is_empty() && needs_build() => return Ok(Err(found)),
         Ok(found) => notes.extend(found),
         Err(of_table) => notes.extend(of_table.into_iter().take(1).map(|diagnostic| {
-            diagnostic.help("the release's versions are not checked until this table is fixed or deleted")
+            diagnostic.help(
+                "the release's package versions are not checked for compatibility until this table is \
+                 fixed or deleted",
+            )
         })),
     }
     notes.iter().for_each(|note| eprintln!("{} {note}", "note:".cyan()));
@@ -105,9 +108,9 @@ fn warn_of_provided_builds(cluster: &Cluster) {
     for (package, with) in pairs {
         if cluster.provided.contains(with) && !cluster.provided.contains(package) {
             eprintln!(
-                "{} {package} is compiled against the release's own {with} and its libraries, and may \
-                 fail to load into the {with} listed in `[packages] provided`: remove {with} from that \
-                 list, or provide a matching {package} too",
+                "{} {package} is compiled against the release's {with} and its libraries, so the {with} \
+                 in `[packages] provided` may fail to load it\n  help: remove {with} from `provided`, or \
+                 also provide a matching {package}",
                 "warning:".yellow()
             );
         }

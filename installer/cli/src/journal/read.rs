@@ -17,7 +17,7 @@ use planner::plan::HostPlan;
 pub enum JournalError {
     /// The file contains no run.
     #[error(
-        "the file contains no run: it has no line of type `run-started`\nSpecify a recorded run, a file \
+        "the file is not a recorded run: it has no `run-started` event\nSpecify a recorded run, a file \
          written by `--log-file`, or a file with `--json` output."
     )]
     NoRun,

@@ -30,8 +30,8 @@ pub(crate) fn check(command: &clap::Command, matches: &ArgMatches) -> Result<(),
             let option = argument.get_long().map_or_else(|| id.to_uppercase(), |long| format!("--{long}"));
             return Err(Failure::usage(Explanation::new(
                 format!(
-                    "`{option} {path}` is not allowed: a file or directory cannot be named `-`, and only \
-                     `backup --out -` writes to standard output"
+                    "`{option} {path}` is not allowed: `-` cannot be used as a file or directory name, \
+                     and only `backup --out -` writes to standard output"
                 ),
                 "Choose another path.",
             )));
@@ -64,7 +64,7 @@ pub(crate) fn open_backup<'f>(
     let stdin = std::io::stdin();
     if stdin.is_terminal() {
         return Err(Failure::usage(Explanation::new(
-            "`-` would read the backup from a terminal",
+            "cannot read the backup from standard input (`-`), because it is a terminal",
             "Pipe the backup in from a program such as age or gpg, or specify a file.",
         )));
     }
@@ -77,7 +77,7 @@ pub(crate) fn reserve_output(common: &Common) -> Result<(), Failure> {
     let stdout = std::io::stdout();
     if stdout.is_terminal() {
         return Err(Failure::usage(Explanation::new(
-            "`--out -` would write the backup to a terminal",
+            "cannot write the backup to standard output (`--out -`), because it is a terminal",
             "Pipe the backup into a program such as age or gpg, or specify a file.",
         )));
     }

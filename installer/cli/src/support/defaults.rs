@@ -23,8 +23,7 @@ struct Hosts {
 pub(crate) fn note(defaults: &str, cluster: &Cluster) -> Option<String> {
     let defaults: Defaults = toml::from_str(defaults).ok()?;
     let missing = [missing_roles(&defaults, cluster), missing_vars(&defaults, cluster)].concat();
-    let heading =
-        "this inventory is missing these default settings; see the output of `init` for an explanation:";
+    let heading = "this inventory is missing these default settings, which the output of `init` explains:";
     (!missing.is_empty()).then(|| format!("{heading}\n  {}", missing.join("\n  ")))
 }
 

@@ -130,8 +130,8 @@ fn remedy(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]) -> Stri
     match Vec::from_iter(BTreeSet::from_iter(paths)).as_slice() {
         [] => again.to_owned(),
         paths => format!(
-            "If the plan was saved in another checkout, copy {} from there as `plan` left them, and use \
-             the same secrets in the environment.\nOtherwise: {again}",
+            "If the plan was saved in another checkout, copy {} unchanged from that checkout, and set the \
+             same secrets in the environment.\nOtherwise: {again}",
             commas(paths)
         ),
     }
@@ -223,7 +223,7 @@ mod tests {
             write.digest = model::Digest::of("made in this checkout");
             same(&saved, &inventory, &[&plan]).unwrap_err().message()
         };
-        let (path, help) = ("/operator/secrets.toml", "from there as `plan` left them");
+        let (path, help) = ("/operator/secrets.toml", "unchanged from that checkout");
         assert!(refusal(true).contains(&format!("{path} {help}")));
         let plain = refusal(false);
         assert!(!plain.contains(path) && !plain.contains(help), "{plain}");

@@ -59,7 +59,7 @@ impl SourceArgs {
         lock.join(&self.own_lock(common)?).map_err(|changed| {
             let file = self.lock_file(common);
             Failure::usage(Explanation::new(
-                format!("{LOCK} and {file} differ: {changed}"),
+                format!("{LOCK} and {file} have conflicting entries: {changed}"),
                 "Remove the incorrect entry.",
             ))
         })?;

@@ -109,8 +109,8 @@ fn unlisted(session: &mut Session<'_, '_>, groups: &[String], apps: &[AppDefinit
         for id in session.marathon.apps_below(group).unwrap_or_default() {
             if seen.insert(id.clone()) {
                 let text = format!(
-                    "not listed in the file for group {group}, and left unchanged; remove it with `apps \
-                     remove`"
+                    "the app is in group {group} but not in the definition file, so it was left \
+                     unchanged; to remove it, run `apps remove`"
                 );
                 outcomes.push(Outcome::new(AppOutcome::Unlisted, &id, text));
             }

@@ -77,7 +77,7 @@ impl<'f, 'h> Marathon<'f, 'h> {
                 ),
                 false => Explanation::new(
                     format!("no Marathon instance responds\n{}", silent.join("\n")),
-                    "run `status`, and check the journal of marathon.service",
+                    "run `status`, and check `journalctl -u marathon.service` on the hosts",
                 ),
             },
         ))

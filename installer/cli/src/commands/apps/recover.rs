@@ -111,7 +111,7 @@ fn confirm(session: &Session<'_, '_>) -> Result<(), Failure> {
             "Review the plan with `--dry-run`, then pass `--yes`.",
         )));
     }
-    match session.prepared.interrupts.interruptible(|| ask("No data is deleted. Continue?"))? {
+    match session.prepared.interrupts.interruptible(|| ask("No data will be deleted. Continue?"))? {
         true => Ok(()),
         false => Err(Failure::new(Exit::Refused, "the plan was not confirmed; nothing was changed")),
     }
@@ -194,7 +194,7 @@ fn execute(
                 return Ok(Outcome::failed(
                     id,
                     Explanation::new(
-                        "a volume that was to be released is in use by a task again",
+                        "cannot release a volume, because a task has started using it again",
                         "check `apps list`, and run the command again",
                     ),
                 ));

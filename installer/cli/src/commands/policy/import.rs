@@ -49,7 +49,7 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
         eprintln!("{} the cluster has no netgroups or networks", "note:".cyan());
     } else if !declared.policy.is_empty() {
         eprintln!(
-            "{} use these tables in place of the inventory's existing netgroups and networks",
+            "{} replace the inventory's existing netgroups and networks with these tables",
             "note:".cyan()
         );
     }

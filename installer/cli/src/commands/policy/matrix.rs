@@ -11,9 +11,9 @@ const LEGEND: &str = "\
 Rows are sources and columns are destinations; `-` means denied. (elsewhere) is any unlisted host or address.
 A host can always reach its own tasks, and a task in a netgroup can always reach its own host.";
 
-const NOTHING: &str = "\
-The inventory declares no policy. By default, a group accepts only its own tasks, and `public` accepts all sources.
-Add a `[netgroups.NAME]` or `[networks.NAME]` table (docs/policy.md), or read a cluster's policy with `--import`.";
+const NOTHING: &str = "The inventory declares no network policy. By default, a group accepts connections only from its own \
+     tasks, and `public` accepts all connections.\nAdd a `[netgroups.NAME]` or `[networks.NAME]` table \
+     (docs/policy.md), or import a running cluster's policy with `--import`.";
 
 pub(super) fn print(declared: &Declared) {
     let matrix = Matrix::new(&declared.policy, &declared.site);

@@ -144,5 +144,8 @@ fn a_terminal_without_a_width_has_80_columns() {
     );
     assert!(table.lines().any(|line| line.starts_with(" frontend ")), "{table}");
     let text = on_terminal("");
-    assert!(text.lines().all(|line| line.len() <= 80) && text.contains("declares no policy"), "{text}");
+    assert!(
+        text.lines().all(|line| line.len() <= 80) && text.contains("declares no network policy"),
+        "{text}"
+    );
 }

@@ -165,11 +165,7 @@ fn what_cannot_be_included_is_one_clear_error() {
         ("common.toml", "include = ['*.toml']", "patterns are not expanded"),
         ("common.toml", "include = ['production']", "cannot read production"),
         ("common.toml", "include = 'other.toml'", "expected a list of files"),
-        (
-            "common.toml",
-            "---\ncluster:\n  release: lab",
-            "a YAML file, but an included file must be TOML or JSON",
-        ),
+        ("common.toml", "---\ncluster:\n  release: lab", "YAML, but an included file must be TOML or JSON"),
         ("common.toml", "$ANSIBLE_VAULT;1.1;AES256\n6162", "encrypted with ansible-vault"),
         ("common.toml", &large, "exceeds the size limit of 4 MiB"),
         (json, "", "hosts.json:1:1: invalid JSON: the file is empty"),
@@ -228,7 +224,7 @@ fn a_placeholder_as_a_whole_value_gets_a_warning() {
         let output = run(directory.path(), &[command, INVENTORY]);
         assert!(output.status.success(), "{output:?}");
         assert!(
-            stderr(&output).contains("warning: common.toml:10:15: `${KNOWN_HOSTS}` is not expanded"),
+            stderr(&output).contains("warning: common.toml:10:15: `${KNOWN_HOSTS}` is used literally"),
             "{output:?}"
         );
     }

@@ -63,7 +63,7 @@ fn no_option_creates_a_file_named_dash() {
         "--log-file - status inventory.toml",
         "backup inventory.toml --out - --log-file -",
     ] {
-        assert_refused(&format!("tool {words}"), b"", 2, "a file or directory cannot be named `-`");
+        assert_refused(&format!("tool {words}"), b"", 2, "`-` cannot be used as a file or directory name");
     }
     assert_refused(
         "CALICO_MESOS_INSTALL_CACHE=- tool sources list --release lab",
