@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use facts::BOOT_ID;
-use model::diagnostic::{Explanation, write_duration};
+use model::diagnostic::write_duration;
 use transport::{Command, Output};
 
 use super::connection::Connection;
-use super::error::command_cause;
+use super::error::{Tail, command_cause};
 use super::guard::pause;
 use super::{Cancel, HostError, Progress};
 
@@ -43,8 +43,9 @@ pub(super) fn reboot(
             Ok((boot, session)) if boot != old_boot => return connection.resume(session),
             Ok(_) => "the host has not shut down".to_owned(),
             Err(HostError::Transport(error)) => error.explanation().headline().to_owned(),
-            Err(HostError::Command { command, status, output }) => {
-                Explanation::from(command_cause(&command, status, &output)).headline().to_owned()
+            // The reason must fit on one line, so the command's output is left out.
+            Err(HostError::Command { command, status, .. }) => {
+                command_cause(&command, status, &Tail::default())
             }
             Err(error) => return Err(error),
         };
