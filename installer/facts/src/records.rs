@@ -52,8 +52,8 @@ pub enum ParseFactsError {
     Incomplete,
     /// Users other than root can write the files of earlier runs.
     #[error(
-        "{0} is not owned by root or is writable by other users, so the receipt of earlier runs could be \
-         forged"
+        "{0} is not owned by root or is writable by other users, so the receipt (the record of what \
+         earlier runs installed) cannot be trusted"
     )]
     NotOnlyRoots(String),
 }

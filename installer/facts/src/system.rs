@@ -238,7 +238,7 @@ impl System {
             let members = open.iter().filter_map(|open| open.strip_prefix('@')?.parse().ok());
             let members: BTreeSet<Ipv4Net> = members.collect();
             if let Some(missing) = named(&mut wanted.difference(&members)) {
-                return Effect::Missing(format!("{missing} is missing from firewalld{when}"));
+                return Effect::Missing(format!("firewalld does not allow {missing}{when}"));
             }
             if let Some(others) = named(&mut members.difference(&wanted)) {
                 return Effect::Missing(format!("firewalld also allows {others}{when}"));
@@ -329,7 +329,7 @@ mod tests {
             assert!(matches!(system.effect(&setting(text)), Effect::Missing(_)), "{text}");
         }
         for (text, why) in [
-            ("access for 10.0.0.1/32 10.0.0.4/31", "10.0.0.4/31 is missing from firewalld"),
+            ("access for 10.0.0.1/32 10.0.0.4/31", "firewalld does not allow 10.0.0.4/31"),
             ("access for 10.0.0.1/32", "firewalld also allows 10.0.0.9/32 after a restart"),
         ] {
             assert_eq!(system.effect(&setting(text)), Effect::Missing(why.to_owned()));

@@ -80,8 +80,8 @@ impl RecordError {
             ),
             Self::Member { unit, role } => Explanation::new(
                 format!(
-                    "the run record contains {unit} of the role `{role}`, which other hosts depend on, but the inventory no longer \
-                     assigns this role to the host"
+                    "rolling back would bring back {unit} (role `{role}`), which other hosts depend on, \
+                     but the inventory no longer assigns this role to the host"
                 ),
                 "Assign the role again and run `apply`.",
             ),
@@ -107,7 +107,10 @@ impl RecordError {
                 Explanation::new("the run did not finish on this host", "Choose an earlier run with `--to`.")
             }
             Self::Package { package } => Explanation::new(
-                format!("{package} is not on the host, and [packages] repo does not contain the same build"),
+                format!(
+                    "{package} is no longer on the host, and `[packages] repo` does not contain the same \
+                     build"
+                ),
                 "Restore the repository that was used for that run, or apply an inventory with the current packages.",
             ),
         }

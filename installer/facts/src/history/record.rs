@@ -207,7 +207,7 @@ impl Record {
             return Some("it has too many entries or duplicate units".to_owned());
         }
         if !self.origin.is_regular() {
-            return Some("its version is invalid".to_owned());
+            return Some("its tool version is invalid".to_owned());
         }
         let has_control = |text: &str| text.contains(|c: char| c.is_control() && c != '\n');
         for (path, file) in &self.files {
