@@ -90,7 +90,7 @@ impl BackupPlan {
             }
         }
         if self.steps.is_empty() && self.findings.is_empty() {
-            let seen = "no host in this run has a role with `[backup]`";
+            let seen = "no host in this run has a role that defines `[backup]`";
             self.note(None, Level::Failed, seen, "There is nothing to back up.");
         }
         // Only the operator knows which side of a split ensemble has the right data.
@@ -122,7 +122,7 @@ impl BackupPlan {
                 None,
                 Level::Failed,
                 seen,
-                "Copies are made only during a membership change, on the ensemble's members.",
+                "The tool stores such copies on an ensemble's hosts only when it adds or removes members.",
             );
         }
         for (role, backup) in saved.iter().filter(|(role, _)| !copied.contains(&role.name)) {
@@ -218,7 +218,8 @@ impl BackupPlan {
             ),
             (false, true) => (
                 Level::Failed,
-                "One healthy host is enough. Check `status`, and repair the cluster with `apply`.",
+                "A backup needs at least one healthy host with this role. Check `status`, and repair the \
+                 cluster with `apply`.",
             ),
             (false, false) => (Level::Warned, "Another host has the same data, so the backup is complete."),
         };

@@ -166,8 +166,8 @@ impl Page<'_> {
                 Opens::Over if nodes.len() > 1 && !relies_on_others => {
                     self.heading("Wait for the other ensemble members");
                     self.line(format_args!(
-                        "The members become healthy only together. Continue once they are started on all \
-                         of {names}."
+                        "The members become healthy only after they have formed a quorum. Continue once \
+                         the service is started on each of these hosts: {names}."
                     ));
                 }
                 // A bare host restarts and stops nothing, so these gates need no step.

@@ -57,8 +57,8 @@ pub enum Flaw {
     Later(#[from] LaterFormat),
     /// A part cannot be unpacked safely.
     #[error(
-        "is rejected because its part {part} is unsafe: {cause}\nA role can save only directories, \
-         regular files, and relative symlinks without `..`."
+        "cannot be restored, because {part} is unsafe to unpack: {cause}\nA backup may contain only \
+         directories, regular files, and relative symlinks without `..`."
     )]
     Unsafe {
         /// The name of the part.

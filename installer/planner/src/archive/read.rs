@@ -151,7 +151,7 @@ fn check_padding(padding: &Section) -> Result<(), Flaw> {
 
 fn small(section: &Section) -> Result<Vec<u8>, Flaw> {
     if section.size() > SMALL {
-        return Err(altered("the archive has too much data outside its parts"));
+        return Err(altered("the archive's metadata or padding exceeds the size limit"));
     }
     Ok(section.buffered().bytes().collect::<io::Result<_>>()?)
 }

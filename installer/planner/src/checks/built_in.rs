@@ -47,8 +47,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "update",
-        about: "the host was not installed by a newer version of the tool, and this version removes no key \
-             or password from a role that the host keeps",
+        about: "the host was not installed by a newer version of the tool, and upgrading the tool does not \
+             remove a key or password from any of the host's roles",
         looks_at: "the version in the host's receipt, and the plan",
         why: "an older version would undo the changes of a newer one, and a changed default must not \
              silently disable a security feature",
@@ -76,8 +76,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "paths",
-        about: "the paths of managed files are unused or are regular files, and root can write to every path \
-             that the plan changes",
+        about: "the path of each managed file is free or holds a regular file, and root can write to every \
+             path that the plan changes",
         looks_at: "the file types at these paths, mounts, and root's write permission",
         why: "a managed file cannot replace a directory, or a file that is immutable, read-only or a mount \
              point",
@@ -87,8 +87,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: mounts::MOUNTS,
-        about: "the file systems of data directories are mounted; a host that is not an ensemble member is \
-             only excluded",
+        about: "the file systems of data directories are mounted; a failure stops the run on an ensemble \
+             member, and only excludes any other host",
         looks_at: "the current mounts, `/etc/fstab`, mount units in `/etc/systemd/system`, and the mounts \
              recorded by the last run",
         why: "an empty mount point looks like lost data, and services would write to the underlying disk",
@@ -108,8 +108,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "memory",
-        about: "the host has enough memory for its services, does not offer more than it has, and does not \
-             swap out quorum members",
+        about: "the host has enough memory for its services, does not offer more memory than it has, and is \
+             not swapping heavily if it runs a quorum member",
         looks_at: "the host's memory, compared with the resources that its roles offer",
         why: "the kernel kills processes when memory runs out",
         remedy: "use a larger host, or offer less memory",
@@ -146,8 +146,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "machine-id",
-        about: "machine IDs are unique; hosts cloned from one image, which have always shared an ID, only \
-             get a warning",
+        about: "machine IDs are unique; hosts that have always shared an ID, such as clones of one image, \
+             only cause a warning",
         looks_at: "`/etc/machine-id` on all hosts",
         why: "hosts with the same ID get their DHCP leases and logs mixed up",
         remedy: "generate a new ID with `systemd-machine-id-setup` on all but one of the hosts, and reboot them",
@@ -186,13 +186,14 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         about: "running ensembles are not split, and their membership can be changed safely",
         looks_at: "what each member reports about itself and the other members",
         why: "members that start a separate ensemble look healthy, but have no data",
-        remedy: "follow the reported help, then run the command again",
+        remedy: "follow the help that the check prints, then run the command again",
         level: Level::Failed,
         judge: Judge::Facts(membership::membership),
     },
     BuiltIn {
         name: "left-members",
-        about: "removed members are stopped if they would keep using an outdated member list",
+        about: "members that were removed from the inventory are no longer running with an outdated member \
+             list",
         looks_at: "connections from a remaining member to the removed ones",
         why: "members with different lists can elect two leaders",
         remedy: "keep their hosts in the inventory for one more run, with `roles = []`",
@@ -251,7 +252,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              requirements are met",
         looks_at: "the result of a dry run of the installation with rpm and dnf or yum",
         why: "the transaction would fail in the middle of the run",
-        remedy: "follow the reported help on the host, or keep the host's own package with `[packages] \
+        remedy: "follow the help that the check prints, or keep the host's own package with `[packages] \
              provided`",
         level: Level::Excluded,
         judge: Judge::Answers(transaction::transaction),
@@ -268,10 +269,11 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "tls-authority",
-        about: "hosts trust a CA before it issues their certificates, and for as long as those certificates \
-             are in use",
+        about: "each host trusts a new CA before it gets certificates from that CA, and trusts the old CA \
+             while its certificates are in use",
         looks_at: "the CA certificates in managed files on the host",
-        why: "a second CA is created if the first CA's directory is missing on the operator's machine",
+        why: "if the CA directory is missing on the operator's machine, the tool creates a second CA that \
+             the hosts do not trust",
         remedy: "restore the CA directory, or replace the CA in three steps",
         level: Level::Excluded,
         judge: Judge::Facts(tls::authority),
@@ -290,7 +292,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         about: "changes to the certificate revocation list are reported",
         looks_at: "the revocation list on the host, compared with the one that the run would install",
         why: "a host with a revoked certificate is denied access, and an outdated copy of the CA directory \
-             revokes too few certificates",
+             would make revoked certificates valid again",
         remedy: "include the host in the run, or get the current CA directory",
         level: Level::Warned,
         judge: Judge::Facts(tls::revocation),
@@ -306,7 +308,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "selinux",
-        about: "the SELinux policy defines the types that roles use; enforcing mode is reported",
+        about: "the SELinux policy defines the types that the roles use; warns if SELinux is enforcing",
         looks_at: "the SELinux mode, and the types in the SELinux policy",
         why: "containers are denied access to directories with other types",
         remedy: "check the SELinux types of the directories that containers use",
@@ -368,14 +370,14 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              same name as a declared one",
         looks_at: "the stored network policy with its tasks, and the receipt of the host that applies it",
         why: "the tasks in a removed group would lose all connections that the group allows",
-        remedy: "remove the tasks or the other network first, or keep the table in the inventory",
+        remedy: "remove the tasks or the conflicting network first, or keep the group in the inventory",
         level: Level::Failed,
         judge: Judge::Facts(policy::policy),
     },
     BuiltIn {
         name: "policy-host",
-        about: "an agent in the run can apply the network policy; without one, the run is refused if the \
-             rules are known to differ",
+        about: "the run includes an agent that can apply the network policy; if not, the run is refused when \
+             the rules are known to have changed",
         looks_at: "`--limit`, the reachable hosts, and the stored network policy",
         why: "changed rules would not take effect",
         remedy: "run the command again, and include an agent",
@@ -384,7 +386,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "images",
-        about: "all hosts run the same image under the same name",
+        about: "each image name refers to the same image on all hosts",
         looks_at: "the digests that the hosts recorded when they pulled the images",
         why: "a registry can move a tag to another image between two pulls",
         remedy: "pin the image to a digest in the inventory",
@@ -393,8 +395,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "remaining-hosts",
-        about: "the other checks exclude at most half of the hosts, and leave a majority of the hosts of \
-             every role that others depend on",
+        about: "the other checks exclude at most half of the hosts, and every role that others depend on \
+             keeps a majority of its hosts",
         looks_at: "the results of the other checks",
         why: "a problem that affects most hosts has a common cause, and services cannot start without \
              their dependencies",

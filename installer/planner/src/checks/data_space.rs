@@ -31,7 +31,7 @@ fn shortage(Space { bytes, inodes }: Space) -> Option<String> {
     let [free, total] = [bytes.free, bytes.total].map(|amount| ByteSize(amount).display().iec());
     match inodes.filter(|inodes| is_short(*inodes, INODES)) {
         Some(inodes) => {
-            Some(format!("{} of {} inodes are free, and {free} of {total}", inodes.free, inodes.total))
+            Some(format!("only {} of {} inodes and {free} of {total} are free", inodes.free, inodes.total))
         }
         None => is_short(bytes, BYTES).then(|| format!("{free} of {total} are free")),
     }
@@ -53,6 +53,9 @@ mod tests {
         assert_eq!(of(1 << 30, 2 << 30, None), None);
         assert_eq!(of(50 << 30, 1 << 40, None), None);
         let few = Some(Supply { free: 3, total: 5000 });
-        assert_eq!(of(1 << 30, 2 << 30, few).unwrap(), "3 of 5000 inodes are free, and 1.0 GiB of 2.0 GiB");
+        assert_eq!(
+            of(1 << 30, 2 << 30, few).unwrap(),
+            "only 3 of 5000 inodes and 1.0 GiB of 2.0 GiB are free"
+        );
     }
 }

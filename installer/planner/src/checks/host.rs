@@ -164,7 +164,7 @@ pub(super) fn memory(input: &Input<'_>) -> Vec<Problem> {
         let has_member = subject.desired.units.iter().any(|unit| unit.quorum);
         if has_member && subject.facts.swapped > memory / 8 {
             let seen = format!(
-                "{} of the host's memory are swapped out, which can stall quorum members until they lose \
+                "the host has swapped out {}, which can stall quorum members until they lose contact with \
                  their leader",
                 ByteSize(subject.facts.swapped).display().iec()
             );

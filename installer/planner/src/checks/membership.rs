@@ -75,8 +75,8 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
         return asked.map(|subject| subject.problem(Level::Failed, &seen, &remedy)).collect();
     }
     let seen = format!(
-        "the host had the role {role} and may still have the data, but the members would start a new \
-             ensemble"
+        "the host used to have the role {role} and may still have its data, but the new members would \
+         start an empty ensemble"
     );
     let remedy = "Restore the data on a member, from this host or from a backup \
          (docs/emergencies.md#erased-masters). To start without the data, `reset` this host with \
@@ -182,9 +182,9 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
         let seen =
             format!("{role} is still running on {running}, but the inventory no longer assigns it there");
         let remedy = format!(
-            "Keep these hosts in the inventory with `roles = []` for one more run, which stops them in \
-             the right order. Or stop the service on one host at a time with `systemctl disable --now \
-             {units}`. Then run the command again."
+            "Keep these hosts in the inventory with `roles = []` for one more run, so that the tool stops \
+             the service in the right order. Alternatively, stop it on one host at a time with `systemctl \
+             disable --now {units}`. Then run the command again."
         );
         (!running.is_empty()).then(|| asked.problem(Level::Failed, seen, remedy))
     };

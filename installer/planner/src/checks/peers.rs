@@ -164,7 +164,7 @@ impl Unreached<'_> {
     fn in_words<'f>(failed: impl Iterator<Item = &'f (u16, String)> + Clone) -> String {
         let ports: BTreeSet<u16> = failed.clone().map(|(port, _)| *port).collect();
         let why: BTreeSet<&str> = failed.map(|(_, why)| why.as_str()).collect();
-        format!("on {}: {}", commas(ports), why.into_iter().collect::<Vec<_>>().join("; "))
+        format!("on port {}: {}", commas(ports), why.into_iter().collect::<Vec<_>>().join("; "))
     }
 }
 

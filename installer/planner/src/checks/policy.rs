@@ -48,8 +48,8 @@ pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
             }
             (
                 format!(
-                    "the host is not part of the run, and may be the only one that records whether the \
-                     inventory used to declare these groups: {groups}"
+                    "cannot determine whether these groups were removed from the inventory, because this \
+                     host may have the only record and is not part of the run: {groups}"
                 ),
                 format!(
                     "These groups are left unchanged. If you have removed one from the inventory, run the \

@@ -52,8 +52,7 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
         let (names, roles) = (few(names), commas(roles));
         problems.push(problem(
             format!(
-                "excluding {names} leaves no majority of the hosts with {roles}, which other hosts depend \
-                 on"
+                "without {names}, no majority of the {roles} hosts remains, and other hosts depend on them"
             ),
             format!("Fix the problems on {names} first. {go_on}"),
         ));

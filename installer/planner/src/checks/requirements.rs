@@ -257,7 +257,9 @@ fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &Lasting
         return None;
     }
     let (is, to_be) = if there { ("with", "without") } else { ("without", "with") };
-    Some(format!("{unit} is running {is} {means} between its members, and would be restarted {to_be} it"))
+    Some(format!(
+        "{unit} is running {is} {means} between its members, and the run would restart it {to_be} {means}"
+    ))
 }
 
 impl Subject<'_> {

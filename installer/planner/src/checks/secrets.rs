@@ -27,7 +27,8 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     for (subject, (_, others)) in compared.into_iter().filter(|(_, (_, others))| !others.is_empty()) {
         problems.push(if drafts.begun.contains(file) && is_theirs {
             let seen = format!(
-                "the host has {}, but {file} contains only secrets from the environment",
+                "the host has the secrets {}, but {file} contains only secrets taken from environment \
+                 variables",
                 few(&others)
             );
             subject.problem(Level::Failed, seen, &restore)

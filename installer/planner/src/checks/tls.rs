@@ -25,7 +25,8 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
             } else if tls::trusts(there, certificate) == Some(false) {
                 "is missing the CA that would issue the certificates"
             } else if replaced(subject, &own.certificate).any(is_dropped) {
-                "would lose the CA that issued the certificates in use, and get this CA instead"
+                "would no longer contain the CA that issued the current certificates, and would contain \
+                 this CA instead"
             } else {
                 return None;
             };
@@ -115,8 +116,8 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
             problems.push(subject.problem(
                 Level::Failed,
                 format!(
-                    "the certificate of {restored} would stay revoked until the certificate of {replaced} \
-                     is replaced"
+                    "the certificate of {restored} would stay revoked until the new certificate of \
+                     {replaced} is in use"
                 ),
                 format!(
                     "Delete `HOST.pem` for {restored} from the `[tls]` directory, so that the run issues \

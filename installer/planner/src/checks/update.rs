@@ -21,8 +21,10 @@ pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
         let mut remedy =
             "Read the tool's CHANGELOG.md, and rebuild the packages with this version.".to_owned();
         if !copies.is_empty() {
-            remedy +=
-                &format!(" Compare your copies with the built-in files that they override: {}.", few(copies));
+            remedy += &format!(
+                " Compare your customised files with the built-in files that they override: {}.",
+                few(copies)
+            );
         }
         let seen = format!(
             "the host's files were written by version {} of the tool, and this is version {}",

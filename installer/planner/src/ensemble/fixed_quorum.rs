@@ -17,8 +17,8 @@ use model::HostPath;
 pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {
     // Unless the existing member is prepared first, it (with data) and the new members (without) would wait for each
     // other forever.
-    let unprepared = "the existing member could not be prepared, so no new member is started";
-    let outdated = "a running member still uses the smaller quorum, so no new member is started";
+    let unprepared = "the existing member could not be prepared for new members, so no new member is started";
+    let outdated = "a running member still uses the old, smaller quorum size, so no new member is started";
     let mut stages = vec![
         Stage(Move::STARTS, After::Done(&[Prepare], unprepared)),
         Stage(&[Join], After::Done(&[Start, RestartAtOnce, Heal, Restart], outdated)),
@@ -35,8 +35,8 @@ pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     // An empty master can only recover its log from a quorum of other masters.
     let is_raised = roster.reports().any(|(_, it)| it.quorum.is_some_and(|own| usize::from(own) < quorum));
     if is_raised && (2..quorum).contains(&with_log) && roster.unreachable().is_empty() {
-        let remedy = "First repair the master that lost its data, in a run without the new masters: too few \
-             masters have data for the larger quorum.";
+        let remedy = "Before adding masters, repair the master that lost its data in a separate run: too few \
+             masters have data to form the larger quorum.";
         return Some(remedy.to_owned());
     }
     let unhealthy = Some(names(&roster.with(State::Unhealthy))).filter(|names| !names.is_empty())?;

@@ -22,7 +22,8 @@ use model::diagnostic::commas;
 
 /// The order for shrinking the ensemble. Without a tie-breaker, all leaving servers stop in the first stage.
 pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
-    let still_runs = "a leaving member could not be stopped, so this member keeps its old member list";
+    let still_runs =
+        "a member that is being removed could not be stopped, so this member keeps its old member list";
     let others_have_left = || match voters.last {
         // An unreachable leaving server could form a second majority with the tie-breaker and a server that has not
         // restarted.
@@ -31,7 +32,7 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
     };
     let not_started = "a remaining member could not be started, so this one keeps running";
     let not_ready =
-        "the tie-breaker (the leaving member that stops last) is not ready, so this member is left running";
+        "the tie-breaker (the last member to be removed) is not ready, so this member is not restarted";
     vec![
         // 1. The leaving servers stop, except for the tie-breaker.
         Stage(&[Leave], remaining_are_ready()),
@@ -51,17 +52,23 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
 pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Move, &'static str)] {
     const STOP: (Move, &str) = (Leave, "no role of this host requires it any more");
     const VOTE: (Move, &str) = (AwaitHealthy, "its vote is needed while the remaining members restart");
-    const LAST: (Move, &str) = (LeaveLast, "the remaining members have the new member list by then");
+    const LAST: (Move, &str) =
+        (LeaveLast, "it stops last, once the remaining members have the new member list");
     let Some(unit) = unit.filter(|unit| unit.protocol.leaves_stopped()) else { return &[STOP] };
     match (unit.leaves_last.map(|tie_breaker| tie_breaker.preparation), is_running) {
-        (None, true) => &[(AwaitHealthy, "this ensures that the other members have its data"), STOP],
+        (None, true) => &[
+            (AwaitHealthy, "it must be healthy before it stops, so that the other members have all its data"),
+            STOP,
+        ],
         (None, false) => &[STOP],
         (Some(None), _) => &[LAST],
         (Some(Some(_)), false) => &[(Start, "an interrupted run did not complete its restart"), VOTE, LAST],
         (Some(Some(Preparation::Follow)), true) => &[VOTE, LAST],
-        (Some(Some(Preparation::StepDown)), true) => {
-            &[(HandOver, "the leader is leaving, so a remaining member must be elected"), VOTE, LAST]
-        }
+        (Some(Some(Preparation::StepDown)), true) => &[
+            (HandOver, "it is the leader and is being removed, so another member must be elected"),
+            VOTE,
+            LAST,
+        ],
     }
 }
 
@@ -122,7 +129,10 @@ pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
     let can_recover = roster.unreachable().is_empty() && (old == 1 || old >= roster.wanted.quorum);
     let grows = new > deferred(roster).len();
     if !unhealthy.is_empty() && !joining.is_empty() && (grows || !can_recover) {
-        return Some(format!("Repair {} first: new servers copy its data.", names(&unhealthy)));
+        return Some(format!(
+            "Repair {} first: new servers copy their data from the existing ones.",
+            names(&unhealthy)
+        ));
     }
     // Each write is stored on a majority of the listed servers. Disabled servers hold no writes that the others are
     // missing, because a run stops a server only while the remaining ones are healthy.

@@ -33,7 +33,8 @@ impl Roster<'_> {
             let seen = format!(
                 "the host is {role} member number {has}, but the inventory would make it number {given}"
             );
-            let remedy = format!("Give the host the number {has}: an existing member cannot be renumbered.");
+            let remedy =
+                format!("Set the host's member number to {has}: an existing member cannot be renumbered.");
             Some(refusal(seat.member, seen, remedy))
         };
         split(self).into_iter().chain(self.seats.iter().filter_map(renumbered)).collect()
@@ -73,27 +74,28 @@ impl Roster<'_> {
         let too_few = old.len() + 1 < majority(before) || (2..majority(before)).contains(&self.seats.len());
         let (why, remedy) = if !missing.is_empty() {
             let remedy = format!(
-                "Repair {missing}, and run without `--limit`. If it is waiting for members that were \
-                 stopped, give their hosts the role back for one run."
+                "Repair {missing}, and run without `--limit`. If the service there is waiting for members \
+                 that were stopped, assign the role to those hosts again for one run."
             );
-            (format!("{missing} is not serving or was not queried"), remedy)
+            (format!("{missing} is unhealthy or was not queried"), remedy)
         } else if is_last {
             return None;
         } else if old.is_empty() {
-            let remedy = "Give the leaving hosts their roles back for one run, which copies the data to the other \
-                 members.";
+            let remedy = "Assign the role to the old hosts again for one run, so that the data is copied to the \
+                 other members.";
             ("no remaining member has the data".to_owned(), remedy.to_owned())
         } else if has_lists && too_few {
             // The last leaving member must be healthy when it stops, which takes a majority of the old members.
-            let remedy = "Remove at most two hosts at a time, and only after new members have joined. Give the \
-                 other hosts the role back for now.";
+            let remedy = "Remove at most two hosts at a time, and only after new members have joined. For now, \
+                 assign the role to the other hosts again.";
             (format!("only {} of {before} members would remain", old.len()), remedy.to_owned())
         } else {
             // A repair round cannot run first, and the members with data are not a majority of those that they list.
             let emptied = self.with(State::Emptied).into_iter().next();
             let emptied = &emptied.filter(|_| has_lists && old.len() < majority(before))?.name;
-            let remedy =
-                format!("Give the leaving hosts their roles back for one run, which repairs {emptied}.");
+            let remedy = format!(
+                "Assign the role to the old hosts again for one run, so that {emptied} can be repaired."
+            );
             (format!("{emptied} has lost its data"), remedy)
         };
         let seen = format!("{role} would be stopped on {}, but {why}", commas(leaving));
@@ -117,8 +119,8 @@ pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
     let (role, unreachable) = (&roster.role.name, names(&roster.unreachable()));
     let [Member { name, .. }] = roster.old()[..] else { return None };
     let seen = format!(
-        "{role} runs only on {name} and is unavailable until the new members have joined, but no status \
-         was received from {unreachable}"
+        "{role} runs only on {name} and would be unavailable until the new members have joined, but no \
+         status was received from {unreachable}"
     );
     let remedy = format!("Repair {unreachable}, and run without `--limit`.");
     (roster.protocol.leaves_stopped() && !unreachable.is_empty()).then(|| refusal(about, seen, remedy))
@@ -127,9 +129,8 @@ pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
 /// Builds the refusal around the help that a protocol returned.
 pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: String) -> Refusal {
     if roster.with(State::Serving).len() > 1 {
-        remedy += " If several members are permanently lost, first continue with the others: remove the lost \
-             members from the inventory, run `apply` with `--skip-check quorum`, and add new members \
-             afterwards.";
+        remedy += " If several members are permanently lost, remove them from the inventory, run `apply` with \
+             `--skip-check quorum`, and only then add new members.";
     }
     let known = Some(commas(roster.known().iter().map(|known| &known.address))).filter(|it| !it.is_empty());
     let (role, known) = (&roster.role.name, known.as_deref().unwrap_or("none"));
@@ -162,7 +163,8 @@ fn split(roster: &Roster<'_>) -> Option<Refusal> {
     parts.remove("");
     let leaders = roster.those(|seat| seat.report.as_ref().is_some_and(|it| it.is_member && it.leads));
     let seen = if parts.len() > 1 {
-        let parts: Vec<_> = parts.iter().map(|(id, part)| format!("{} in {id}", names(part))).collect();
+        let parts: Vec<_> =
+            parts.iter().map(|(id, part)| format!("{} in cluster {id}", names(part))).collect();
         format!("{role} is split into separate clusters: {}", parts.join("; "))
     } else if leaders.len() > 1 {
         format!("{role} is split: {} are leaders at the same time", names(&leaders))

@@ -117,12 +117,12 @@ impl Round {
         let reason = match self.repair.as_ref().map(|it| (commas(&it.emptied), commas(&it.deferred))) {
             Some((emptied, hosts)) => {
                 format!(
-                    "the members on {hosts} are removed after this plan, which restores the lost data on \
-                     {emptied}"
+                    "the members on {hosts} are removed in a later plan, after this plan has restored the \
+                     lost data on {emptied}"
                 )
             }
             None if joins.is_empty() => return None,
-            None => format!("{} after this plan, since members join one at a time", joins.join(" and ")),
+            None => format!("{} in a later plan, because members join one at a time", joins.join(" and ")),
         };
         Some((next, reason))
     }

@@ -121,14 +121,14 @@ impl Voters<'_> {
         let lacks_votes = is_raised && unreachable > 0 && self.healthy < majority(members);
         if *quorum && (members > 1 && members - unreachable <= majority(members) || lacks_votes) {
             let why = format!(
-                "{unreachable} of the {members} {role} hosts cannot be used, so restarting another one \
+                "{unreachable} of the {members} {role} hosts are unavailable, so restarting another one \
                  would break the quorum: bring the missing hosts back first"
             );
             stages.push(Stage(Move::ROLLING, After::Never(why)));
         }
         if unreachable > 0 {
             let hosts = format!("{unreachable} of the {members} remaining {role} hosts");
-            let why = format!("{hosts} cannot be used, so this one keeps running");
+            let why = format!("{hosts} are unavailable, so this member is not stopped");
             stages.push(Stage(&[Move::Leave, Move::LeaveLast], After::Never(why)));
         }
         // Running members keep running until enough others have started to form a quorum. A single serving member waits
@@ -147,5 +147,5 @@ impl Voters<'_> {
 pub(super) fn remaining_are_ready() -> After {
     use Move::{AwaitHealthy, Configure, Heal, Join, Prepare, Restart, RestartAtOnce, Start};
     let all = &[Prepare, Start, RestartAtOnce, AwaitHealthy, Heal, Restart, Join, Configure];
-    After::Ready(all, "a remaining member is not ready, so this leaving member keeps running")
+    After::Ready(all, "a remaining member is not ready, so this member is not removed yet")
 }

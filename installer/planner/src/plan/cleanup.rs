@@ -23,6 +23,6 @@ pub(super) fn stop_with_cleanup(
     let stop = Stop { unit: unit.clone(), cleanup: Payload::new(Some(script)) };
     Some(Step::new(
         Action::Stop(stop),
-        format!("{reason}; its leftover processes, interfaces and rules are removed"),
+        format!("{reason}; its leftover processes, network interfaces and rules are removed too"),
     ))
 }

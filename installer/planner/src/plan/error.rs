@@ -87,11 +87,12 @@ impl PlanError {
             ),
             Self::DamagedReceipt => Explanation::new(
                 format!(
-                    "the receipt {STATE_DIR}/receipt.json is damaged, so the changes of earlier runs are unknown"
+                    "the receipt {STATE_DIR}/receipt.json is damaged, so the tool cannot determine what \
+                     earlier runs installed"
                 ),
-                "Restore the receipt from a backup of the host. Without a backup, delete it and run \
-                 `apply` to create a new one: a later `reset` then keeps whatever `apply` found already \
-                 installed.\nMore: docs/troubleshooting.md#the-receipt-is-damaged",
+                "Restore the receipt from a backup of the host. If there is no backup, delete the receipt \
+                 and run `apply` to create a new one. A later `reset` then does not remove anything that \
+                 was installed before that `apply`.\nMore: docs/troubleshooting.md#the-receipt-is-damaged",
             ),
             Self::LaterReceipt(later) => format!("the receipt {STATE_DIR}/receipt.json {later}").into(),
             Self::NoPackageManager { os } => Explanation::new(

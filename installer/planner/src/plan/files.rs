@@ -74,7 +74,7 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
         Some(now) if now.kind == "symbolic link" => (
             FileChange::Replace,
             true,
-            "it is a symlink, whose target may not belong to this tool".to_owned(),
+            "it is a symlink, whose target this tool must not overwrite".to_owned(),
         ),
         Some(now) if now.kind == "directory" && receipt.is_some() => {
             (FileChange::Replace, true, "the file was replaced by a directory".to_owned())

@@ -22,7 +22,7 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts, set: Option<&PackageSet
         return removal(facts, "the host needs no package from the release");
     }
     (facts.held.as_ref() != Some(&packages))
-        .then(|| Step::new(Action::Hold(Hold { packages }), "system updates must not replace them"))
+        .then(|| Step::new(Action::Hold(Hold { packages }), "system updates must not replace these packages"))
 }
 
 /// The step that removes the hold, if the host has one.

@@ -18,7 +18,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     let wanted = |known: &KeyFingerprint| desired.keys.iter().any(|key| key.fingerprint == *known);
     let replaced = facts.receipt.iter().flat_map(|receipt| &receipt.keys);
     let replaced = replaced.filter(|known| !wanted(known) && facts.has_key(known));
-    missing.chain(replaced.map(|key| remove(key, "no longer in [packages] keys"))).collect()
+    missing.chain(replaced.map(|key| remove(key, "no longer in `[packages] keys`"))).collect()
 }
 
 /// The steps that remove all keys of earlier runs.

@@ -167,7 +167,11 @@ fn repair(versions: &[Nevra], built: &BuiltPackage) -> (PackageChange, String) {
     let (from, to, digest) = (versions.to_vec(), built.nevra.clone(), built.sha256);
     let header_sha1 = Payload::new(built.header_sha1.as_str());
     let there: Vec<String> = versions.iter().map(Nevra::evr).collect();
-    let reason = format!("an interrupted transaction left {} {} installed", to.name, there.join(" and "));
+    let reason = format!(
+        "an interrupted package transaction left several versions of {} installed: {}",
+        to.name,
+        there.join(" and ")
+    );
     (PackageChange::Repair { from, to, digest, header_sha1 }, reason)
 }
 
@@ -188,7 +192,8 @@ fn change(installed: Option<&InstalledPackage>, built: &BuiltPackage) -> Option<
         Ordering::Greater => Some((PackageChange::Downgrade { from, to, digest, header_sha1 }, reason)),
         // Package managers reinstall only the same architecture.
         Ordering::Equal if from.arch != to.arch => {
-            let reason = format!("{name} is installed as {}, but was built as {}", from.arch, to.arch);
+            let reason =
+                format!("the installed {name} is for {}, but the repository's is for {}", from.arch, to.arch);
             Some((PackageChange::Upgrade { from, to, digest, header_sha1 }, reason))
         }
         Ordering::Equal if installed.header_sha1 != built.header_sha1 => Some((

@@ -138,7 +138,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
         let start = Start { unit: unit.name.clone(), first: Payload::new(Some(UNLESS_RUNNING.to_owned())) };
         steps.push(Step::new(Action::Start(start), "to run tasks again after the drain"));
         let wait = AwaitHealthy { unit: unit.name.clone(), managed: Payload::new((*unit).clone()) };
-        steps.push(Step::new(Action::AwaitHealthy(wait), "it is started"));
+        steps.push(Step::new(Action::AwaitHealthy(wait), "after starting it"));
     }
 }
 
@@ -178,14 +178,14 @@ fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> 
     // An interrupted run has deleted the identity, and the service still runs with it.
     let is_forgotten =
         unit.identity.as_ref().is_some_and(|identity| !facts.files.contains_key(&identity.kept_in));
-    is_forgotten.then(|| "an interrupted run has changed its identity".to_owned())
+    is_forgotten.then(|| "an interrupted run changed the service's identity".to_owned())
 }
 
 /// The tasks that a fact lists.
 pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     let mut words = facts.values.get(fact).map_or("", String::as_str).split_whitespace();
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {
-        return "the host did not list them".to_owned();
+        return "the task list is unavailable".to_owned();
     };
     let names: Vec<&str> = words.take(5).map(short_id).collect();
     match count.saturating_sub(names.len()) {

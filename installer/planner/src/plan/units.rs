@@ -137,7 +137,7 @@ fn of_unit(
         None => {
             let mut reason = state(now, |now| &now.active);
             if let Some(first) = first.filter(|first| !first.joins.is_empty()) {
-                reason = format!("{reason}, and joins {}", commas(&first.joins));
+                reason = format!("{reason}, and joins the ensemble on {}", commas(&first.joins));
             }
             let first = Payload::new(first.map(|first| first.script_on(facts.is_ours(&unit.name))));
             step(Action::Start(Start { unit: name(), first }), reason);
@@ -165,8 +165,8 @@ fn of_unit(
     // after an unconfirmed run.
     let is_unconfirmed = facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed);
     let doubt = (is_unconfirmed && unit.quorum && unit.rejoined.is_some())
-        .then(|| "the last run was not confirmed".to_owned());
-    let reason = if started { Some("it is started".to_owned()) } else { problem.or(doubt) };
+        .then(|| "the last run stopped before it verified this host".to_owned());
+    let reason = if started { Some("after starting it".to_owned()) } else { problem.or(doubt) };
     if let Some(reason) = reason {
         // Check for rejoining only after restarts, which are rate-limited. New units start all at once, and their
         // queries would overload the service.
@@ -249,7 +249,7 @@ fn reload(desired: &DesiredHost, facts: &Facts, packages: &[Step], files: &[Step
     let reason = if let Some(path) = unit_file {
         format!("{path} changes")
     } else if packages.iter().any(|step| matches!(step.action, Action::Packages(_))) {
-        "packages contain unit files".to_owned()
+        "the changed packages may contain unit files".to_owned()
     } else {
         let unit = desired.units.iter().find(waiting)?;
         format!("systemd has not loaded the current unit file for {}", unit.name)

@@ -66,10 +66,14 @@ impl<'a> Restoration<'a> {
         let is_other =
             fingerprints(self.cluster, facts.values().copied()).is_disjoint(&self.manifest.fingerprints);
         (is_installed && is_other).then(|| {
-            let seen = "the backup is from another cluster with the same name: it has no machine or CA in common \
-                 with this one";
-            refusal(None, seen, "Use a backup of this cluster. If this cluster is meant to replace the other one, pass \
-                 `--adopt`.")
+            let seen = "the backup is from another cluster with the same name: it shares no machine ID or CA \
+                 with this cluster";
+            refusal(
+                None,
+                seen,
+                "Use a backup of this cluster. If this cluster is meant to replace the other one, pass \
+                 `--adopt`.",
+            )
         })
     }
 
@@ -85,11 +89,11 @@ impl<'a> Restoration<'a> {
                     .to_owned()
             }
             false => format!(
-                "The host's tasks may use IP addresses that are free in the backup. Include the host in \
-                 the run, or power it off and pass `--powered-off {name}`."
+                "The host's tasks may use IP addresses that the backup records as unassigned. Include the \
+                 host in the run, or power it off and pass `--powered-off {name}`."
             ),
         };
-        Some(refusal(Some(name), format!("the restore needs this host: {why}"), remedy))
+        Some(refusal(Some(name), format!("cannot restore without this host: {why}"), remedy))
     }
 
     /// Whether a host is a member of a restored ensemble. It must not come back later with other data.

@@ -41,7 +41,7 @@ impl Restoration<'_> {
             return Vec::new();
         };
         let mark = |unfinished, reason| Step::new(Action::MarkRestore(MarkRestore { unfinished }), reason);
-        let mut steps = vec![mark(true, "`apply` must not start services during the restore")];
+        let mut steps = vec![mark(true, "this keeps `apply` from starting services during the restore")];
         let may_run = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(UnitFacts::may_run);
         // Stop services before their dependencies.
         for unit in desired.units.iter().rev().filter(|unit| self.stops(unit)).filter(may_run) {

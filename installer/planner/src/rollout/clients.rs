@@ -6,8 +6,8 @@ use crate::ensemble::Move::{Configure, Prepare, Start};
 use crate::plan::{Action, Step, stops};
 use config::desired::ManagedUnit;
 
-const STILL_USED: &str = "a host that is losing its roles could not stop its services, so its access to this service is not \
-     revoked";
+const STILL_USED: &str = "a host whose roles were removed could not stop its services, so its access to this service is not \
+     revoked yet";
 
 impl Work<'_> {
     /// A host keeps its access to a service until its tasks are moved and its clients have stopped.

@@ -61,7 +61,11 @@ impl Arm {
 
 impl fmt::Display for Arm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "schedule a rollback of the next changes in {}", write_duration(self.within()))
+        write!(
+            f,
+            "schedule an automatic rollback of the following changes in {}",
+            write_duration(self.within())
+        )
     }
 }
 

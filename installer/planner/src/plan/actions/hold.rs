@@ -59,7 +59,7 @@ impl ActionKind for Hold {
             r"sed -i '/^\[main\]/a excludepkgs={}' /etc/dnf/dnf.conf",
             marked(&self.names().join(" "))
         );
-        Ok(ManualStep::new("Hold the packages", command).text(
+        Ok(ManualStep::new("Exclude the packages from system updates", command).text(
             "With yum, the key is `exclude` in /etc/yum.conf. If the file already has the key, append the \
              values to that line.",
         ))

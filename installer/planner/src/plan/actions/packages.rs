@@ -238,7 +238,7 @@ impl fmt::Display for PackageChange {
             }
             Self::Repair { from, to, .. } => {
                 let from: Vec<String> = from.iter().map(Nevra::evr).collect();
-                write!(f, "repair {}, {} → {}", to.name, from.join(" and "), to.evr())
+                write!(f, "repair {} ({} → {})", to.name, from.join(" and "), to.evr())
             }
             Self::Reinstall { to, .. } => write!(f, "reinstall {to}"),
             Self::Remove { from } => write!(f, "remove {from}"),

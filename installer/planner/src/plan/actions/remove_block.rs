@@ -24,7 +24,7 @@ pub struct RemoveBlock {
 
 impl fmt::Display for RemoveBlock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "remove the tool's block from {}", self.path)
+        write!(f, "remove the managed block from {}", self.path)
     }
 }
 

@@ -31,7 +31,7 @@ pub struct WriteBlock {
 
 impl fmt::Display for WriteBlock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "write the tool's block in {}", self.path)
+        write!(f, "write the managed block in {}", self.path)
     }
 }
 
