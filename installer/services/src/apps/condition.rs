@@ -76,7 +76,10 @@ impl View {
         if !cut_off.is_empty() {
             return (
                 Condition::Stuck,
-                Some(format!("the master has lost the connection to {}", of_its_tasks(&cut_off))),
+                Some(format!(
+                    "the master has lost the connection to the agent of {}",
+                    of_its_tasks(&cut_off)
+                )),
             );
         }
         let running = app.tasks.iter().filter(|task| task.is_running());
@@ -99,8 +102,8 @@ impl View {
                 return (Condition::Running, None);
             }
             let cause = format!(
-                "the application runs on a replacement volume, without its data on {lost}; `apps recover` \
-                 restores the data"
+                "the application is running on a replacement volume, and its original data is on \
+                 {lost}; `apps recover` restores the data"
             );
             return (Condition::Replaced, Some(cause));
         }
@@ -278,7 +281,8 @@ mod tests {
         );
         assert!(
             shown.starts_with(
-                "replaced: the application runs on a replacement volume, without its data on b;"
+                "replaced: the application is running on a replacement volume, and its original data is \
+                 on b;"
             ),
             "{shown}"
         );
@@ -321,7 +325,7 @@ mod tests {
         let cut_off = json!({"id": "web.a", "state": "TASK_RUNNING", "host": "c", "slaveId": "off"});
         assert_eq!(
             condition(json!({"tasks": [cut_off]})),
-            "stuck: the master has lost the connection to 1 of its tasks (on c)"
+            "stuck: the master has lost the connection to the agent of 1 of its tasks (on c)"
         );
         assert_eq!(condition(json!({"instances": 2})), "waiting: ");
         assert!(condition(json!({"deployments": [{}]})).starts_with("stuck: the deployment"));

@@ -38,8 +38,8 @@ pub const CHECKS: &[NamedCheck] = &[
     },
     NamedCheck {
         name: VOLUMES,
-        about: "no task is waiting for a volume that its agent has dropped, and no recovery is unfinished; \
-             warns if a volume is lost or orphaned",
+        about: "no task is waiting for a volume that its agent no longer has, and no `apps recover` was left \
+             unfinished; warns if a volume is lost or orphaned",
     },
 ];
 
@@ -101,7 +101,7 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
     }
     let running = view.apps.iter().flat_map(|app| &app.tasks).filter(|task| task.is_running()).count();
     if unknown_tasks.is_empty() && running > 0 {
-        let seen = format!("the master knows Marathon's {}", quantity(running, "running task"));
+        let seen = format!("the master has a record of Marathon's {}", quantity(running, "running task"));
         return vec![Finding::proof(TASKS, None, true, seen)];
     }
     // Ignore hosts that are not part of the run or did not respond.
@@ -123,7 +123,7 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
                 "The master may wait until {until} for the agent to re-register with its previous ID. \
                  After that, {next}."
             ),
-            None => format!("{next}: by default every 30 s."),
+            None => format!("{next}, which by default runs every 30 s."),
         };
         Finding::proof(TASKS, host, false, seen).with_remedy(remedy)
     };
@@ -144,7 +144,7 @@ fn containers_known(asked: &Asked<'_>, master: &Master, live: &BTreeSet<&str>) -
             CONTAINERS,
             Some(host),
             true,
-            "every container runs a task that the master knows",
+            "every container belongs to a task that the master tracks",
         ));
     }
     let seen = format!(
@@ -223,7 +223,7 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
         finding(task, Level::Warned, state, recover())
     });
     let dropped = app.tasks.iter().filter(|task| view.misses_volume(task)).map(|task| {
-        let state = format!("of {} cannot start, because its agent has dropped the volume", app.id);
+        let state = format!("of {} cannot start, because its agent no longer has the volume", app.id);
         match app.missing() {
             0 => finding(task, Level::Warned, state, choose(task)),
             _ => finding(task, Level::Failed, state, recover()),
@@ -232,7 +232,7 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     let runs = app.live_tasks().next().is_some() && !view.recovering.contains(&app.id);
     let orphaned = app.orphaned_tasks().filter(|task| runs && !view.misses_volume(task)).map(|task| {
         let state =
-            format!("is not running, and a restarted task of {} could get its orphaned volume", app.id);
+            format!("is not running, and a restarted task of {} could be given its orphaned volume", app.id);
         finding(task, Level::Warned, state, choose(task))
     });
     lost.chain(dropped).chain(orphaned).collect()

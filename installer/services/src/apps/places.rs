@@ -17,7 +17,8 @@ pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent
     let placed = places(app, &elsewhere, needed, agents, is_other);
     (placed < needed).then(|| {
         format!(
-            "other agents can run only {placed} of this agent's {needed} tasks of {} ({})",
+            "the other agents have room for only {placed} of the {needed} tasks that {} runs on this \
+             agent (each needs {})",
             app.id,
             needs(app)
         )

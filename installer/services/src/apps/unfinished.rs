@@ -179,7 +179,7 @@ impl Record {
                 format!("an unfinished drain has scaled down {}", few(apps.iter().map(app)))
             }
             Change::Stopped { unit } => format!("an unfinished drain has stopped {unit}"),
-            Change::Probes(_) => "an unfinished `verify` has launched test tasks".to_owned(),
+            Change::Probes(_) => "an unfinished `verify` has left test tasks behind".to_owned(),
         };
         let (level, fix) = match is_running {
             true => (Level::Warned, "Wait for the run that holds the host's lock to finish."),

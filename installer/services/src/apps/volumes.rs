@@ -119,7 +119,8 @@ pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: b
         "the host is powered off, so the tasks of {} would restart on empty volumes",
         shortened(whose, 2000)
     );
-    let remedy = "Power the host on. Otherwise only volumes that are older than the backup stay on its disk.";
+    let remedy = "Power the host on. Otherwise, only the volumes that were created before the backup are kept on \
+         its disk.";
     host.has("mesos-agent").then(|| loss(&host.name, seen, remedy, is_accepted))
 }
 
@@ -141,7 +142,7 @@ pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
             "Marathon cannot finish a deployment of this application while it lists the lost task {}",
             shortened(task.id.clone(), 300)
         ),
-        "`apps recover` recovers the task's data, or releases the volume with --release: \
+        "run `apps recover` to recover the task's data, or add --release to release the volume: \
          docs/emergencies.md#a-lost-volume",
     ))
 }
@@ -156,19 +157,19 @@ pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<Explanation>
     }
     let Some(orphan) = app.orphaned_tasks().next() else {
         let why = Explanation::new(
-            "if the application is scaled down and changed at the same time, a restarted task could get \
-             any of its volumes",
-            "launch the change with --keep-instances first",
+            "cannot scale down and change the application at the same time, because a restarted task \
+             could be given another task's volume",
+            "launch the change with --keep-instances first, then scale down",
         );
         return (app.has_volumes() && instances < app.instances).then_some(why);
     };
     Some(Explanation::new(
         format!(
-            "a restarted task could get the orphaned volume of the task {} instead of its own",
+            "a restarted task could be given the orphaned volume of the task {} instead of its own volume",
             shortened(orphan.id.clone(), 300)
         ),
-        "`apps recover --from TASK` switches to that volume's data, or releases the volume with \
-         --release: docs/maintenance.md#persistent-volumes",
+        "run `apps recover --from TASK` to switch to that volume's data, or add --release to release the \
+         volume: docs/maintenance.md#persistent-volumes",
     ))
 }
 
@@ -235,8 +236,8 @@ impl Threat {
             ),
             Self::Forgotten(time) => (
                 format!(
-                    "the backup of {time:.0} predates the volumes or the last stop of {whose}, so \
-                     Marathon would abandon their data"
+                    "the backup from {time:.0} was made before the volumes of {whose} were created or \
+                     their tasks last stopped, so Marathon would stop using their data"
                 ),
                 "Save their data first.",
             ),

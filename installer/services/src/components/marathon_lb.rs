@@ -72,7 +72,7 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
         apps["apps"].as_array().into_iter().flatten().filter(|app| is_served(app, &groups)).collect();
     if wanted.is_empty() {
         return skipped(format!(
-            "no application with a task is in the load balancer's groups: {}",
+            "no application in the load balancer's groups has a task (groups: {})",
             groups.join(", ")
         ));
     }

@@ -229,7 +229,7 @@ impl Move {
     fn await_serving(&self, on: &mut dyn OnHost, apps: &[&str], begun: Duration) -> Result<(), Stop> {
         if on.elapsed() >= begun + self.within {
             let why = format!(
-                "timed out after {} waiting for another agent to serve {}",
+                "timed out after {} waiting for {} to have a ready task on another agent",
                 write_duration(self.within),
                 few(apps)
             );

@@ -164,7 +164,9 @@ impl Undo {
         }
         match failed.is_empty() {
             true => Ok(()),
-            false => Err(format!("Marathon is unreachable, or rejects the request to scale {}", few(failed))),
+            false => {
+                Err(format!("cannot scale {}: Marathon is unreachable or rejects the request", few(failed)))
+            }
         }
     }
 

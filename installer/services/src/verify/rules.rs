@@ -292,7 +292,7 @@ fn holds(
                     return Err(format!("{name}{key} is {has}, expected {wanted}"));
                 }
             }
-            return Ok(format!("{name}as in the inventory"));
+            return Ok(format!("{name}match the inventory"));
         }
         None => {}
     }
@@ -365,11 +365,11 @@ fn address_of(proof: &Proof<'_>, wanted: &AddressOf, value: &Json) -> Result<Str
     match (named, leader) {
         (None, _) if found.is_empty() => Err("no address".to_owned()),
         (None, _) => {
-            Err(format!("{}, which is not a host with the role {}", found.join(", "), wanted.role.value))
+            Err(format!("{}, which is not the address of any {} host", found.join(", "), wanted.role.value))
         }
         (Some(named), Some(leader)) if named.name != leader.host.name => {
-            Err(format!("{}, which is {}, expected {}", named.address, named.name, leader.host.name))
+            Err(format!("{} ({}), expected the address of {}", named.address, named.name, leader.host.name))
         }
-        (Some(named), _) => Ok(format!("{}, which is {}", named.address, named.name)),
+        (Some(named), _) => Ok(format!("{} ({})", named.address, named.name)),
     }
 }

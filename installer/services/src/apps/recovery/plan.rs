@@ -62,7 +62,10 @@ impl Recovery {
         };
         if let Some(task) = unused.iter().find(deletes) {
             return Err(Explanation::new(
-                format!("the Mesos version on {} deletes the data of a released volume", task.host),
+                format!(
+                    "the Mesos version on {} deletes a volume's data when the volume is released",
+                    task.host
+                ),
                 "this command needs a Mesos version before 1.0",
             ));
         }
@@ -109,7 +112,7 @@ impl Recovery {
         for (place, source) in self.sources.iter().enumerate() {
             lines.push(match self.targets.get(place) {
                 Some(it) => format!(
-                    "stop the task {} on {}, and move its newer data aside from {}",
+                    "stop the task {} on {}, and move its current data in {} aside",
                     it.task,
                     it.host,
                     directories(it)

@@ -79,7 +79,7 @@ fn an_orphaned_volume_is_used_only_on_request() {
         "it is only scaled down"
     );
     assert_eq!(pairs(1, &tasks[1..], all).unwrap_err(), "nothing");
-    assert!(pairs(1, &[task("lost", "n", 1, "LOST")], all).unwrap_err().contains("deletes the data"));
+    assert!(pairs(1, &[task("lost", "n", 1, "LOST")], all).unwrap_err().contains("deletes a volume's data"));
 }
 
 /// Each step is derived from the record and the cluster's state alone, so a run can be resumed after being killed at

@@ -137,8 +137,8 @@ fn unsupported_address_checks() -> [Finding; 2] {
     [("several addresses", "one address per task"), ("static address", "any free address")].map(
         |(what, gets)| {
             let why = format!(
-                "{what}: an application's `ipAddress` cannot request this; Marathon requests {gets} \
-                     from Mesos"
+                "{what}: not supported by an application's `ipAddress`, because Marathon always requests \
+                 {gets} from Mesos"
             );
             skip("task-addresses", why).of_task(what)
         },

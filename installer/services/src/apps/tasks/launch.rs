@@ -200,7 +200,7 @@ fn clean_up(access: &mut dyn Access, Leftovers { images, groups }: &Leftovers) -
     if failures.is_empty() {
         Ok(())
     } else {
-        Err(format!("{}\nThe next run with test tasks removes the leftovers.", failures.join("\n")))
+        Err(format!("{}\nThe next run that launches test tasks removes what is left.", failures.join("\n")))
     }
 }
 

@@ -131,11 +131,11 @@ pub const CHECKS: &[NamedCheck] = &[
     },
     NamedCheck {
         name: "tasks-removed",
-        about: "`--tasks`, `--policy`: all test tasks are removed, with their image",
+        about: "`--tasks`, `--policy`: all test tasks and their Docker image are removed afterwards",
     },
     NamedCheck {
         name: "policy-reach",
-        about: "`--policy`: probes in the declared groups reach exactly the ports that the rules allow",
+        about: "`--policy`: test tasks in the declared groups can reach exactly the ports that the rules allow",
     },
     NamedCheck {
         name: "policy-rules",

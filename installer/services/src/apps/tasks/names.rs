@@ -114,7 +114,7 @@ fn known(
                     "dns-task",
                     Some(&host.name),
                     true,
-                    format!("{name}: {address}, according to {by}"),
+                    format!("{name} resolves to {address}, according to {by}"),
                 );
             }
             Ok(found) => format!("resolves to {found:?}, but the task's address is {address}"),

@@ -147,7 +147,7 @@ impl Test<'_> {
             }
         }
         let seen = format!(
-            "the probes tested {} of {}",
+            "the test tasks covered {} of {}",
             self.tried.len(),
             quantity(self.tried.len() + untried.len(), "rule")
         );
@@ -167,7 +167,7 @@ fn overview(attempts: &[Attempt<'_>], ports: &TriedPorts) -> Vec<Finding> {
         findings.push(Finding::proof(REACH, None, true, seen));
     }
     if attempts.iter().all(|attempt| attempt.from.agent == attempt.to.agent) {
-        findings.push(skip(REACH, "testing connections between agents needs probes on two agents"));
+        findings.push(skip(REACH, "testing connections between agents requires test tasks on two agents"));
     }
     findings
 }
@@ -176,12 +176,12 @@ fn why_untried(rule: Option<&Rule>) -> &'static str {
     match rule {
         None => "the rule's selector matches no host",
         Some(rule) if rule.sides().iter().any(|side| side.cidr.is_some()) => {
-            "probes connect only to other probes, not to other addresses"
+            "test tasks connect only to each other, not to other addresses"
         }
         Some(rule) if rule.protocol.is_some_and(|protocol| !protocol.has_ports()) => {
-            "probes use only TCP and UDP"
+            "test tasks use only TCP and UDP"
         }
-        Some(rule) if !rule.from.ports.is_empty() => "probes do not choose their source ports",
-        Some(_) => "the rule affects no connection between the probes",
+        Some(rule) if !rule.from.ports.is_empty() => "test tasks cannot choose their source ports",
+        Some(_) => "the rule affects no connection between the test tasks",
     }
 }

@@ -88,7 +88,7 @@ impl Task {
             Some((agent, Err(why))) => {
                 Finding::proof("task-runs", Some(agent), false, format!("{name}: {why}"))
             }
-            None => skip("task-runs", format!("{name}: needs another agent with this task's containerizer")),
+            None => skip("task-runs", format!("{name}: not enough agents support this task's containerizer")),
         };
         finding.of_task(name)
     }

@@ -43,7 +43,7 @@ impl Move {
             }
             if let Some(app) = gathered.iter().find(|app| !split_before.insert(app.id.clone())) {
                 return Err(because(
-                    &format!("Marathon keeps all tasks of {} on this agent", app.id),
+                    &format!("Marathon keeps placing all tasks of {} on this agent", app.id),
                     &self.remedy(),
                 ));
             }
@@ -61,7 +61,7 @@ impl Move {
         loop {
             match self.survey(on) {
                 Err(Stop::Because(why)) if on.elapsed() < until => {
-                    on.waits("the agent's tasks to become movable", why.headline());
+                    on.waits("the agent to be ready for draining", why.headline());
                 }
                 result => return result,
             }
@@ -102,7 +102,8 @@ impl Move {
             }
             if reply != Reply::Accepted {
                 let why = format!(
-                    "{} has all its tasks on this agent, and could not be scaled to move some",
+                    "all tasks of {} run on this agent, and the application could not be scaled to move \
+                     some of them",
                     app.id
                 );
                 return Err(because(&why, &self.remedy()));

@@ -21,7 +21,7 @@ use model::diagnostic::few;
 pub(super) fn can_return(app: &App) -> Result<(), Stop> {
     // When scaling down, Marathon counts a lost task and kills a running one in its place (ScalingProposition.scala).
     let (task, why) = if let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) {
-        (lost, "was lost with its agent, so Marathon would kill other tasks too")
+        (lost, "was lost with its agent, so scaling down would make Marathon kill other tasks too")
     } else if let Some(spare) = app.orphaned_tasks().next() {
         (spare, "holds an orphaned volume, which Marathon could use instead of the volume on this agent")
     } else {

@@ -279,8 +279,8 @@ fn no_task_is_ended_that_has_no_place_elsewhere() {
     let spread = refusal(&[agent("a", 1.0), agent("b", 0.0)], json!([["hostname", "GROUP_BY", "2"]]));
     assert_eq!(
         spread,
-        "other agents can run only 1 of this agent's 2 tasks of /web (0.01 CPUs, 0 MiB, hostname GROUP_BY \
-         2)"
+        "the other agents have room for only 1 of the 2 tasks that /web runs on this agent (each needs \
+         0.01 CPUs, 0 MiB, hostname GROUP_BY 2)"
     );
 }
 
@@ -388,7 +388,7 @@ fn a_replica_ends_only_when_the_last_one_is_back() {
     cluster.app[0]["deployments"] = json!([{}]);
     let stopped = procedure("2 web.1 web.2", "1 web.1").run(&mut cluster);
     assert!(
-        matches!(stopped, Err(Stop::Because(why)) if why.cause.starts_with("timed out after 1m waiting for another agent to serve /web"))
+        matches!(stopped, Err(Stop::Because(why)) if why.cause.starts_with("timed out after 1m waiting for /web to have a ready task on another agent"))
     );
     assert!(cluster.done.is_empty());
 }
