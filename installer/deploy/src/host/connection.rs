@@ -317,7 +317,8 @@ fn lock(
             let left = line.split_whitespace().nth(1).unwrap_or_default();
             let left = base64::prelude::BASE64_STANDARD.decode(left).map_err(|_| {
                 TransportError::broken(
-                    "cannot decode the result of an earlier run's command; run the command again",
+                    "cannot decode the result of a command that an earlier run left running; run the \
+                     command again",
                 )
             })?;
             let left = Some(beginning(String::from_utf8_lossy(&left).trim())).filter(|left| !left.is_empty());

@@ -45,8 +45,8 @@ impl Armed {
                 Ok(false) => {
                     let why = match first {
                         Some(error) => format!("New connections failed: {error}"),
-                        None => "The steps took longer than that, or were interrupted until the timeout \
-                             expired."
+                        None => "The steps took longer than the timeout, or were interrupted and did not \
+                             resume in time."
                             .to_owned(),
                     };
                     return Err(HostError::Undone { within: write_duration(within), why });

@@ -53,7 +53,7 @@ impl Reset {
         let kept = [
             (
                 commas(plan::found_data(facts, &data)),
-                "the data existed before this tool recorded the directory as its own",
+                "the directory already contained data before this tool started using it",
             ),
             (
                 commas(requested.iter().filter(|directory| is_top_level(directory))),
@@ -65,7 +65,7 @@ impl Reset {
             ),
             (
                 commas(below.filter(|point| !data.contains(point))),
-                "the directory is a mount point below a data directory",
+                "it is a separate mount below a data directory",
             ),
         ];
         let kept = kept.into_iter().filter(|(directories, _)| !directories.is_empty());

@@ -145,7 +145,7 @@ impl Run<'_> {
         if awaited(self).is_empty() {
             return;
         }
-        let waits_for = "tasks to restart on their persistent volumes".to_owned();
+        let waits_for = "tasks to restart with their persistent volumes".to_owned();
         self.options.events.send(Event::Settling { host: None, waits_for, reason: awaited(self) });
         let begun = Instant::now();
         while !awaited(self).is_empty() && begun.elapsed() < within && !self.options.cancel.is_cancelled() {
@@ -156,8 +156,8 @@ impl Run<'_> {
             let Some(report) = &mut host.report else { continue };
             report.outcome = Outcome::Failed;
             report.error = Some(format!(
-                "timed out after {} waiting for these tasks to restart on their persistent volumes: \
-                 {}\nTheir applications keep waiting for them. `apps list` shows why.",
+                "timed out after {} waiting for these tasks to restart with their persistent volumes: \
+                 {}\nMarathon keeps waiting for these tasks. Run `apps list` to see why they do not start.",
                 write_duration(within),
                 few(std::mem::take(&mut host.resident))
             ));

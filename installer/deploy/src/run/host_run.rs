@@ -393,9 +393,8 @@ impl<'a> HostRun<'a> {
     /// Reports that the host has not joined its ensemble.
     pub(super) fn report_not_joined(&mut self) {
         let changes = self.report.take().map_or(0, |report| report.changes.saturating_sub(self.earlier));
-        let why = "the host has not joined its ensemble, because the existing members report that they are \
-             not ready to add it\nCheck the members with `calico-mesos-install verify`, and run the command \
-             again.";
+        let why = "the host has not joined its ensemble, because the existing members are not ready to add \
+             it\nCheck the members with `calico-mesos-install verify`, and run the command again.";
         self.report(Outcome::Skipped, changes, Some(why.to_owned()));
     }
 

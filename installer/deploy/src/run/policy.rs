@@ -62,8 +62,8 @@ impl Run<'_> {
         let groups = few(cluster.policy.differing(&stored));
         if !groups.is_empty() {
             let seen = format!(
-                "the cluster's rules for {groups} differ from the inventory, and this run includes no \
-                     agent that can apply them"
+                "the cluster's network policy for {groups} differs from the inventory, and this run \
+                 includes no agent that can apply it"
             );
             let example = few(&cluster.policy.host);
             let remedy = format!(

@@ -86,7 +86,7 @@ impl Run<'_> {
         self.interrupted.retain(Finding::fails);
         let warning = |finding: &Finding| Finding {
             level: Level::Warned,
-            remedy: Some("The run undoes this first, and then plans again.".to_owned()),
+            remedy: Some("This run first undoes that change, and then makes a new plan.".to_owned()),
             ..finding.clone()
         };
         let warnings: Vec<Finding> = self.interrupted.iter().map(warning).collect();
@@ -228,7 +228,8 @@ impl Run<'_> {
         let mut notes = Vec::new();
         if !undone.kept.is_empty() {
             notes.push(format!(
-                "left unchanged, because they were scaled or removed since the drain: {}",
+                "these applications were not scaled back up, because they have been scaled or removed \
+                 since the drain: {}",
                 few(&undone.kept)
             ));
         }
@@ -239,8 +240,11 @@ impl Run<'_> {
             let begun = Instant::now();
             while !undo.are_running(&undone.apps, &mut ask) && !cancel.is_cancelled() {
                 if begun.elapsed() >= RETURN {
-                    notes
-                        .push(format!("scaled up again, but still waiting for tasks: {}", few(&undone.apps)));
+                    notes.push(format!(
+                        "these applications were scaled back up, but not all of their tasks are \
+                             running yet: {}",
+                        few(&undone.apps)
+                    ));
                     break;
                 }
             }

@@ -191,7 +191,12 @@ impl Run<'_> {
     /// Waits for quorum members that may recover by themselves, even if the plan restarts them. Returns whether there
     /// were any.
     pub(crate) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
-        self.await_unhealthy(mission, RECOVERY, "required for a membership change", is_up)
+        self.await_unhealthy(
+            mission,
+            RECOVERY,
+            "it must be healthy before members are added or removed",
+            is_up,
+        )
     }
 
     /// Waits briefly for quorum members that are running but unhealthy. Returns whether there were any.

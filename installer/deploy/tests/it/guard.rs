@@ -28,7 +28,7 @@ fn a_host_that_is_cut_off_undoes_the_change_itself() {
     assert_eq!(
         bench.hosts.host("a").done,
         [
-            "schedule a rollback of the next changes in 2m",
+            "schedule an automatic rollback of the following changes in 2m",
             "create /etc/ssh/sshd_config",
             "confirm these changes over a new connection"
         ]

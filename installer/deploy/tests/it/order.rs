@@ -393,11 +393,7 @@ fn members_keep_running_until_the_remaining_one_can_do_without_them() {
         let done = bench.apply(&hosts, &packages);
         assert!(!stopped(&done), "{done:?}");
         assert!(
-            done.of("b")
-                .error
-                .as_deref()
-                .unwrap()
-                .contains("not ready, so this leaving member keeps running")
+            done.of("b").error.as_deref().unwrap().contains("not ready, so this member is not removed yet")
         );
         bench.hosts.host("a").steps_left = None;
         let done = bench.apply(&hosts, &packages);

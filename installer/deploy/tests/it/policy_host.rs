@@ -82,9 +82,7 @@ fn an_agent_that_does_not_answer_holds_up_no_rule() {
     let done = site.apply(ALL).unwrap();
     assert_eq!(steps(&done), ["a2: set the rules of netgroup web"]);
     assert!(
-        done.findings
-            .iter()
-            .any(|finding| finding.seen.ends_with("used to declare these groups: netgroup old")),
+        done.findings.iter().any(|finding| finding.seen.ends_with("is not part of the run: netgroup old")),
         "{done:#?}"
     );
 
@@ -128,7 +126,10 @@ fn a_run_without_agents_is_refused_if_the_rules_differ() {
 
     site.declare("netgroups.web.inbound = ['deny']");
     let Err(RunError::Checks(refusals)) = site.apply(&["m1"]) else { panic!("it was not refused") };
-    assert!(refusals[0].seen.starts_with("the cluster's rules for netgroup web differ"), "{refusals:?}");
+    assert!(
+        refusals[0].seen.starts_with("the cluster's network policy for netgroup web differs"),
+        "{refusals:?}"
+    );
 
     // They fail the run, and the master can be repaired meanwhile.
     ["a1", "a2"].into_iter().for_each(|agent| site.bench.hosts.host(agent).unreachable = true);

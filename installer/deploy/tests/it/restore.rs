@@ -177,8 +177,8 @@ fn apply_starts_nothing_in_the_middle_of_a_restore() {
 fn only_an_agent_that_is_said_to_be_off_may_be_absent() {
     let site = Site::new();
     site.bench.hosts.host("m3").unreachable = true;
-    assert!(site.refusal(&[]).contains("the restore needs this host: "));
-    assert_eq!(site.refusal(&["m3"]), "the restore needs this host: it is powered off");
+    assert!(site.refusal(&[]).contains("cannot restore without this host: "));
+    assert_eq!(site.refusal(&["m3"]), "cannot restore without this host: it is powered off");
     site.bench.hosts.host("m3").unreachable = false;
 
     site.bench.hosts.host("a1").locked_by = Some("another run".to_owned());
@@ -187,7 +187,7 @@ fn only_an_agent_that_is_said_to_be_off_may_be_absent() {
     assert_eq!(site.restore(&["a1"]).unwrap().reports.len(), 4, "a host that answers takes part");
 
     site.bench.hosts.host("a1").unreachable = true;
-    assert!(site.refusal(&[]).contains("the restore needs this host: "));
+    assert!(site.refusal(&[]).contains("cannot restore without this host: "));
     let done = site.restore(&["a1"]).unwrap();
     assert!(done.all_well() && done.reports.len() == 3, "{:#?}", done.reports);
 }

@@ -124,7 +124,7 @@ fn containers_get_no_system_settings() {
     host.hosts.host("a").system.container = true;
     assert_eq!(
         of_system(&apply(&host, &desired)),
-        ["write the tool's block in /etc/hosts (required by host)"]
+        ["write the managed block in /etc/hosts (required by host)"]
     );
     assert!(
         !host
@@ -219,7 +219,7 @@ fn names_are_left_to_dns_where_the_operator_has_one() {
     let plan = apply(&host, &desired("name_resolution = \"dns\""));
     assert_eq!(
         of_system(&plan),
-        ["remove the tool's block from /etc/hosts (no role of this host requires it any more)"]
+        ["remove the managed block from /etc/hosts (no role of this host requires it any more)"]
     );
     assert!(host.hosts.host("a").blocks.is_empty());
 }

@@ -79,7 +79,7 @@ fn a_damaged_receipt_is_not_taken_for_none() {
     let before = bench.hosts.host("a").host.clone();
     for done in [bench.reset(&desired[..1], false), bench.apply(&desired[..1], &set)] {
         let error = done.of("a").error.as_deref().unwrap();
-        assert!(error.contains("receipt.json is damaged") && error.contains("delete it"), "{error}");
+        assert!(error.contains("receipt.json is damaged") && error.contains("delete the receipt"), "{error}");
         assert_eq!(bench.hosts.host("a").host, before);
     }
 }
@@ -375,7 +375,7 @@ fn a_rollback_does_not_take_tls_from_running_members() {
     let Err(RunError::Checks(findings)) = bench.try_rollback(&desired, None, None) else { panic!() };
     let seen = &findings[0].seen;
     assert!(
-        seen.contains("is running with TLS between its members, and would be restarted without it"),
+        seen.contains("is running with TLS between its members, and the run would restart it without TLS"),
         "{seen}"
     );
 }

@@ -268,7 +268,7 @@ fn two_dead_members_of_five_leave_before_others_take_their_place() {
     for replaced in [[1, 2, 3, 6, 7], [1, 2, 3, 5, 6]] {
         let findings = with(&replaced);
         assert!(findings.contains("fail membership"), "{findings}");
-        assert!(findings.contains("remove the lost members from the inventory"), "{findings}");
+        assert!(findings.contains("permanently lost, remove them from the inventory"), "{findings}");
     }
     assert_eq!(with(&[1, 2, 3]), "");
 }

@@ -107,7 +107,7 @@ fn no_server_gets_the_shorter_list_while_both_leaving_ones_run() {
 fn running_members_leave_only_if_the_others_can_do_without_them() {
     let list = |last: u8| (1..=last).map(|number| format!(" {number}@10.0.0.{number}")).collect::<String>();
     let serves = |last: u8| format!("member follower{}", list(last));
-    let silent = "m1 is not serving or was not queried";
+    let silent = "m1 is unhealthy or was not queried";
     type Case<'a> = (&'a str, &'a [u8], &'a [u8], Option<String>, &'a str);
     let cases: [Case<'_>; 11] = [
         ("zookeeper", &[1], &[2, 3], Some(serves(3)), ""),
@@ -287,7 +287,7 @@ fn no_ensemble_begins_anew_beside_its_former_members() {
     }
     let findings = bench.findings();
     for role in ["zookeeper", "etcd", "mesos-master"] {
-        let seen = format!("the host had the role {role} and may still have the data");
+        let seen = format!("the host used to have the role {role} and may still have its data");
         assert_eq!(findings.matches(&seen).count(), 4, "{findings}");
     }
 }

@@ -123,14 +123,14 @@ fn a_host_is_blamed_by_several_others_or_not_at_all() {
     });
     let findings = bench.findings();
     assert!(
-        findings.starts_with("exclude reachability a1: the host cannot reach m1 on 2181: "),
+        findings.starts_with("exclude reachability a1: the host cannot reach m1 on port 2181: "),
         "{findings}"
     );
     assert_eq!(findings.lines().count(), 1, "{findings}");
     bench.answer("a2", closed);
     let findings = bench.findings();
     assert!(
-        findings.starts_with("exclude reachability m1: a1, a2 cannot reach this host on 2181: "),
+        findings.starts_with("exclude reachability m1: a1, a2 cannot reach this host on port 2181: "),
         "{findings}"
     );
     assert_eq!(findings.lines().count(), 1, "{findings}");
@@ -144,7 +144,10 @@ fn a_host_is_blamed_by_several_others_or_not_at_all() {
         other => closed(other),
     });
     let findings = bench.findings();
-    assert!(findings.starts_with("warn reachability m1: the host cannot reach a2 on 5051: "), "{findings}");
+    assert!(
+        findings.starts_with("warn reachability m1: the host cannot reach a2 on port 5051: "),
+        "{findings}"
+    );
     assert_eq!(findings.lines().count(), 1, "{findings}");
 }
 

@@ -203,7 +203,7 @@ fn an_authority_is_replaced_in_three_steps_or_at_once() {
         assert_eq!(next.takes_turns(), [true; 3]);
     }
     for (from, to, seen) in
-        [(0, 2, "is missing the CA"), (1, 3, "would lose"), (0, 3, "contains a different CA")]
+        [(0, 2, "is missing the CA"), (1, 3, "would no longer contain"), (0, 3, "contains a different CA")]
     {
         assert!(go(from, to).of_check("tls-authority", "a1").contains(seen), "{from} to {to}");
     }
@@ -280,7 +280,7 @@ fn a_host_that_returns_is_told_from_an_old_copy_of_the_directory() {
     fs_err::remove_file(file("a1.pem")).unwrap();
     assert_eq!(
         operator.run(0, "").after(&revoked).of_check("tls-revocation", "m1"),
-        "fail tls-revocation m1: the certificate of a2 would stay revoked until the certificate of a1 is \
-         replaced"
+        "fail tls-revocation m1: the certificate of a2 would stay revoked until the new certificate of a1 \
+         is in use"
     );
 }

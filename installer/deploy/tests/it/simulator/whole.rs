@@ -121,6 +121,6 @@ fn an_agent_whose_tasks_were_not_moved_keeps_its_user() {
     let life = Life::new(&[MASTER, AGENT, AGENT]);
     let inventory = Inventory::new(life.site.cluster(&[(1, MASTER), (2, AGENT), (3, NONE)]), &[], Files::All);
     let Applied { errors, begun, .. } = inventory.apply(Course::new(life.world, Some((1, Fault::Lost(2)))));
-    assert!(errors[0].starts_with("m1: a host that is losing its roles could not stop"), "{errors:?}");
+    assert!(errors[0].starts_with("m1: a host whose roles were removed could not stop"), "{errors:?}");
     assert!(begun.iter().all(|step| !step.contains("etcd-users")), "{begun:?}");
 }
