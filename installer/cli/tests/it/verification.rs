@@ -367,11 +367,11 @@ fn a_module_that_is_not_really_active_is_found() {
 #[test]
 fn names_and_leaders_must_be_those_of_the_cluster() {
     let other = with("m1", "dns", dns([10, 0, 0, 3]));
-    assert_eq!(other, ["dns-leader: leader.mesos: 10.0.0.3, which is m3, expected m2"]);
+    assert_eq!(other, ["dns-leader: leader.mesos: 10.0.0.3 (m3), expected the address of m2"]);
     let stranger = with("m1", "dns", dns([10, 0, 0, 9]));
     assert_eq!(
         stranger,
-        ["dns-leader: leader.mesos: 10.0.0.9, which is not a host with the role mesos-master"]
+        ["dns-leader: leader.mesos: 10.0.0.9, which is not the address of any mesos-master host"]
     );
     assert_eq!(with("m1", "dns", Answer::Nothing), ["dns-leader: leader.mesos: no response over UDP"]);
     let two = with("m1", "/v2/leader", http(&json!({"leader": "m1:8080"})));

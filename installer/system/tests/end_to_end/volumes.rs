@@ -176,11 +176,11 @@ fn no_task_gets_an_orphaned_volume(lab: &Lab, born: &str) {
     assert_eq!(lab.on("agent-2", BORN), other);
     let tasks = lab.await_tasks(3);
     let warned = lab.run("status", &[]).exit(0);
-    warned.assert_check("volumes-in-use", "agent-1", &["could get its orphaned volume", "only copy"]);
+    warned.assert_check("volumes-in-use", "agent-1", &["could be given its orphaned volume", "only copy"]);
     let mut edited = store(1);
     edited["env"] = json!({"EDITION": "2"});
     for refused in [lab.launch_file(&edited).exit(1), lab.apps("restart", &["/store"]).exit(1)] {
-        assert!(refused.to_string().contains("could get the orphaned volume"), "{refused}");
+        assert!(refused.to_string().contains("could be given the orphaned volume"), "{refused}");
     }
     assert_eq!(lab.tasks(), tasks);
     lab.launch_file(&store(2)).exit(0);
@@ -234,7 +234,7 @@ fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
     lab.run("restore", &[backup.as_str(), "--yes", "--abandon-volumes"]).exit(0);
     let status = eventually("a failure for each dropped volume", LIMIT, || {
         let status = lab.run("status", &[]);
-        let failures = status.to_string().matches("has dropped the volume").count();
+        let failures = status.to_string().matches("no longer has the volume").count();
         so(failures >= 2, status.to_string()).map(|()| status)
     });
     assert!(status.to_string().contains("/store is stuck: a task is waiting for a volume"), "{status}");

@@ -56,7 +56,7 @@ fn after_a_power_loss_it_says_until_when_the_master_waits() {
     let of_known_agent = problem(findings(&[task("web.1", "new", "TASK_RUNNING")], &[], "0"));
     assert_eq!(
         of_known_agent.remedy.unwrap(),
-        "Marathon replaces these tasks at its next task reconciliation: by default every 30 s."
+        "Marathon replaces these tasks at its next task reconciliation, which by default runs every 30 s."
     );
 }
 

@@ -305,7 +305,7 @@ fn a_cluster_that_keeps_to_its_policy_passes_and_is_left_as_it_was() {
         .filter(|check| check.name == "dns-task")
         .map(|check| format!("{}: {}", check.host.as_ref().unwrap(), check.seen))
         .collect();
-    let seen = "one-a-verify-tasks.marathon.mesos: 192.168.0.3, according to";
+    let seen = "one-a-verify-tasks.marathon.mesos resolves to 192.168.0.3, according to";
     assert_eq!(dns, [format!("m1: {seen} Mesos-DNS"), format!("a2: {seen} the host's resolver")]);
     let known = |name: &str| services::apps::tasks::CHECKS.iter().any(|check| check.name == name);
     assert!(checks.iter().all(|check| known(&check.name)));
@@ -582,7 +582,7 @@ fn many_groups_are_tested_in_turns_that_cover_every_rule() {
         Fake { reaches: |_, _| false, ..Fake::new() },
     );
     assert_eq!(broken(&checks), [""; 0]);
-    assert_eq!(checks.last().unwrap().seen, "the probes tested 30 of 30 rules");
+    assert_eq!(checks.last().unwrap().seen, "the test tasks covered 30 of 30 rules");
     let launches = fake.requests.iter().filter(|request| request.starts_with("PUT")).count();
     assert!((3..=5).contains(&launches), "{launches}");
 }
