@@ -364,7 +364,7 @@ fn a_quorum_that_cannot_spare_a_member_is_left_running() {
     let done = bench.apply(&three(&[(0, 9)]), &packages);
     for name in ["a", "b"] {
         let why = done.of(name).error.as_deref().unwrap();
-        assert!(why.starts_with("1 of the 3 zookeeper hosts are unavailable"), "{why}");
+        assert!(why.starts_with("1 of the 3 zookeeper hosts cannot be used"), "{why}");
     }
     assert_eq!(done.of("c").outcome, Outcome::Unreachable);
     assert!(bench.hosts.all().all(|host| !host.done.contains(&"restart zookeeper.service".to_owned())));

@@ -121,14 +121,14 @@ impl Voters<'_> {
         let lacks_votes = is_raised && unreachable > 0 && self.healthy < majority(members);
         if *quorum && (members > 1 && members - unreachable <= majority(members) || lacks_votes) {
             let why = format!(
-                "{unreachable} of the {members} {role} hosts are unavailable, so restarting another one \
+                "{unreachable} of the {members} {role} hosts cannot be used, so restarting another one \
                  would break the quorum: bring the missing hosts back first"
             );
             stages.push(Stage(Move::ROLLING, After::Never(why)));
         }
         if unreachable > 0 {
             let hosts = format!("{unreachable} of the {members} remaining {role} hosts");
-            let why = format!("{hosts} are unavailable, so this member is not stopped");
+            let why = format!("{hosts} cannot be used, so this member is not stopped");
             stages.push(Stage(&[Move::Leave, Move::LeaveLast], After::Never(why)));
         }
         // Running members keep running until enough others have started to form a quorum. A single serving member waits
