@@ -4,7 +4,7 @@
 /// boost, take about 1.4 GiB with g++ 12 and `-O2`.
 const COMPILER: u64 = 3 << 29;
 
-/// The resources of a run.
+/// The degree of parallelism that a build run may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Budget {
     /// The number of concurrent package builds.
@@ -14,11 +14,11 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// Distributes `cores` and `memory` bytes among builds.
+    /// Decides how many builds and compiler processes fit into `cores` CPU cores and `memory` bytes.
     ///
-    /// `jobs` is the operator's limit, and `compiling` is the number of packages that compile code. Cores are not
-    /// divided, because two builds that each use all cores take no longer in parallel than in sequence. Memory is
-    /// divided, because the kernel kills compilers when it runs out.
+    /// `jobs` is the operator's limit on concurrent builds, and `compiling` is the number of packages that compile
+    /// code. Each build may use all cores, because two such builds take no longer in parallel than in sequence. Memory
+    /// is divided among the builds, because the kernel kills compilers when memory runs out.
     pub(super) fn new(jobs: Option<usize>, cores: usize, memory: u64, compiling: usize) -> Self {
         let fit = usize::try_from(memory / COMPILER).unwrap_or(usize::MAX).max(1);
         let packages = jobs.unwrap_or_else(|| cores.min(fit)).max(1);

@@ -37,7 +37,8 @@ pub(super) fn parse(text: &str) -> Result<Vec<Bundled>, Explanation> {
     entries.into_iter().map(library).collect()
 }
 
-/// The distinct licences of the libraries, as operands of SPDX's `AND`.
+/// Returns the distinct licences of the libraries, ready to be joined with SPDX's `AND`. A licence expression that
+/// contains `OR` is put in parentheses.
 pub(super) fn licenses(libraries: &[Bundled]) -> BTreeSet<String> {
     let operand =
         |license: &String| if license.contains(" OR ") { format!("({license})") } else { license.clone() };

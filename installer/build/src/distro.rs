@@ -12,7 +12,8 @@ use model::diagnostic::{Diagnostic, suggestion};
 use model::{OsRelease, PackageName, Version};
 use repository::HostMatch;
 
-/// The build requirement for systemd's rpm macros. Profiles that have it get scriptlets made of these macros.
+/// The name of the build requirement for systemd's rpm macros. If a distribution profile defines this requirement, the
+/// specs' scriptlets use those macros.
 pub(super) const SYSTEMD_MACROS: &str = "systemd-macros";
 
 /// One distribution profile.
@@ -23,7 +24,7 @@ pub struct Distro {
     /// The profile's name: the stem of its file.
     #[serde(skip)]
     pub id: String,
-    /// The display name of its file.
+    /// The name of the profile's file, as shown in messages.
     #[serde(skip)]
     pub file: String,
     /// The distribution's display name.
@@ -34,12 +35,13 @@ pub struct Distro {
     pub libdir: String,
     /// Whether the dynamic loader searches `libdir` by default.
     pub loader_searches_libdir: bool,
-    /// Release packages that the distribution already provides in a suitable version. They are not built, and packages
-    /// that depend on them use the build requirements listed here instead.
+    /// Packages of the release that the distribution already provides in a suitable version. These packages are not
+    /// built. Each one maps to the build requirements that its dependents use in its place.
     #[serde(default)]
     pub has: BTreeMap<PackageName, BTreeSet<String>>,
-    /// Build requirements that the distribution does not package. Packages that only prefer one of them use the copy
-    /// bundled with their source. Packages that require one are not built for the distribution.
+    /// Build requirements that the distribution does not package. A package that lists such a requirement in `prefers`
+    /// uses the copy bundled with its source instead. A package that cannot do without the requirement is not built for
+    /// the distribution.
     #[serde(default)]
     pub lacks: BTreeSet<String>,
     /// The package manager to query for the packages installed on a build machine.
@@ -70,7 +72,7 @@ pub struct Distro {
     pub macros: BTreeMap<String, String>,
     /// Runtime requirements whose names differ between distributions.
     pub requires: Requires,
-    /// Maps the build requirements that releases list to the distribution's packages.
+    /// Maps each build requirement name used in release files to the distribution's package for it.
     pub build_requires: BTreeMap<String, BuildRequire>,
 }
 
@@ -82,7 +84,8 @@ pub struct HostVersions {
     pub rpm: Option<Version>,
     /// The glibc version, which must be able to run the binary in this tool's own package.
     pub glibc: Option<Version>,
-    /// The number after `libssl.so.`, which must suit the same binary.
+    /// The libssl version: the number after `libssl.so.`. It must match the libssl that the binary in this tool's own
+    /// package links against.
     pub libssl: Option<String>,
 }
 
@@ -207,9 +210,9 @@ impl Distro {
         Err(BuildError::UnknownMachine { id, version_id, known: known.join(", ") })
     }
 
-    /// Returns the profile whose install command suits the machine with this `/etc/os-release`. That is `self` if it
-    /// matches, otherwise the machine's own profile, otherwise the last profile of the same family (Debian's for
-    /// Ubuntu).
+    /// Returns the profile whose install command suits the machine with this `/etc/os-release`. The order of preference
+    /// is: `self` if it matches the machine, any other profile that matches, and the last profile of the same
+    /// distribution family (Debian's profile for Ubuntu).
     pub(super) fn or_closest(&self, data: &Data, os_release: &str) -> Option<Self> {
         let os = OsRelease::read(os_release);
         if self.matches.accepts(os) {
@@ -223,7 +226,8 @@ impl Distro {
         })
     }
 
-    /// The distribution's packages for the build requirements among `names` that the profile defines.
+    /// Returns the distribution's packages for the build requirements `names`. Names that the profile does not define
+    /// are skipped.
     pub(super) fn packages<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> BTreeSet<&str> {
         let known = names.into_iter().filter_map(|name| self.build_requires.get(name));
         known.map(|require| require.package.as_str()).collect()

@@ -1,7 +1,7 @@
 //! The installed versions of the build requirements and of all their dependencies on a build machine.
 //!
-//! A distribution's compiler package is often an empty one that depends on the real compiler. So the dependencies of
-//! the packages in the profile count as well.
+//! Dependencies are included because a distribution's compiler package is often an empty package that depends on the
+//! real compiler.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,8 @@ use super::BuildError;
 use super::distro::PackageManager;
 use local::program;
 
-/// Versions by package name: `gcc-12` is `12.2.0-14`, with rpm `8.5.0-18.el8.x86_64`.
+/// Versions by package name. For example, dpkg reports `12.2.0-14` for `gcc-12`, and rpm reports versions such as
+/// `8.5.0-18.el8.x86_64`.
 pub(super) type Environment = BTreeMap<String, String>;
 
 /// The installed packages of a machine.

@@ -154,7 +154,7 @@ pub enum BuildError {
         /// The key's fingerprint.
         fingerprint: String,
     },
-    /// The build to verify cannot be read.
+    /// `build --verify` cannot read the existing build that it is to check.
     #[error("cannot find a build to verify in {directory}\n{problem}")]
     Verify {
         /// The directory.
@@ -214,7 +214,7 @@ pub struct FailedPackage {
     pub status: String,
     /// The log.
     pub log: Utf8PathBuf,
-    /// Its last lines.
+    /// The last lines of the log.
     pub tail: String,
     /// Hints about likely causes, each on a line.
     pub hints: String,

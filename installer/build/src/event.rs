@@ -94,12 +94,12 @@ pub enum BuildEvent {
         #[serde(rename = "folder")]
         directory: Utf8PathBuf,
     },
-    /// `build --verify`: a file was compared with a new build.
+    /// `build --verify` compared a file in the repository with the same file from a new build.
     Compared {
         /// The file, relative to the repository.
         #[schemars(with = "String")]
         file: Utf8PathBuf,
-        /// The differences, by file inside the package or by tag; empty if there are none.
+        /// The files inside the package and the RPM header tags that differ; empty if nothing differs.
         differences: Vec<String>,
     },
 }
@@ -140,7 +140,7 @@ pub struct Summary {
     pub built: usize,
     /// The number of unchanged packages.
     pub unchanged: usize,
-    /// The number of files that differ from the new build, for `build --verify`.
+    /// For `build --verify`: the number of repository files that differ from their rebuilt versions.
     pub different: usize,
     /// The packages that were skipped because a source is unavailable, each with the reason and the fix.
     pub missing: BTreeMap<PackageName, String>,

@@ -1,4 +1,5 @@
-//! Finished builds, kept until the repository is published, so that a run that fails later does not repeat them.
+//! Finished package builds. They are kept until the repository is published, so that they need not be repeated if the
+//! run fails before publishing.
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
@@ -19,7 +20,8 @@ pub(super) struct FinishedBuild {
     pub(super) source_rpm: Option<Utf8PathBuf>,
     /// rpmlint's report; `None` if it is not installed.
     pub(super) lint: Option<String>,
-    /// The packages installed during the build, for back ends where they are known only afterwards.
+    /// The packages that were installed in the build environment. Only set for back ends where this list is not known
+    /// until the build has finished.
     pub(super) environment: Option<Environment>,
 }
 

@@ -1,4 +1,4 @@
-//! The inputs of one package's build, and the key computed from them.
+//! The inputs of one package's build, and the cache key computed from them.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,8 @@ use crate::sources::SourceFile;
 use model::{Digest, PackageName};
 use repository::{PackageBuild, SourceRecord};
 
-/// The name of the input for all installed packages; see [`Job::environment`].
+/// The name of the cache key input that covers the packages installed in the build environment; see
+/// [`Job::environment`].
 pub(super) const ENVIRONMENT: &str = "environment";
 
 /// The build requirements that every build root has. Specs do not list them, but their versions affect the result.
@@ -36,7 +37,8 @@ pub(super) struct Job {
     pub(super) needs: Vec<(PackageName, Digest)>,
     /// The distribution packages that the build uses.
     pub(super) packages: Vec<String>,
-    /// The installed versions of these packages and their dependencies. Empty if they are known only after the build.
+    /// The installed versions of `packages` and of their dependencies. Empty if the versions are not known until the
+    /// build has finished.
     pub(super) environment: Environment,
     /// All inputs that affect the result, by name.
     pub(super) inputs: BTreeMap<String, String>,
@@ -87,7 +89,8 @@ pub(super) fn prepare(
             key: Digest::of(""),
         };
         job.inputs = inputs(&job, distro, release.source_date_epoch, build_host.builder.input(distro));
-        // Keep the legacy cache key of an existing build, because that key is also an input of its dependents.
+        // If the package was already built under a cache key in the legacy format, keep that key. The key is an input
+        // of dependent packages, so changing it would rebuild them too.
         let former = key::to_legacy_inputs(&job.inputs, build_host.builder.image());
         if (build_host.is_built)(name, key::of(name, &former)) {
             job.inputs = former;

@@ -7,19 +7,20 @@ use model::{Digest, PackageName};
 /// The inputs of a build, by name.
 pub(super) type Inputs = BTreeMap<String, String>;
 
-/// The input that represents this tool's own effect on the packages: the macros and variables that it passes to
-/// rpmbuild, and the way it packs sources. Increment the number only when a change alters packages, because that
-/// rebuilds all of them.
+/// The cache key input that represents this tool's own effect on the packages: the macros and variables that it passes
+/// to rpmbuild, and the way it packs sources. Incrementing the number rebuilds all packages, so do it only when a
+/// change to the tool alters the packages.
 pub(super) const PROCEDURE: (&str, &str) = ("procedure", "1");
 
-/// The name of the input for mock's configuration or the container's image.
+/// The name of the cache key input that holds mock's configuration name or the container image.
 pub(super) const BACK_END: &str = "back end";
 
-/// The procedure of version 0.2.0, which recorded its own version number instead of a procedure number.
+/// The value of `PROCEDURE` that corresponds to version 0.2.0 of this tool. That version recorded its own version
+/// number as a cache key input instead of a procedure number.
 const FIRST_PROCEDURE: (&str, &str) = ("procedure", "1");
 const FIRST_TOOL: (&str, &str) = ("tool", "0.2.0");
 
-/// The key of a package with these inputs.
+/// Returns the cache key of `package` when built from `inputs`.
 pub(super) fn of(package: &PackageName, inputs: &Inputs) -> Digest {
     let lines: String = inputs.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     Digest::of(format!("{package}\n{lines}"))
@@ -32,7 +33,8 @@ pub(super) fn to_legacy_inputs(inputs: &Inputs, image: Option<&str>) -> Inputs {
     inputs
 }
 
-/// Converts recorded inputs to the current format, replacing tool version 0.2.0 with its procedure number.
+/// Converts recorded cache key inputs to the current format: the input "tool version 0.2.0" is replaced by the
+/// equivalent value of `PROCEDURE`.
 pub(super) fn to_current_inputs(inputs: &Inputs) -> Inputs {
     replaced(inputs, FIRST_TOOL, FIRST_PROCEDURE)
 }

@@ -85,7 +85,7 @@ pub struct Request<'a> {
     pub packages: &'a [String],
     /// Whether an unavailable source stops the run before anything is built.
     pub needs_all: bool,
-    /// Packages whose build reasons are reported; when not empty, nothing is built.
+    /// The packages for which to report why they would be built. If this list is not empty, nothing is built.
     pub explain: &'a [String],
     /// The distribution profile; `None` selects the one that matches this machine.
     pub distro: Option<&'a str>,

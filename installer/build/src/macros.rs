@@ -14,10 +14,11 @@ pub(super) fn macros(distro: &Distro, make_jobs: usize) -> Vec<(String, String)>
         ("clamp_mtime_to_source_date_epoch", "1".to_owned()),
         ("_buildhost", "calico-mesos-install".to_owned()),
         ("packager", "calico-mesos-install".to_owned()),
-        // Supported by every rpm since EL 5; other algorithms hardly compress programs better.
+        // Use gzip, which every rpm since EL 5 supports. Other algorithms compress programs only slightly better.
         ("_binary_payload", "w6.gzdio".to_owned()),
         ("_source_payload", "w6.gzdio".to_owned()),
-        // rpm 6 would write its own format, without the SHA1HEADER that identifies a build.
+        // By default, rpm 6 writes a new package format that has no `SHA1HEADER` tag. This tool needs the tag to
+        // identify a build.
         ("_rpmformat", "4".to_owned()),
         ("_build_id_links", "none".to_owned()),
         ("debug_package", "%{nil}".to_owned()),

@@ -84,7 +84,7 @@ fn createrepo(directory: &Utf8Path, epoch: u64, more: &[&str]) -> Result<(), Bui
         .args(["--quiet", "--no-database", "--revision", &epoch.to_string()])
         // This option was added in createrepo_c 0.12.1, but Enterprise Linux 7 has 0.10.
         .args(Some("--set-timestamp-to-revision").filter(|option| help.contains(option)))
-        // Since 1.0 the default is zstd, which yum cannot read.
+        // Use gzip. Since createrepo_c 1.0 the default is zstd, which yum cannot read.
         .arg("--general-compress-type=gz")
         .args(more)
         .arg(directory);

@@ -1,4 +1,5 @@
-//! Checks whether this tool's binary can run on a distribution. Building the tool's own package runs the binary there.
+//! Checks whether this tool's binary can run on a distribution. The check is needed because building this tool's own
+//! RPM runs the binary on the target distribution.
 
 use super::Distro;
 use super::sources::Source;
@@ -31,7 +32,7 @@ pub(super) fn exclude_if_unsupported(
          build the package, use the executable that scripts/build-portable produces",
         distro.name
     );
-    // An empty request would mean all packages.
+    // Do not leave `requested` empty: an empty list means "build all packages".
     if is_named || requested.iter().all(is_own) {
         return Err(BuildError::File { file: distro.file.clone(), problem: problem.into() });
     }
@@ -46,7 +47,8 @@ fn requirements() -> Option<String> {
     program::capture(&mut elfdeps, "listing the libraries that this executable requires").ok()
 }
 
-/// Returns the requirement that the distribution does not meet: the newest required glibc version, or else libssl.
+/// Returns the requirement of this binary that the distribution does not meet, if any. The glibc version is checked
+/// first, then the libssl version.
 fn unmet_requirement(requirements: &str, distro: &Distro) -> Option<String> {
     let version = |line: &str| line.split_once("(GLIBC_")?.1.split(')').next()?.parse::<Version>().ok();
     let glibc = requirements.lines().filter_map(version).max();

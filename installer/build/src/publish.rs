@@ -56,8 +56,8 @@ impl OutputDirectory {
             work: parent.join(format!(".work-{arch}")),
             _lock: lock,
         };
-        // A build treats an unreadable package set as damaged and replaces it, so stop here if the set has a newer
-        // format.
+        // Stop if the existing repository was written in a newer format. Otherwise the build would treat the unreadable
+        // repository as damaged and replace it.
         if let Err(repository::RepositoryError::Later { file, later }) = PackageSet::open(&place.directory) {
             return Err(BuildError::File { file: file.into(), problem: format!("the file {later}").into() });
         }
@@ -91,7 +91,7 @@ impl OutputDirectory {
         let whole = |line: &str| {
             let Some((digest, file)) = line.split_once("  ") else { return false };
             let open = || Digest::of_reader(fs::File::open(self.directory.join(file))?);
-            // Packages are verified one by one, with their builds.
+            // Skip RPMs here. They are verified separately, when the run decides which packages to rebuild.
             file.ends_with(".rpm") || open().is_ok_and(|found| found.to_string() == digest)
         };
         sums.lines().all(whole)
@@ -109,7 +109,8 @@ impl OutputDirectory {
     ) -> Result<(), BuildError> {
         let stage = self.work.join("stage");
         remove(&stage)?;
-        // Re-sign all packages when the key has changed: it may now use a different subkey, and the old one may expire.
+        // Re-sign all packages when the public key has changed. gpg may now sign with a different subkey, and the
+        // subkey behind the old signatures may expire.
         let is_new_key = signer.is_some_and(|signer| !signer.is_published_in(&self.directory));
         let io = |source| BuildError::io(format!("writing {stage}"), source);
         let mut unsigned = Vec::new();
@@ -177,7 +178,8 @@ fn place(stage: &Utf8Path, package: &PackageName, files: &FinishedBuild) -> std:
     })
 }
 
-/// Sets the timestamps of the RPMs to that of the release, since the repository's metadata contains them.
+/// Sets the modification time of the RPMs to the release's fixed timestamp, because the repository metadata records
+/// these times.
 fn stamp(stage: &Utf8Path, epoch: u64) -> std::io::Result<()> {
     let time = SystemTime::UNIX_EPOCH + Duration::from_secs(epoch);
     for directory in [stage, &stage.join(SOURCES)] {
@@ -191,7 +193,7 @@ fn stamp(stage: &Utf8Path, epoch: u64) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Adds the RPMs and source RPMs in `stage` to `manifest`, and computes its identity.
+/// Adds the RPMs and source RPMs in `stage` to `manifest`, and computes the digest that identifies the package set.
 fn describe(stage: &Utf8Path, manifest: &mut Manifest) -> Result<(), BuildError> {
     manifest.packages = header::describe(stage)?;
     let sources = header::rpms(&stage.join(SOURCES))?;

@@ -51,8 +51,8 @@ pub struct Recipe {
     /// A deprecated alias for `tag = "standin"`.
     #[serde(default)]
     stand_in: bool,
-    /// Features that this package has beyond the standard build of its version, such as `tls`. Roles check for these
-    /// names. docs/building.md lists the ones that the built-in roles use.
+    /// Features that this package has beyond the standard build of its version, such as `tls`. A role that needs such a
+    /// feature checks that it is listed here. docs/building.md lists the features that the built-in roles use.
     #[serde(default)]
     pub supports: BTreeSet<String>,
     /// Packages of this release that the build needs; they are built first. The spec lists `NAME-devel` in `BuildRequires`.
@@ -71,14 +71,15 @@ pub struct Recipe {
     /// Overrides for individual distributions, keyed by profile name.
     #[serde(default)]
     pub on: BTreeMap<String, Variant>,
-    /// The release's previous version of this package. Sites that have already locked or built that version keep it.
+    /// The version of this package that the release used previously. Installations that have already recorded that
+    /// version in their lock file, or built it, keep using it.
     pub former: Option<FormerVersion>,
     /// An estimate of the disk space that the build takes, in MiB, for `build --check`.
     #[serde(default = "small_build")]
     pub disk_mib: u32,
 }
 
-/// A package version that new users no longer get. Roles must work with it and with the current version alike.
+/// An earlier package version that new users no longer get. Roles must work with both this version and the current one.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FormerVersion {
@@ -128,8 +129,8 @@ impl Release {
         })
     }
 
-    /// Translates the deprecated `stand_in` key to a tag, and adds a note for each use in the release and in spec
-    /// templates.
+    /// Translates the deprecated `stand_in` key to `tag`. Adds a deprecation note for each use of `stand_in` in the
+    /// release file and in spec templates.
     fn migrate_deprecated_names(&mut self, data: &Data, file: &Document) {
         for (name, recipe) in self.packages.iter_mut().filter(|(_, recipe)| recipe.stand_in) {
             recipe.tag.get_or_insert_with(|| STAND_IN.to_owned());
@@ -144,7 +145,8 @@ impl Release {
         }
     }
 
-    /// Sets the version of the tool's own package to that of this binary, if the site's release file pins an older one.
+    /// Sets the version of this tool's own package to the version of the running binary, if the operator's release file
+    /// specifies an older version.
     fn use_running_version(&mut self) {
         let own = env!("CARGO_PKG_VERSION");
         let version = |text: &str| text.parse::<model::Version>().ok();
@@ -203,8 +205,9 @@ impl Release {
         diagnostics
     }
 
-    /// Adapts the release to `distro`: applies variants, removes the packages that the distribution provides, and adds
-    /// the preferred build requirements that it has.
+    /// Adapts the release to `distro`. Applies the recipes' overrides for that distribution, and removes the packages
+    /// that the distribution already provides. Each entry of `prefers` that the distribution packages becomes a build
+    /// requirement.
     #[must_use]
     pub fn on(mut self, distro: &Distro) -> Self {
         self.packages.retain(|name, _| !distro.has.contains_key(name));
@@ -228,7 +231,8 @@ impl Release {
 }
 
 impl Recipe {
-    /// The distribution's packages that the spec lists as `BuildRequires`, and that the back ends provide.
+    /// Returns the distribution packages that the spec lists as `BuildRequires`. The build back end must provide these
+    /// packages.
     pub(super) fn required_packages<'a>(&self, distro: &'a Distro) -> BTreeSet<&'a str> {
         distro.packages(self.build_requires.iter().map(String::as_str).chain([SYSTEMD_MACROS]))
     }

@@ -8,8 +8,8 @@ use super::BuildError;
 use local::program;
 use model::PackageName;
 
-/// The packages among `names` that each RPM in `files` requires, by name or by any provided capability. Both lists
-/// have the same order.
+/// Returns, for each RPM in `files`, the packages among `names` that it requires, either by name or through a
+/// capability that they provide. `names` holds the package name of each file, in the same order as `files`.
 ///
 /// # Errors
 /// rpm cannot read one of the files.

@@ -36,7 +36,7 @@ pub(super) struct Site<'a> {
     pub(super) cancel: &'a AtomicBool,
 }
 
-/// The results of a build, below the site's `topdir`.
+/// The RPMs that a build produced. They are still below rpmbuild's `topdir`.
 #[derive(Debug)]
 pub(super) struct Built {
     /// The RPMs.
@@ -108,8 +108,8 @@ fn prepare(job: &Job, site: &Site<'_>) -> std::io::Result<()> {
     for directory in ["SOURCES", "SPECS", "BUILD", "RPMS", "SRPMS", "root", "tmp"] {
         fs_err::create_dir_all(site.topdir.join(directory))?;
     }
-    // `GIT_CEILING_DIRECTORIES` cannot contain a path with a colon. A dangling `.git` file also stops git from
-    // searching parent directories.
+    // Stop git from searching parent directories by writing a dangling `.git` file. `GIT_CEILING_DIRECTORIES` normally
+    // does this, but it cannot hold a path with a colon.
     if site.topdir.as_str().contains(':') {
         fs_err::write(site.topdir.join(".git"), "gitdir: none\n")?;
     }
@@ -135,7 +135,7 @@ fn stamp(topdir: &Utf8Path, epoch: u64) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Unpacks the needed packages below `root/`, so that nothing is installed on the build machine.
+/// Unpacks the RPMs that the build depends on below `root/`, so that they need not be installed on the build machine.
 fn unpack(site: &Site<'_>) -> Result<(), BuildError> {
     let root = site.topdir.join("root");
     for rpm in site.needed {
@@ -152,8 +152,8 @@ fn unpack(site: &Site<'_>) -> Result<(), BuildError> {
     Ok(())
 }
 
-/// Writes the source RPM. It contains the spec with macros expanded, so all paths are relative in order not to reveal
-/// the build location.
+/// Writes the source RPM. Only relative paths are passed to rpmbuild: the source RPM contains the spec with macros
+/// expanded, so absolute paths would reveal the build location.
 fn source_rpm(job: &Job, macros: &[(String, String)], site: &Site<'_>) -> Result<Utf8PathBuf, BuildError> {
     let own = [
         ("_srcdefattr", "(-,root,root)"),

@@ -89,8 +89,8 @@ impl<'a> Run<'a> {
         let old = self.setting.old.map(|set| &set.manifest);
         self.must_build()
             || (signed_by.is_some() && old.map(|manifest| manifest.signed_by.as_ref()) != Some(signed_by))
-            // Only republish for this reason if a key was given. Otherwise a signed repository would lose its
-            // signatures.
+            // Republish a manifest that has no `repodata` digests, but only if a signing key was given. Without a key,
+            // republishing would remove the signatures of a signed repository.
             || (signed_by.is_some() && old.is_some_and(|manifest| manifest.repodata.is_empty()))
             || self.setting.signer.is_some_and(|signer| !signer.is_published_in(&self.setting.place.directory))
             || !self.setting.place.is_intact()
@@ -109,7 +109,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Builds all changed packages, concurrently within the budget.
+    /// Builds all changed packages, running as many builds concurrently as CPUs and memory allow.
     ///
     /// # Errors
     /// There is not enough disk space, or a package failed; each failure was sent to `observe`.
@@ -217,7 +217,8 @@ impl<'a> Run<'a> {
         self.setting.place.finished(&job.package, &job.key)
     }
 
-    /// The finished build of a package, from this run or an earlier one that failed later.
+    /// Returns the finished but unpublished build of a package. It comes from this run, or from an earlier run that
+    /// failed before publishing.
     fn finished(&self, job: &Job) -> Option<FinishedBuild> {
         FinishedBuild::open(&self.finished_directory(job))
     }

@@ -82,7 +82,7 @@ pub(super) fn document(manifest: &Manifest, package: &PackageName, build: &Packa
         "dataLicense": "CC0-1.0",
         "SPDXID": "SPDXRef-DOCUMENT",
         "name": name,
-        // The key makes the namespace unique for each build.
+        // The build's cache key makes the namespace unique for each build.
         "documentNamespace": format!("https://spdx.org/spdxdocs/{name}-{}", build.key),
         "creationInfo": {
             "created": created(manifest.source_date_epoch),
@@ -144,7 +144,7 @@ fn location(uri: &str) -> String {
     if uri.contains("://") { uri.to_owned() } else { "NOASSERTION".to_owned() }
 }
 
-/// The timestamp of the release, so that equal packages have equal documents.
+/// Formats the release's fixed timestamp as the creation time, so that identical packages get identical SPDX documents.
 fn created(epoch: u64) -> String {
     let second = i64::try_from(epoch).ok().and_then(|second| jiff::Timestamp::from_second(second).ok());
     second.unwrap_or_default().strftime("%Y-%m-%dT%H:%M:%SZ").to_string()

@@ -10,7 +10,7 @@ use model::PackageName;
 pub(super) struct Outcomes {
     /// Built.
     pub(super) built: BTreeSet<PackageName>,
-    /// Failed, or skipped because of a failed one.
+    /// The packages that failed, or were skipped because a dependency failed.
     pub(super) failed: BTreeSet<PackageName>,
 }
 
@@ -30,8 +30,8 @@ enum Next<'a, T> {
     End,
 }
 
-/// Runs `build` for every task, on at most `workers` threads. It returns whether the package was built. `skipped` is
-/// called with each skipped package and the failed one that caused it.
+/// Runs `build` for every task, on at most `workers` threads. `build` returns whether the package was built. When a
+/// package is skipped because a dependency failed, `skipped` is called with both packages.
 pub(super) fn run<'a, T: Send>(
     tasks: Vec<ScheduledBuild<'a, T>>,
     workers: usize,
@@ -84,7 +84,7 @@ fn next<'a, T>(tasks: &mut Vec<ScheduledBuild<'a, T>>, ended: &Outcomes, total: 
     }
     let ready =
         |task: &ScheduledBuild<'_, T>| task.needs.iter().all(|need| ended.built.contains(need.as_str()));
-    // Packages with dependents first, since they determine the total duration.
+    // Start the packages that others depend on first, because they determine the total duration.
     let waited_for = |name: &PackageName| tasks.iter().filter(|task| task.needs.contains(&name)).count();
     let candidates = tasks.iter().enumerate().filter(|(_, task)| ready(task));
     let best = candidates.max_by_key(|(index, task)| (waited_for(task.package), std::cmp::Reverse(*index)));

@@ -37,7 +37,8 @@ impl Release {
         Ok(())
     }
 
-    /// A note for each source whose `default_sha256` the operator has replaced with another file.
+    /// Returns a note for each source where the operator uses a file other than the default one, which `default_sha256`
+    /// identifies.
     pub fn replaced_files(&self, options: &Options) -> Vec<String> {
         let sources = self.sources(&[]).unwrap_or_default();
         sources.iter().filter_map(|wanted| replacement(wanted, options)).collect()
@@ -135,8 +136,9 @@ impl Release {
         Ok(sources.collect())
     }
 
-    /// Returns `selected` plus every dependent package for which `present` is true, in dependency order. Rebuilding a
-    /// package invalidates the builds that used it.
+    /// Returns `selected` plus the packages that depend on them, in dependency order. A dependent package is added only
+    /// if `present` returns true for it. Dependents are included because rebuilding a package invalidates the builds
+    /// that used it.
     pub(super) fn with_dependents<'a>(
         &'a self,
         selected: &[&'a PackageName],

@@ -115,7 +115,7 @@ impl Signer {
             return Ok(());
         }
         let mut rpmsign = program("rpmsign");
-        // rpm on Debian looks for `gpg2`, which does not exist there; rpm needs an absolute path.
+        // Tell rpm the absolute path of gpg. By default, rpm on Debian looks for `gpg2`, which does not exist there.
         if let Some(gpg) = program::find("gpg") {
             rpmsign.args(["--define", &format!("__gpg {}", gpg.display())]);
         }
@@ -140,8 +140,8 @@ impl Signer {
     }
 }
 
-/// Returns when the key in gpg's colon-separated listing can no longer sign: when the primary key or the last signing
-/// key expires, whichever is earlier. Returns `None` if it never expires.
+/// Returns the time after which the key in gpg's colon-separated listing can no longer sign, or `None` if it never
+/// expires. This is the expiry of the primary key or of the longest-lived signing key, whichever is earlier.
 fn expiry(listing: &str) -> Option<Timestamp> {
     let (mut primary, mut signing) = (Timestamp::MAX, None);
     for line in listing.lines() {

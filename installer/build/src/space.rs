@@ -9,11 +9,12 @@ use super::{BuildError, Recipe};
 use crate::sources::{Options, Source, SourceRequest, is_here};
 use model::diagnostic::Explanation;
 
-/// The build size of a package that compiles, as a multiple of its sources: C++ objects with templates are large. One
-/// known build takes 2.4 GiB for 60 MiB of sources.
+/// The disk space needed to build a package that compiles code, as a multiple of the size of its sources. The factor is
+/// high because C++ templates produce large object files: one known build takes 2.4 GiB for 60 MiB of sources.
 const COMPILED: u64 = 40;
 
-/// The build size of other packages: unpacked, installed below the build root, and packed again.
+/// The disk space needed to build a package that compiles nothing, as a multiple of the size of its sources. The files
+/// are unpacked, installed below the build root, and packed again.
 const COPIED: u64 = 8;
 
 /// The minimum build size in bytes.
@@ -33,8 +34,8 @@ pub(super) fn check<'a>(directory: &Utf8Path, jobs: impl Iterator<Item = &'a Job
     has_room(directory, needed, "--out")
 }
 
-/// Checks the output directory and the store against estimates, before the source sizes are known. Neither directory
-/// has to exist.
+/// Checks the output directory and the download cache for free space. Uses estimates, because the sizes of the sources
+/// are not known yet. Neither directory has to exist.
 pub(super) fn check_estimates<'a>(
     out: &Utf8Path,
     recipes: impl Iterator<Item = &'a Recipe>,
@@ -56,7 +57,7 @@ pub(super) fn check_estimates<'a>(
     results
 }
 
-/// An estimate of the bytes that a source takes in the store while it is fetched.
+/// Estimates the bytes that a source takes in the download cache while it is fetched.
 fn download_size(source: &Source) -> u64 {
     if matches!(source, Source::Image { .. }) { 512 << 20 } else { 64 << 20 }
 }

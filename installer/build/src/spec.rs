@@ -46,7 +46,7 @@ struct PackageContext<'a> {
     tag: &'a str,
     /// A deprecated alias for `tag == "standin"`.
     stand_in: bool,
-    /// The preferred build requirements that the distribution has.
+    /// The optional build requirements (the package's `prefers` list) that the distribution provides.
     prefers: &'a BTreeSet<String>,
     /// The file names of the downloaded sources, in order.
     sources: &'a [String],
@@ -58,7 +58,7 @@ struct PackageContext<'a> {
     needs: Vec<String>,
     /// The third-party code in the package.
     bundled: Vec<Bundled>,
-    /// Its distinct licences.
+    /// The distinct licences of the third-party code in the package.
     bundled_licenses: BTreeSet<String>,
 }
 
@@ -147,7 +147,8 @@ pub fn render(
     let mut escaped = escape_macros(plain.clone()).map_err(|problem| fail(problem.into()))?;
     escaped["distro"]["macros"] = macros::spec_macros(distro).into();
     let text = templates.render(&template, &escaped)?;
-    // A site's own spec might omit the preamble, so the bill of materials lists only what the spec declares.
+    // Keep only the libraries that the spec declares as `bundled(…)`, so that the bill of materials agrees with the
+    // spec. An operator's custom spec might omit the preamble that declares them.
     let mut bundled = context.package.bundled;
     bundled.retain(|library| text.contains(&format!("bundled({})", library.name)));
     let named: Vec<&str> = source_names(&text).collect();

@@ -62,7 +62,8 @@ pub(super) fn check(
         if !is_there(require) {
             let what = require.program.as_deref().or(require.file.as_deref().map(Utf8Path::as_str));
             missing.push(what.unwrap_or(name));
-            // Do not suggest this machine's package if it installs the file at a different path.
+            // Suggest this machine's package only if it installs the required file at the path that the target
+            // distribution's profile expects.
             let own = here.unwrap_or(distro).build_requires.get(*name).filter(|own| own.file == require.file);
             packages.extend(own.map(|own| own.package.as_str()));
             is_foreign |= own.is_none();

@@ -124,7 +124,7 @@ fn compare(
             let inputs = built.map(|built| differences(build, built)).unwrap_or_default();
             found.extend(inputs.iter().map(|input| format!("changed build input: {input}")));
         }
-        // The manifest is not trusted: the file itself must match it.
+        // Do not rely on the manifest alone: also check that the RPM file on disk matches its manifest entry.
         let damaged = old.manifest.packages.iter().find(|package| package.file == *file);
         found.extend(damaged.and_then(|package| old.verify(package).err()).map(|error| error.to_string()));
         compared.push((file.clone(), found));
@@ -163,7 +163,7 @@ fn inside(rpm: &Utf8Path) -> Result<BTreeMap<String, String>, BuildError> {
     Ok(text.lines().filter_map(read).collect())
 }
 
-/// The header tags of an RPM, without derived ones.
+/// The header tags of an RPM, except those derived from other content, such as sizes, digests and signatures.
 fn tags(rpm: &Utf8Path) -> Result<BTreeMap<String, String>, BuildError> {
     const FOLLOW: [&str; 18] = [
         "Sigsize",

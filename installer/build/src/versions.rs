@@ -11,8 +11,8 @@ use model::diagnostic::Explanation;
 use repository::PackageSet;
 
 impl Release {
-    /// Selects the former version of each package for which the command line, the lock file or the output directory
-    /// `out` indicates it. Returns a note for each such package.
+    /// Keeps a package at its former version if the command line, the lock file or the builds in the output directory
+    /// `out` indicate that the operator uses that version. Returns a note for each such package.
     ///
     /// # Errors
     /// `--package-version` specifies a package or version that the release does not have.
@@ -69,7 +69,8 @@ impl Release {
     }
 }
 
-/// Evidence that the operator wants a version, from weakest to strongest. On a tie, the former version wins.
+/// Evidence that the operator wants a particular version of a package, from weakest to strongest. If the evidence for
+/// the current and the former version is equally strong, the former version is used.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Evidence {
     /// `--source` gives a file, which may be of any version.

@@ -57,7 +57,8 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    /// Starts parsing; `last` is the log of the package's last build, which gives the total.
+    /// Starts parsing a build log. `last` is the log of the package's previous build, which gives the expected number
+    /// of files to compile.
     pub(super) fn new(last: &str) -> Self {
         let whole = last.lines().any(|line| line.starts_with("Wrote: "));
         let compiled = last.lines().filter(|line| compiles(line)).count() as u64;

@@ -85,12 +85,13 @@ pub(crate) fn container_of(distro: &Distro) -> Result<&Container, BuildError> {
 /// The path of the build directory inside the container.
 const TOPDIR: &str = "/builddir";
 
-/// When run as root, tar restores the file owners recorded in an archive. A rootless container has only 65,536 user
-/// IDs, and the calling user could not delete files that belong to the other IDs.
+/// Stops tar from restoring the file owners recorded in an archive, which it does by default when run as root. A
+/// rootless container has only 65,536 user IDs, and the calling user could not delete files that belong to the other
+/// IDs.
 const OWN_FILES: &str = "TAR_OPTIONS=--no-same-owner";
 
-/// Docker's default limit can be a billion file descriptors, and rpm on Enterprise Linux 7 iterates over all of them
-/// before every scriptlet.
+/// Limits the number of open files. Docker's default limit can be a billion file descriptors, and rpm on Enterprise
+/// Linux 7 iterates over all of them before every scriptlet.
 const OPEN_FILES: &str = "--ulimit=nofile=1024:4096";
 
 /// Describes an image that has `packages` installed. Returns the image name, a command that prints the image ID if the
@@ -136,7 +137,7 @@ pub(super) fn command(engine: &Engine, image: &str, user: (u32, u32), task: &Bui
         "--rm",
         "--name",
         &name,
-        // As the first process of a container, rpmbuild ignores SIGTERM.
+        // Stop with SIGKILL, because rpmbuild ignores SIGTERM when it is the first process of a container.
         "--stop-signal=KILL",
         "--network=none",
         OPEN_FILES,
@@ -162,7 +163,7 @@ pub(super) fn command(engine: &Engine, image: &str, user: (u32, u32), task: &Bui
 
 /// Returns the name of the container that builds in `topdir`. The name is deterministic, so a later run can find it.
 fn name(topdir: &Utf8Path) -> String {
-    // Jobs on several machines can share a daemon, and have the same paths.
+    // Include the hostname, because jobs on several machines can share a container daemon and use the same paths.
     let machine = fs_err::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     format!("calico-mesos-install-{}", Digest::of(format!("{machine}{topdir}")).short())
 }

@@ -27,8 +27,8 @@ impl Isolation {
         Self::ALL.into_iter().find(works).unwrap_or(Self::None)
     }
 
-    /// Returns the wrapper command. The build runs in its own PID namespace and is killed when this process exits, so
-    /// no leftover process can write to the build directory during the next run.
+    /// Returns the command that wraps rpmbuild. The build runs in its own PID namespace and is killed when this process
+    /// exits, so no leftover process can write to the build directory during the next run.
     fn words(self) -> &'static [&'static str] {
         const ROOT: &[&str] = &[
             "setpriv",
@@ -75,7 +75,8 @@ pub(super) fn command(isolation: Isolation, task: &BuildTask<'_>) -> CommandLine
         // The user's own ~/.rpmmacros and ccache settings must not have an effect.
         ("HOME".to_owned(), task.topdir.to_string()),
         ("TMPDIR".to_owned(), task.topdir.join("tmp").into_string()),
-        // Mesos' `bootstrap` installs hooks into any git repository that it finds above its source.
+        // Stop git from searching parent directories. Mesos' `bootstrap` script installs hooks into any git repository
+        // that it finds above its source directory.
         ("GIT_CEILING_DIRECTORIES".to_owned(), task.topdir.parent().unwrap_or(task.topdir).to_string()),
     ];
     if let Some(ccache) = task.ccache {

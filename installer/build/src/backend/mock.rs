@@ -37,8 +37,8 @@ fn configuration(config: &str, task: &BuildTask<'_>) -> String {
         "config_opts['chroot_additional_packages'] = {}\n",
         quoted(&task.packages.join(" "))
     ));
-    // The root cache would keep the additional packages of the build that created it, which would also affect the
-    // user's own mock builds.
+    // Disable mock's root cache. It would keep the additional packages of the build that created it, and the user's own
+    // mock builds would then get those packages too.
     text.push_str("config_opts['plugin_conf']['root_cache_enable'] = False\n");
     text.push_str("config_opts['plugin_conf']['package_state_enable'] = True\n");
     text.push_str(&format!(

@@ -34,7 +34,7 @@ pub enum Backend {
 pub(super) enum Builder {
     /// This machine.
     Host(Isolation),
-    /// mock, with the name of its configuration for distribution and architecture.
+    /// mock, with the name of the mock configuration for the target distribution and architecture.
     Mock(String),
     /// A container.
     Container {
@@ -84,7 +84,7 @@ pub(super) struct CommandLine {
     /// The names of the environment variables that the program inherits from this process.
     pub(super) inherited: Vec<String>,
     pub(super) directory: Utf8PathBuf,
-    /// An input file, as path and content.
+    /// A file to write before the program runs, as path and content.
     pub(super) file: Option<(Utf8PathBuf, String)>,
 }
 
@@ -120,21 +120,21 @@ impl Builder {
         }
     }
 
-    /// Returns the back end's part of the cache key. The host back end has none, because its installed packages are a
-    /// separate input.
+    /// Returns the back end's part of the build's cache key. Returns `None` for the host back end, because the packages
+    /// installed on this machine enter the cache key separately.
     pub(super) fn input(&self, distro: &Distro) -> Option<String> {
         match self {
             Self::Host(_) => None,
             Self::Mock(config) => Some(format!("mock {config}")),
-            // Use the base image: the prepared image's name changes with the user and with the other packages in the
-            // run.
+            // Use the base image, not the image prepared from it. The prepared image's name changes with the user and
+            // with the other packages that are built in the same run.
             Self::Container { .. } => distro.container.as_ref().map(|container| {
                 format!("container {} {}", container.image, Digest::of(container.prepare.join("\n")).short())
             }),
         }
     }
 
-    /// The prepared image of a container.
+    /// Returns the image that has the build requirements installed; `None` unless building in a container.
     pub(super) fn image(&self) -> Option<&str> {
         match self {
             Self::Host(_) | Self::Mock(_) => None,
@@ -188,12 +188,12 @@ pub(super) fn mock_config(distro: &Distro, arch: &str) -> Result<String, BuildEr
     Ok(format!("{name}-{arch}"))
 }
 
-/// `--define` for each macro.
+/// Returns a `--define` argument for each rpm macro.
 fn defines<'a>(macros: impl IntoIterator<Item = (&'a str, String)>) -> impl Iterator<Item = String> {
     macros.into_iter().flat_map(|(name, value)| ["--define".to_owned(), format!("{name} {value}")])
 }
 
-/// The macros of a build below `topdir`: those of the task, and the paths.
+/// Returns all rpm macros for a build in `topdir`: the macros that define paths, followed by the macros of `task`.
 fn macros_at(task: &BuildTask<'_>, topdir: &str) -> Vec<(String, String)> {
     let mut macros = path_macros(topdir);
     macros.extend(task.macros.iter().cloned());

@@ -42,8 +42,8 @@ impl Deb {
     }
 }
 
-/// Downloads the candidate versions of `packages` that are not cached yet. The inner error is a problem that the
-/// operator can fix, with its help.
+/// Downloads the versions of `packages` that apt would install, unless they are already cached. The inner error
+/// describes a problem that the operator can fix, and includes help text.
 pub(super) fn obtain(
     packages: &BTreeSet<String>,
     cache: &Utf8Path,
@@ -125,7 +125,8 @@ fn download(debs: &[&Deb], cache: &Utf8Path, directory: &Utf8Path) -> Result<(),
     let io = |source| SourceError::io(format!("saving Debian packages in {directory}"), source);
     let scratch = tempfile::Builder::new().prefix(".download-").tempdir_in(directory).map_err(io)?;
     let mut apt = program("apt-get", cache);
-    // apt's sandbox user cannot write to another user's cache.
+    // Download as root, because apt's unprivileged sandbox user cannot write to a cache directory that belongs to
+    // another user.
     apt.args(["-o", "APT::Sandbox::User=root", "-qq", "download"])
         .args(debs.iter().map(|deb| format!("{}={}", deb.package, deb.version)))
         .current_dir(scratch.path());
@@ -145,8 +146,8 @@ fn download(debs: &[&Deb], cache: &Utf8Path, directory: &Utf8Path) -> Result<(),
     }
 }
 
-/// Returns an apt command that uses a private index cache. Some systems disable apt's cache, which costs a second per
-/// call.
+/// Returns an apt command that uses a private index cache. Some systems disable apt's own index cache, and without one
+/// each call takes a second longer.
 fn program(name: &str, cache: &Utf8Path) -> std::process::Command {
     let mut command = program::command(name);
     command

@@ -104,7 +104,7 @@ impl WantedCommit<'_> {
         ))
     }
 
-    /// Fetches the commit from the store, a mirror or upstream.
+    /// Obtains the commit from the local download cache, a mirror or upstream.
     fn found(&self) -> Result<Obtained, SourceError> {
         let (context, name) = (self.context, self.context.wanted.name);
         let directory = self.directory()?;

@@ -17,7 +17,7 @@ pub struct Options {
     pub store: Utf8PathBuf,
     /// Local overrides by source name: an archive, a directory or a git repository.
     pub overrides: BTreeMap<String, Utf8PathBuf>,
-    /// The chosen versions by package, among those that the release has.
+    /// The version that the operator chose for each package, among the versions that the release offers.
     pub versions: BTreeMap<String, String>,
     /// Mirrors to try before upstream, in this order.
     pub mirrors: Vec<Mirror>,
@@ -29,7 +29,8 @@ pub struct Options {
     pub lock_file: Utf8PathBuf,
 }
 
-/// A mirror, with files under their own names and git repositories as `SOURCE.git`.
+/// A mirror of sources. It stores each file under its original file name, and each git repository as `SOURCE.git`,
+/// where `SOURCE` is the source's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mirror {
     /// A local directory.

@@ -11,7 +11,7 @@ use ureq::{Agent, Proxy};
 use super::limits::SLOWEST;
 use local::proxy;
 
-/// The maximum number of attempts that make progress.
+/// The maximum number of retries. A download is retried only if the last attempt made progress.
 const ATTEMPTS: u32 = 6;
 
 /// Why a download failed.
@@ -34,7 +34,7 @@ pub(super) enum DownloadError {
 /// An HTTP client for `url`, with the system's trusted certificates and the proxy of the environment.
 pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
     let scheme = if url.starts_with("https://") { "https" } else { "http" };
-    // The address is not shown, since it can contain a password.
+    // Leave the proxy address out of the message, because it can contain a password.
     let invalid = |_| DownloadError::Unreachable(format!("{scheme}_proxy is not a valid proxy address"));
     let proxy =
         proxy::address(scheme).map(|address| with_exceptions(&address)).transpose().map_err(invalid)?;
@@ -51,8 +51,8 @@ pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
     Ok(config.into())
 }
 
-/// Returns the proxy at `address` with the `no_proxy` exceptions. As in the other programs that the build runs, an
-/// exception also covers its subdomains.
+/// Returns the proxy at `address`, configured to bypass the hosts in `no_proxy`. Each `no_proxy` entry also covers its
+/// subdomains, as it does in the other programs that the build runs.
 fn with_exceptions(address: &str) -> Result<Proxy, ureq::Error> {
     let parsed = Proxy::new(address)?;
     let mut proxy = Proxy::builder(parsed.protocol()).host(parsed.host()).port(parsed.port());
@@ -92,7 +92,7 @@ pub(super) fn download(
                 if attempts < ATTEMPTS && received > took.as_secs() * SLOWEST =>
             {
                 attempts += 1;
-                // A server that cannot resume needs more time for the whole file.
+                // Double the timeout, because a server that cannot resume must send the whole file in one attempt.
                 if took >= timeout {
                     timeout *= 2;
                 }
@@ -121,7 +121,8 @@ fn attempt(
     progress: &dyn Fn(u64, Option<u64>),
 ) -> Result<(), DownloadError> {
     let tag_file = partial.with_extension("tag");
-    // The version tag of the partial file prevents joining parts of two versions.
+    // The tag file holds the `ETag` or `Last-Modified` value of the partial download. Sending it in `If-Range` prevents
+    // joining parts of two different versions of the file.
     let tag = fs_err::read_to_string(&tag_file).unwrap_or_default();
     let have = if tag.is_empty() { 0 } else { length(partial) };
     let mut request = agent.get(url).header(header::ACCEPT_ENCODING, "identity");

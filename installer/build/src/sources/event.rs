@@ -48,7 +48,7 @@ pub enum SourceEvent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SourceLocation {
-    /// The store of earlier downloads.
+    /// The local cache of earlier downloads.
     Store,
     /// The local machine: the data files, or the operator's path.
     Local,

@@ -1,4 +1,4 @@
-//! Downloaded files as sources, verified by their published checksum or by the lock.
+//! Downloaded files as sources, verified against their published checksum or the digest in the lock file.
 
 use std::io;
 
@@ -38,14 +38,14 @@ pub(super) fn is_secure_url(url: &str) -> bool {
     ["https://", "http://127.0.0.1:", "http://localhost:"].iter().any(|start| url.starts_with(start))
 }
 
-/// The path in the store; `None` without a known digest.
+/// Returns the file's path in the download cache; `None` if the file's digest is not known.
 pub(super) fn stored_path(url: &str, sha256: Option<Digest>, options: &Options) -> Option<Utf8PathBuf> {
     let store = Store::new(&options.store);
     let locked = options.lock.get(url).map(|locked| locked.sha256);
     sha256.or(locked).or_else(|| store.seen(url)).map(|digest| store.path(digest))
 }
 
-/// Whether the stored file, if there is one, has the expected digest.
+/// Checks that the cached file, if there is one, has the expected digest.
 pub(super) fn verify(
     wanted: &super::SourceRequest<'_>,
     url: &str,
@@ -76,13 +76,14 @@ pub(super) struct WantedFile<'a> {
 }
 
 impl<'a> WantedFile<'a> {
-    /// The file `name`, whose key in the lock is `url`.
+    /// Describes the wanted file `name`, which the lock file records under the key `url`.
     pub(super) fn new(context: &'a Context<'a>, url: &'a str, sha256: Option<Digest>, name: &'a str) -> Self {
         let options = context.options;
         let locked =
             options.lock.get(url).filter(|locked| sha256.is_none_or(|sha256| sha256 == locked.sha256));
         let expected = sha256.or(locked.map(|locked| locked.sha256));
-        // Allow some slack: if upstream replaced the file with a larger one, the error should report its digest.
+        // Allow more than the size in the lock file. If upstream replaced the file with a larger one, the download then
+        // completes, and the error can report the new digest.
         let limit = locked.map_or(LARGEST, |locked| locked.size.saturating_mul(2).saturating_add(1 << 20));
         Self { context, url, name, expected, limit, store: Store::new(&options.store) }
     }
@@ -105,12 +106,12 @@ impl<'a> WantedFile<'a> {
         )))
     }
 
-    /// Creates a temporary directory in the store, and returns it with its path.
+    /// Creates a temporary directory in the download cache, and returns it with its path.
     pub(super) fn scratch(&self) -> Result<(tempfile::TempDir, Utf8PathBuf), SourceError> {
         self.store.scratch().map_err(|error| self.io(error))
     }
 
-    /// Verifies a file that was extracted from an operator-supplied archive, and moves it into the store.
+    /// Verifies a file that was extracted from an operator-supplied archive, and moves it into the download cache.
     pub(super) fn store_extracted(&self, file: StoredFile, shown: &str) -> Result<Obtained, SourceError> {
         self.check(&file, shown, SourceLocation::Local)?;
         self.given(&self.store.keep(file).map_err(|error| self.io(error))?.path)
@@ -143,7 +144,8 @@ impl<'a> WantedFile<'a> {
         }
     }
 
-    /// Fetches the file from a mirror, or with `upstream`. Mirrors are used only for files with a known digest.
+    /// Fetches the file from a mirror or, failing that, by calling `upstream`. Mirrors are used only for files with a
+    /// known digest.
     pub(super) fn fetch(
         &self,
         upstream: impl Fn() -> Result<Obtained, SourceError>,
@@ -196,13 +198,13 @@ impl<'a> WantedFile<'a> {
                 wanted.unreachable(format!("{from}: {error}"))
             }
         })?;
-        // The next download of this URL starts from the beginning.
+        // Delete the resume tag, so that the next download of this URL starts from the beginning.
         let _ = fs_err::remove_file(partial.with_extension("tag"));
         let file = describe(&partial).map_err(|error| self.io(error))?;
         self.kept(file, from, how)
     }
 
-    /// Verifies a downloaded file and moves it into the store.
+    /// Verifies a downloaded file and moves it into the download cache.
     fn kept(&self, file: StoredFile, from: &str, how: SourceLocation) -> Result<Obtained, SourceError> {
         if let Err(error) = self.check(&file, from, how) {
             let _ = fs_err::remove_file(&file.path);

@@ -263,7 +263,8 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &str, commit: &str) -> Result<R
     }
     let repository = Repository::open(path)?
         .ok_or_else(|| GitError::Problem(format!("{path} is not a git repository").into()))?;
-    // git would leave an incomplete pack behind. Receive it in a temporary directory, which is always deleted.
+    // A failed fetch would leave an incomplete pack in the repository. Receive the pack in a temporary directory
+    // instead, which is always deleted.
     let received = tempfile::tempdir_in(path)?;
     let packs = received.path().join("pack");
     fs_err::create_dir(&packs)?;
@@ -368,7 +369,7 @@ impl<'r> Objects<'r> {
     }
 }
 
-/// The content of an object, and the digest of what was read.
+/// A reader for a git object's content that hashes the bytes as they are read.
 struct Hashed<'a> {
     content: io::Take<&'a mut BufReader<ChildStdout>>,
     sum: Sha1,

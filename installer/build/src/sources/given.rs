@@ -1,4 +1,5 @@
-//! Files that the operator provides, pinned at their first use.
+//! Source files that the operator supplies. Each file's digest is recorded in the lock file when the file is first
+//! used.
 
 use camino::Utf8PathBuf;
 
@@ -8,7 +9,7 @@ use super::file::{Content, digest_of};
 use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile, SourceRequest};
 use model::diagnostic::Explanation;
 
-/// Obtains the given `file`; `how` is the command that creates it.
+/// Obtains `file`, which the operator must supply. `how` is the command that creates the file, shown if it is missing.
 pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obtained, SourceError> {
     let (wanted, options) = (context.wanted, context.options);
     let path = given_path(wanted, file, options).ok_or_else(|| {
@@ -37,12 +38,12 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
     Ok(Obtained::one(SourceLocation::Local, SourceFile { name: file.to_owned(), digest, origin, content }))
 }
 
-/// The lock file's key of a given file.
+/// Returns the key under which the lock file records an operator-supplied file.
 pub(super) fn given_key(file: &str) -> String {
     format!("given:{file}")
 }
 
-/// The path of a given file, from `--source` or a local mirror.
+/// Returns the path of an operator-supplied file, from `--source` or a local mirror.
 pub(super) fn given_path(wanted: &SourceRequest<'_>, file: &str, options: &Options) -> Option<Utf8PathBuf> {
     let path = options.overrides.get(wanted.name).cloned().or_else(|| in_a_directory(file, options));
     path.filter(|path| path.is_file())

@@ -1,7 +1,8 @@
-//! Images as sources: the whole archive, or one file inside.
+//! Container images as sources: either an archive of the whole image, or one file from the image.
 //!
-//! The lock pins the digest of the manifest. It also records the resulting file, by which the store and mirrors are
-//! searched. An archive that the operator saved has other bytes than skopeo's, so it is treated as a given file.
+//! The lock file pins the digest of the image manifest. It also records the digest of the resulting file, which is used
+//! to look the file up in the download cache and in mirrors. An archive that the operator saved is not byte-identical
+//! to the one that skopeo writes, so it is treated like any other operator-supplied file.
 
 use camino::{Utf8Path, Utf8PathBuf};
 
@@ -17,8 +18,9 @@ use super::{Obtained, Options, SourceError, SourceRequest, registry};
 use model::Digest;
 
 impl Image<'_> {
-    /// Returns the operator's own archive of the whole image, if it is to be used. An archive that was merely found in
-    /// a mirror does not override a locked image.
+    /// Returns the operator's own archive of the whole image, if it should be used instead of the image from the
+    /// registry. If the lock file pins the image, an archive that merely happens to be in a mirror directory is not
+    /// used.
     pub(super) fn given(&self, wanted: &SourceRequest<'_>, options: &Options) -> Option<Utf8PathBuf> {
         let path = given_path(wanted, &self.file, options).filter(|_| self.path.is_none())?;
         let Some(locked) = options.lock.get(&self.key) else { return Some(path) };
@@ -29,8 +31,8 @@ impl Image<'_> {
         (digest != Some(locked.sha256) && (is_chosen || is_recorded)).then_some(path)
     }
 
-    /// Returns the digests under which the store may have the file: the locked digest, and the digest of the archive
-    /// that this machine's skopeo wrote.
+    /// Returns the digests under which the download cache may hold the file: the digest in the lock file, and the
+    /// digest of the archive that this machine's skopeo wrote.
     pub(super) fn stored(&self, options: &Options) -> impl Iterator<Item = Digest> {
         let locked = options.lock.get(&self.key);
         let own = locked.and_then(|locked| Store::new(&options.store).seen(&self.uri(locked.manifest?)));
@@ -55,7 +57,8 @@ impl Image<'_> {
         Ok(obtained)
     }
 
-    /// The operator's replacement: the file itself, or an archive of the image that contains it.
+    /// Obtains the file from the path that the operator passed with `--source`. The path is either the file itself, or
+    /// an image archive that contains the file.
     fn replaced(
         &self,
         context: &Context<'_>,
@@ -70,7 +73,7 @@ impl Image<'_> {
         }
     }
 
-    /// The file from the store, a mirror or the registry.
+    /// Obtains the file from the download cache, a mirror or the registry.
     fn found(
         &self,
         context: &Context<'_>,
@@ -93,7 +96,8 @@ impl Image<'_> {
                 Some(inner) => inner,
                 None => describe(&archive).map_err(|error| file.io(error))?,
             };
-            // Different skopeo versions write different archives for the same manifest.
+            // Skip the checksum for a whole image whose manifest is pinned, because different skopeo versions write
+            // different archives for the same manifest.
             if pinned.is_none() || self.path.is_some() {
                 file.check(&result, self.name, SourceLocation::Upstream)?;
             }

@@ -1,4 +1,4 @@
-//! The names of an image: in its registry, in the lock and on this machine.
+//! The names of a container image: in its registry, in the lock file and on this machine.
 
 use model::Digest;
 
@@ -9,7 +9,7 @@ pub(super) struct Image<'a> {
     pub(super) path: Option<&'a str>,
     /// The local file name.
     pub(super) file: String,
-    /// The key in the lock.
+    /// The image's key in the lock file.
     pub(super) key: String,
 }
 
@@ -23,7 +23,7 @@ impl<'a> Image<'a> {
         Self { name: image, path, file: file.map_or(default, str::to_owned), key }
     }
 
-    /// The file's address with the digest of the manifest.
+    /// Returns the `docker://` URI of the image or of the file inside it, pinned to the given manifest digest.
     pub(super) fn uri(&self, manifest: Digest) -> String {
         let path = self.path.map(|path| format!("#{path}")).unwrap_or_default();
         format!("docker://{}@sha256:{manifest}{path}", self.name)

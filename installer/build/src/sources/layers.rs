@@ -119,7 +119,8 @@ impl<'a> ImageArchive<'a> {
     }
 }
 
-/// Puts a layer on top of `tree`. Its whiteouts hide files of lower layers only, wherever they are among its entries.
+/// Applies an image layer on top of `tree`. The layer's whiteouts (deletion markers) hide only files from lower layers,
+/// regardless of the order of the layer's entries.
 fn stack<L: Copy>(
     tree: &mut Tree<(L, usize)>,
     layer: L,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The maximum length of a download in bytes, unless the lock has its length.
+/// The maximum size of a download in bytes, for files whose size is not recorded in the lock file.
 pub(super) const LARGEST: u64 = 4 << 30;
 
 /// The minimum speed in bytes per second, on average over [`TIMEOUT`].

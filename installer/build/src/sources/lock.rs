@@ -1,4 +1,5 @@
-//! The lock file of sources: the digests of files without published checksum, recorded at their first download.
+//! The lock file for sources. It holds the digests of files that have no published checksum, recorded when each file is
+//! first downloaded.
 //!
 //! ```toml
 //! format = 2
@@ -8,7 +9,7 @@
 //! size = 12345
 //! ```
 //!
-//! Format 1 has no number, the records at the top level, and no `manifest`.
+//! Format 1 has no `format` or `manifest` keys, and its records are at the top level instead of under `files`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Obtains a source from the operator's path, the store, a mirror or upstream, in this order.
+//! Obtains a source from the first location that has it: the path passed with `--source`, the download cache, a mirror
+//! or upstream.
 
 use std::collections::BTreeSet;
 
@@ -98,12 +99,13 @@ pub(crate) fn replacement(wanted: &SourceRequest<'_>, options: &Options) -> Opti
     })
 }
 
-/// Whether the lock has a record of a source.
+/// Whether the lock file has a record for the source.
 pub fn is_pinned(source: &Source, options: &Options) -> bool {
     source.lock_key().is_some_and(|key| options.lock.get(&key).is_some())
 }
 
-/// The lock file's key and record of a given file; `None` for other kinds of sources and for missing files.
+/// Returns the lock file key and record for an operator-supplied file. Returns `None` for other kinds of sources, or if
+/// the file is missing.
 ///
 /// # Errors
 /// The file cannot be read.

@@ -11,7 +11,7 @@ use model::diagnostic::Explanation;
 
 const LICENSE: &[u8] = include_bytes!("../../../../LICENSE");
 
-/// Obtains both files.
+/// Obtains the running binary, and an archive of the licence and the data files.
 pub(super) fn obtain(context: &Context<'_>, data: &Data) -> Result<Obtained, SourceError> {
     let wanted = context.wanted;
     let (name, version) = ("calico-mesos-install", env!("CARGO_PKG_VERSION"));

@@ -11,7 +11,7 @@ use model::Digest;
 pub struct Recorded {
     /// The number of sources without a published checksum.
     pub sources: usize,
-    /// The number of those that could not be obtained, or whose origin is not trusted.
+    /// The number of sources without a published checksum that could not be obtained, or whose origin is not trusted.
     pub failed: usize,
     /// The new records.
     pub new: Vec<NewRecord>,
@@ -75,7 +75,7 @@ pub fn record(
         let seen =
             Locked { sha256: file.digest, size: file.size(), from: Some(from), manifest: obtained.manifest };
         let (url, seen) = given_file(source, options)?.unwrap_or((url, seen));
-        // An existing record was compared when the source was obtained.
+        // Skip files that the lock file already records. They were checked against that record when they were fetched.
         if options.lock.get(&url).is_some() {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Images in registries, read with skopeo: it needs no daemon, and reads manifests of schema 1.
+//! Pulls images from registries with skopeo, which needs no daemon and can read schema 1 manifests.
 
 use std::process::Command;
 
@@ -49,7 +49,8 @@ pub(super) fn pull(
                 run(&["inspect", "--raw", &format!("--tls-verify={tls}"), &format!("docker://{image}")])?;
             fs_err::write(directory.join("manifest"), text)
                 .map_err(|error| SourceError::io(format!("writing to {directory}"), error))?;
-            // The digest of schema 1 leaves out the signatures.
+            // Let skopeo compute the digest, because the digest of a schema 1 manifest excludes the manifest's
+            // signatures.
             let digest = run(&["manifest-digest", "manifest"])?;
             let digest = digest.trim().strip_prefix("sha256:").and_then(|digits| digits.parse().ok());
             digest

@@ -44,8 +44,8 @@ pub enum Source {
         #[serde(default)]
         #[schemars(with = "BTreeSet<String>")]
         exclude: BTreeSet<Utf8PathBuf>,
-        /// Files and directories to omit if the distribution provides a replacement. Each key is a build requirement in
-        /// the `prefers` list of a release package.
+        /// Files and directories to omit if the distribution provides a replacement for them. Each key names that
+        /// replacement: a build requirement that a package of the release lists in `prefers`.
         #[serde(default)]
         #[schemars(with = "BTreeMap<String, BTreeSet<String>>")]
         exclude_with: BTreeMap<String, BTreeSet<Utf8PathBuf>>,
@@ -54,7 +54,8 @@ pub enum Source {
     Download {
         /// The URL.
         url: String,
-        /// The SHA-256 checksum that upstream publishes. Without one, the lock file records it; never invent one.
+        /// The SHA-256 checksum that upstream publishes. If upstream publishes none, omit this key: the lock file then
+        /// records the checksum. Never invent a value.
         sha256: Option<Digest>,
         /// The SHA-256 of upstream's file as reported by third parties. Downloads must match it. Unlike `sha256`, it is
         /// overridden by a lock file entry or by a file passed with `--source`.
@@ -82,7 +83,8 @@ pub enum Source {
 }
 
 impl Source {
-    /// Whether it is upstream's own code or program, which the operator can provide with `--source`.
+    /// Whether this source is code or a program from the upstream project. The operator can supply such a source with
+    /// `--source`.
     pub fn is_upstream(&self) -> bool {
         matches!(self, Self::Git { .. } | Self::Download { .. } | Self::Image { .. } | Self::Given { .. })
     }
@@ -110,7 +112,8 @@ impl Source {
         }
     }
 
-    /// Resolves `exclude_with` for a distribution that does not package the build requirements in `lacks`.
+    /// Moves the paths in `exclude_with` to `exclude`, for each build requirement that the distribution packages.
+    /// `lacks` lists the build requirements that the distribution does not package.
     pub fn resolve_exclusions(&mut self, lacks: &BTreeSet<String>) {
         if let Self::Git { exclude, exclude_with, .. } = self {
             for (name, paths) in std::mem::take(exclude_with) {
@@ -236,8 +239,9 @@ pub struct SourceRequest<'a> {
 }
 
 impl SourceRequest<'_> {
-    /// Returns a help line, preceded by a newline, that explains how to supply the source without upstream. It is empty
-    /// if the source cannot be overridden or its error already explains this.
+    /// Returns a help line, preceded by a newline, that explains how to supply the source instead of downloading it.
+    /// The result is empty if the source cannot be overridden, or if the source's error message already includes this
+    /// advice.
     pub fn remedy(&self) -> String {
         let name = self.name;
         match (self.source, self.source.file()) {

@@ -44,7 +44,7 @@ impl Store {
         }
     }
 
-    /// The path of the file with this digest, if it exists.
+    /// Returns the path at which the file with this digest is stored. The file may not exist.
     pub(super) fn path(&self, digest: Digest) -> Utf8PathBuf {
         self.directory.join("sha256").join(digest.to_string())
     }
