@@ -46,9 +46,11 @@ pub trait Session: Send {
     /// The transport failed, the local file cannot be read, or the remote file cannot be written.
     fn upload(&mut self, upload: &Upload<'_>, progress: &mut dyn FnMut(u64)) -> Result<(), TransportError>;
 
-    /// Starts `command`, which holds a resource such as a lock, and keeps it running alongside other commands until the
-    /// session is closed. Its output up to a NUL byte is its response, and later output is discarded. Its input stays
-    /// open.
+    /// Starts `command` and leaves it running alongside other commands until the session is closed. This is for
+    /// commands that hold a resource such as a lock.
+    ///
+    /// The command's output up to the first NUL byte is returned as its response, and later output is discarded. Its
+    /// standard input stays open.
     ///
     /// # Errors
     /// The transport failed.

@@ -41,7 +41,8 @@ impl Logged {
             .unwrap_or_else(|error| if error.is_lost() { "connection lost" } else { "failed" }.to_owned());
         let operation = shortened(escaped(operation), MAX_COMMAND);
         let line = format!("[{}] {seconds:.3} s, {outcome}: {operation}\n", self.host);
-        // A single write keeps the lines of concurrent sessions apart. A closed standard error must not fail the run.
+        // Use a single write, so that lines from concurrent sessions do not interleave. Ignore errors, because a closed
+        // standard error must not fail the run.
         let _ = std::io::stderr().write_all(line.as_bytes());
     }
 }

@@ -1,4 +1,5 @@
-//! Requests to the operator's SSH agent. They block for as long as the agent does, for example until a token is touched.
+//! Requests to the operator's SSH agent. A request blocks until the agent responds, which may take until the operator
+//! touches a hardware token.
 
 use std::io::{Error, ErrorKind, Read as _, Write as _};
 use std::os::unix::net::UnixStream;

@@ -28,7 +28,7 @@ pub(super) fn prefer(session: &ssh2::Session, endpoint: &Endpoint) -> Result<(),
                 TransportError::unreachable(text).caused_by(error)
             };
             let mut supported = session.supported_algs(*method).map_err(failed)?;
-            // These are extension markers, which libssh2 adds to every list.
+            // Remove the protocol extension markers. They are not algorithms, but libssh2 adds them to every list.
             supported.retain(|name| !name.starts_with("ext-info") && !name.starts_with("kex-strict"));
             let chosen = choose(list, &supported);
             if chosen.is_empty() {

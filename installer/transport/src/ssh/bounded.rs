@@ -7,8 +7,8 @@ use crate::TransportError;
 
 /// Runs `work` in a thread and returns its result, or `None` once `until` has passed.
 ///
-/// For blocking calls without a timeout: name resolution, agent requests, file locks. A thread that hangs keeps
-/// everything moved into `work` alive until it finishes.
+/// This is for blocking calls that have no timeout, such as name resolution, SSH agent requests and file locks. After a
+/// timeout the thread keeps running, and values moved into `work` are not dropped until it finishes.
 ///
 /// # Errors
 /// No thread can be started.

@@ -87,7 +87,7 @@ enum Kind {
     LocalUser(PatternList),
     /// `None` matches hosts without a tag.
     Tagged(Option<PatternList>),
-    /// `exec` for remote commands.
+    /// `Match sessiontype`. This tool only runs remote commands, so its session type is always `exec`.
     SessionType(PatternList),
     Exec(String, Place),
     /// `final` and `canonical`.

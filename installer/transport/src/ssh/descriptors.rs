@@ -1,10 +1,11 @@
-//! Errors caused by exhausted file descriptors: a session takes three, a session through a jump host four.
+//! Errors caused by running out of file descriptors. An SSH session uses three descriptors, or four if it goes through
+//! a jump host.
 
 use crate::TransportError;
 use model::diagnostic::Explanation;
 
-/// If the process is out of file descriptors, wraps `error` (a failure to open something) with that cause and with
-/// help.
+/// Adds an explanation and help to `error`, a failure to open something, if the process has run out of file
+/// descriptors.
 pub(super) fn explain(error: TransportError) -> TransportError {
     if !local::is_out_of_descriptors() {
         return error;

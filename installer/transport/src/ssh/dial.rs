@@ -24,9 +24,9 @@ use super::proxy::ProxyCommand;
 use crate::TransportError;
 use model::diagnostic::{Explanation, write_duration};
 
-/// The maximum number of connection attempts. A server that drops connections before its banner is probably busy
-/// (sshd's `MaxStartups`). It drops a third or more of them at random, so among thousands of hosts one would fail eight
-/// times in a row.
+/// The maximum number of connection attempts. A server that closes a connection before sending its banner is probably
+/// busy (sshd's `MaxStartups`), and then drops a third or more of new connections at random. The limit is high because,
+/// among thousands of hosts, one is likely to fail even eight times in a row.
 const MAX_TRIES: u32 = 16;
 
 /// The shortest pause between two attempts.
@@ -137,7 +137,8 @@ impl Dialer {
         }
     }
 
-    /// The connect timeout for `endpoint`: the general one, unless the operator configured a longer one.
+    /// Returns the connect timeout for `endpoint`: the tool's timeout, or the `ConnectTimeout` from `ssh_config` if
+    /// that is longer.
     pub(super) fn limit(&self, endpoint: &Endpoint) -> Duration {
         endpoint.connect_timeout.map_or(self.limit, |own| own.max(self.limit))
     }
@@ -268,7 +269,8 @@ enum HandshakeError {
     Failed(TransportError),
 }
 
-/// BANNER_RECV, SOCKET_SEND, SOCKET_DISCONNECT, SOCKET_RECV: the server closed the connection.
+/// Whether the error means that the server closed the connection. The codes are libssh2's `BANNER_RECV`, `SOCKET_SEND`,
+/// `SOCKET_DISCONNECT` and `SOCKET_RECV`.
 fn is_drop(error: &ssh2::Error) -> bool {
     [-2, -7, -13, -43].map(ssh2::ErrorCode::Session).contains(&error.code())
 }

@@ -36,27 +36,27 @@ pub(super) struct Endpoint {
     pub(super) user: String,
     /// The command whose standard input and output are the connection.
     pub(super) proxy_command: Option<String>,
-    /// The operator's `ConnectTimeout`, which can extend the general timeout.
+    /// The `ConnectTimeout` from the operator's `ssh_config`, which can extend the tool's own connect timeout.
     pub(super) connect_timeout: Option<Duration>,
     /// Lists of algorithms, as OpenSSH writes them.
     pub(super) algorithms: Vec<(Algorithms, String)>,
-    /// The allowed ones of [`METHODS`].
+    /// The authentication methods among [`METHODS`] that the configuration allows.
     pub(super) methods: Vec<&'static str>,
-    /// The inventory's key.
+    /// The private key file that the inventory specifies.
     pub(super) explicit_key: Option<Utf8PathBuf>,
-    /// The keys of `ssh_config`.
+    /// The private key files that `ssh_config` specifies.
     pub(super) configured_keys: Vec<Utf8PathBuf>,
     /// The default keys, tried last.
     pub(super) default_keys: Vec<Utf8PathBuf>,
     /// Certificates for the keys; if empty, those beside the key files.
     pub(super) certificates: Vec<Utf8PathBuf>,
-    /// Whether only the keys above may be offered, not the agent's others.
+    /// Whether to offer only the keys from the configured or default key files, and not the SSH agent's other keys.
     pub(super) identities_only: bool,
     /// The agent's socket.
     pub(super) agent: Option<Utf8PathBuf>,
     pub(super) known_hosts: Vec<Utf8PathBuf>,
-    /// The file in which the keys of unknown hosts are recorded. It is never the machine-wide one, unless the operator
-    /// specifies that.
+    /// The `known_hosts` file in which the SSH host keys of unknown hosts are recorded. The machine-wide file is used
+    /// only if the operator explicitly specifies it.
     pub(super) new_keys: Option<Utf8PathBuf>,
     /// Whether keys of unknown hosts are recorded.
     pub(super) accepts_new_key: bool,
@@ -81,8 +81,9 @@ impl Endpoint {
     }
 }
 
-/// Finds the SSH address and port of `host` in a message that contains `agent-1 (203.0.113.7 port 2201)`. Journals
-/// store only the text of an error, so a report of an earlier run has no other source for them.
+/// Finds the SSH address and port of `host` in an error message that contains, for example,
+/// `agent-1 (203.0.113.7 port 2201)`. The log of a run stores only the text of an error, so a report on an earlier run
+/// must parse the address and port from that text.
 pub fn address_and_port<'t>(message: &'t str, host: &str) -> Option<(&'t str, &'t str)> {
     message.split_once(&format!("{host} ("))?.1.split_once(')')?.0.split_once(" port ")
 }
@@ -143,7 +144,8 @@ pub(super) fn endpoint(
             None => known_hosts.extend(GLOBAL_KNOWN_HOSTS.map(Utf8PathBuf::from)),
         }
     }
-    // If the inventory specifies `known_hosts` files, only the command line can allow unknown hosts.
+    // Whether `StrictHostKeyChecking` allows unknown hosts. The setting is ignored if the inventory specifies
+    // `known_hosts` files; only the command line can then allow unknown hosts.
     let is_lenient = matches!(settings.strictness, Some(Strictness::AcceptNew | Strictness::Off));
     let agent = match settings.identity_agent.as_deref() {
         None | Some("SSH_AUTH_SOCK") => options.agent.clone(),

@@ -10,13 +10,13 @@ use super::shell::{self, MARK};
 /// The chunk size for reading from disk; libssh2 sends packets of 32 KiB.
 const CHUNK: usize = 256 * 1024;
 
-/// The number of packets in one direction before switching to the other.
+/// The maximum number of packets to transfer in one direction before switching to the other direction.
 const BURST: usize = 8;
 
 /// The minimum number of trailing bytes of standard error to keep. It is only needed for messages.
 const STDERR_TAIL: usize = 64 * 1024;
 
-/// The time for the login shell to start a command whose input stays open.
+/// The time that the login shell gets to start a command whose standard input stays open.
 const START: Duration = Duration::from_secs(45);
 
 /// A finished command. Its standard output is in the caller's buffer.
@@ -106,8 +106,8 @@ pub(super) fn hold(
         let mut exchange = Exchange::start(link, line, feed, stdout, timeout)?;
         let mut answer = None;
         loop {
-            // Use a shorter timeout until the command starts: a login script that launched another shell would wait for
-            // EOF forever.
+            // Use a shorter timeout until the command has started. If a login script launched another shell, that shell
+            // would wait forever for the end of the input, which stays open.
             exchange.clock.timeout.silence =
                 if exchange.has_begun { timeout.silence } else { timeout.silence.min(START) };
             let before = if exchange.has_begun { exchange.stdout.len() } else { 0 };
@@ -148,8 +148,8 @@ fn start<'a>(
     let last = link.last.take();
     let open = || link.wait(Call::Session, until, || link.session().channel_session()).map_err(start);
     let again = |error| if matches!(error, ExchangeError::Refused(_)) { open() } else { Err(error) };
-    // Retry, because sshd still counts a closed channel until it has handled the requests that arrived together with
-    // the close.
+    // Retry if the server denies the new channel. sshd counts a just-closed channel against its session limit until it
+    // has handled the requests that arrived together with the close message.
     let mut channel = open().or_else(again).or_else(again).map_err(|error| match error {
         ExchangeError::Refused(_) if last.is_some() || link.holds.get() => ExchangeError::Full,
         error => error,
@@ -235,9 +235,10 @@ struct Exchange<'a> {
     stdout: &'a mut Vec<u8>,
     buffer: Vec<u8>,
     closed: bool,
-    /// Whether the start mark has arrived. It is removed together with everything before it.
+    /// Whether the marker that precedes the command's output has arrived. The marker and everything before it are
+    /// removed from the output.
     has_begun: bool,
-    /// Whether there was data that the last step had not read.
+    /// Whether the previous step left data queued in the channel without making any progress.
     is_queued: bool,
 }
 
@@ -275,7 +276,7 @@ impl<'a> Exchange<'a> {
         if received || sent {
             self.clock.heard = Instant::now();
         }
-        // Last, because each call above may have consumed the close message.
+        // Check for the close message last, because any of the calls above may have received it.
         let was_closed = self.closed;
         self.closed = was_closed || self.is_closed()?;
         let half_sent = self.link.half_sent().is_some();
@@ -285,8 +286,8 @@ impl<'a> Exchange<'a> {
         if Instant::now() >= self.clock.next() {
             return Err(self.clock.which());
         }
-        // Each call reads everything from the socket, including data of the other stream; the socket may therefore
-        // not become readable again for that data.
+        // Check for data that libssh2 has already buffered. Each libssh2 call drains the socket, including data for the
+        // other output stream, so polling the socket would not report that data.
         let queued = !half_sent && self.channel.read_window().available > 0;
         let moved = received || sent || self.closed != was_closed;
         if queued && !moved && self.is_queued {
@@ -335,7 +336,8 @@ impl<'a> Exchange<'a> {
             .map_err(|error| ExchangeError::Lost(error.into()))
     }
 
-    /// Completes a half-sent window adjustment, which is still necessary after EOF, when nothing more is read.
+    /// Finishes sending a partly sent SSH window adjustment. The next read normally does this, but nothing is read
+    /// after EOF.
     fn flush_window(&mut self) -> Result<(), ExchangeError> {
         if self.link.half_sent() == Some(Call::Read(0)) {
             let channel = &mut self.channel;
@@ -351,7 +353,7 @@ impl<'a> Exchange<'a> {
             return Ok(false);
         }
         let channel = &mut self.channel;
-        // A pure read is not blocked by a half-sent packet.
+        // Call libssh2 directly. This call only reads, so it need not wait for a partly sent packet to be completed.
         match channel.wait_close() {
             Ok(()) => Ok(true),
             Err(error) if error.code() == ssh2::ErrorCode::Session(-37) => Ok(false),
@@ -359,8 +361,8 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// Sends some input, and returns whether any was sent. A command may stop reading early: once `closed`, only a
-    /// half-sent packet is completed.
+    /// Sends some of the command's input, and returns whether any was sent. A command may exit before reading all its
+    /// input, so if the channel is `closed`, this only finishes a partly sent packet.
     fn send(&mut self, closed: bool) -> Result<bool, ExchangeError> {
         let mut any = false;
         for _ in 0..BURST {
@@ -398,7 +400,8 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// Reads the exit status. The channel is closed on this side, at the latest when the next one is open.
+    /// Reads the command's exit status. The local end of the channel is closed either now or when the next channel has
+    /// been opened.
     fn finish(mut self) -> Result<Finished, ExchangeError> {
         let lost = |error: ssh2::Error| ExchangeError::Lost(error.into());
         let signal = self.channel.exit_signal().map_err(lost)?.exit_signal;
@@ -415,8 +418,8 @@ impl<'a> Exchange<'a> {
                 },
             )?;
         } else {
-            // Keep the channel open until the next one starts. A read-only run thereby tests two concurrent channels,
-            // which a run with a lock needs.
+            // Keep the channel open until the next one starts. A run that locks the host needs two concurrent channels,
+            // and this way a read-only run also checks that the server allows two.
             link.last.set(Some(self.channel));
         }
         shell::drop_from_mark(self.stdout);

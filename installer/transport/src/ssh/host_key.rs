@@ -25,8 +25,9 @@ const ALGORITHMS: [(&str, &str); 5] = [
     ("ssh-rsa", "rsa-sha2-512,rsa-sha2-256"),
 ];
 
-/// The host key algorithms to request. Certificates come first if a CA is trusted for the host, then the types of known
-/// keys, so that a server with several keys presents a known one.
+/// Returns the SSH host key algorithms to request, in order of preference. Certificates come first if a CA is trusted
+/// for the host. The key types found in `known_hosts` come next, so that a server with several host keys presents one
+/// that is already known.
 pub(super) fn preferred_algorithms(known: &KnownHost) -> String {
     let types = known.key_types();
     let (mut first, rest): (Vec<_>, Vec<_>) = ALGORITHMS.iter().partition(|(name, _)| types.contains(name));
@@ -57,7 +58,7 @@ pub(super) fn verify(
     let certificate = Certificate::parse(&key);
     let (verdict, problem) = match certificate.as_ref().map(|shown| known.check_certificate(shown)) {
         Some(Ok(verdict)) => (verdict, None),
-        // As in OpenSSH, the plain key of a rejected certificate may still be a known key.
+        // As in OpenSSH, if the certificate is rejected, look up the public key inside it in `known_hosts` instead.
         Some(Err(problem)) => {
             (known.check(certificate.as_ref().map_or(&key, |shown| &shown.key)), Some(problem))
         }
@@ -79,7 +80,7 @@ struct PresentedKey<'a> {
     endpoint: &'a Endpoint,
     through: Option<&'a Endpoint>,
     key: &'a [u8],
-    /// If a CA is trusted for the host, why no certificate authenticates it.
+    /// Why certificate authentication of the host failed. Only set if a CA is trusted for the host.
     problem: Option<String>,
 }
 

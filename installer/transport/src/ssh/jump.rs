@@ -85,7 +85,8 @@ impl JumpHosts {
                 Choice::TimedOut => return Err(dialer.timed_out(jump, "waiting for a free connection")),
             };
             let opened = pump.open(&target.address, target.port, until);
-            // The lock is held from the check to the wait, so that no notification is missed.
+            // Take the lock briefly before notifying. A waiting thread holds the lock from checking its condition until
+            // it waits, so it cannot miss this notification.
             drop(self.lock());
             self.changed.notify_all();
             match opened {
@@ -93,8 +94,8 @@ impl JumpHosts {
                 // The connection was lost earlier; another is chosen.
                 Err(OpenError::Dead) => self.forget(jumps, &pump),
                 Err(OpenError::TimedOut) => {
-                    // This connection cannot open another tunnel until the jump host's attempt times out, but it keeps
-                    // serving its existing ones.
+                    // Stop using this connection for new tunnels: it cannot open another one until the jump host's own
+                    // connection attempt times out. Its existing tunnels keep working.
                     self.forget(jumps, &pump);
                     return Err(dialer.timed_out(target, &format!("the connection from {}", jump.label)));
                 }
@@ -111,10 +112,11 @@ impl JumpHosts {
         }
     }
 
-    /// Chooses an idle connection, otherwise a new one if the limit allows, otherwise the least loaded one.
+    /// Chooses the jump host connection for a new tunnel. Prefers an idle connection, then a new one if the connection
+    /// limit allows, then the one with the fewest tunnels.
     ///
-    /// A connection opens one tunnel at a time. Connections that are blocked by a dead target are skipped, so that
-    /// dead hosts do not delay others.
+    /// A connection opens one tunnel at a time. Connections that are stuck opening a tunnel to an unresponsive host are
+    /// skipped, so that such a host does not delay the others.
     fn choose(&self, jumps: &[Endpoint], until: Instant) -> Choice {
         let mut pools = self.lock();
         loop {

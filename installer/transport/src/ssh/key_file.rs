@@ -16,17 +16,18 @@ use model::text::decode;
 pub(super) struct KeyFile {
     /// The private key, unless only an agent can use it.
     pub(super) private: Option<PrivateKey>,
-    /// Why only an agent can use the key.
+    /// Why this tool cannot use the key without an SSH agent, for example because the key needs a passphrase.
     pub(super) locked: Option<&'static str>,
     /// The public key, if the file or the `.pub` file beside it contains it.
     pub(super) public: Option<Vec<u8>>,
     /// The certificate in the `-cert.pub` file beside it.
     pub(super) certificate: Option<Vec<u8>>,
-    /// The permissions of a private key that other users can read.
+    /// The file mode, if the file is a private key that other users can read.
     open_mode: Option<u32>,
 }
 
-/// Why no login can use the key in `file`, with help. `None` if the key is usable, or if the file cannot be read.
+/// Returns why the key in `file` cannot be used to log in, and help text. Returns `None` if the key is usable, or if
+/// the file cannot be read.
 pub fn key_defect(file: &Utf8Path) -> Option<(String, String)> {
     KeyFile::read(file).ok()?.defect(file)
 }
@@ -98,14 +99,16 @@ pub(super) fn read_public(file: &Utf8Path) -> Option<Vec<u8>> {
     public_line(&decode(&local::read_limited(file).ok()?))
 }
 
-/// Parses a key file. Returns why only an agent can use the key (if so), the public key and the private key.
+/// Parses a key file. Returns three optional values: the reason why the key is usable only through an SSH agent, the
+/// public key, and the private key.
 fn inspect(text: &str) -> (Option<&'static str>, Option<Vec<u8>>, Option<PrivateKey>) {
     const BEGIN: &str = "-----BEGIN OPENSSH PRIVATE KEY-----";
     const END: &str = "-----END OPENSSH PRIVATE KEY-----";
     const ENCRYPTED: Option<&str> = Some("needs a passphrase");
     let body = text.trim_start().strip_prefix(BEGIN).and_then(|rest| rest.split_once(END));
     if let Some(bytes) = body.and_then(|(body, _)| base64::decode(body)) {
-        // Magic, cipher, key derivation and its options, number of keys, public key, private key.
+        // The fields are: magic string, cipher, key derivation function and its options, number of keys, public key,
+        // private key.
         let mut rest = bytes.strip_prefix(b"openssh-key-v1\0").unwrap_or_default();
         let cipher = field(&mut rest).unwrap_or_default();
         let _derivation = (field(&mut rest), field(&mut rest), number(&mut rest));

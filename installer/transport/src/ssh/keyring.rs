@@ -21,7 +21,7 @@ pub(super) struct Identity {
     pub(super) signer: Signer,
 }
 
-/// The keys of a run.
+/// A cache of the SSH key files and SSH agent keys that a run logs in with.
 #[derive(Default)]
 pub(super) struct Keyring {
     files: Mutex<BTreeMap<Utf8PathBuf, Arc<KeyFile>>>,

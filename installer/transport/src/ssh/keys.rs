@@ -36,7 +36,7 @@ impl PrivateKey {
         Some(Self { public: public(&key)?, key })
     }
 
-    /// The key of the unencrypted private part of a file in OpenSSH's format.
+    /// Parses a key from the unencrypted private section of a key file in OpenSSH's format.
     pub(super) fn from_openssh(mut part: &[u8]) -> Option<Self> {
         // The two check integers are equal unless the passphrase was wrong.
         (number(&mut part)? == number(&mut part)?).then_some(())?;
@@ -76,12 +76,12 @@ impl PrivateKey {
     }
 }
 
-/// Whether `signature` is that of `data` by the public `key`.
+/// Whether `signature` is a valid signature of `data` for the public `key`.
 pub(super) fn verify(key: &[u8], signature: &[u8], data: &[u8]) -> bool {
     let verified = || {
         let mut rest = signature;
         let (name, bytes) = (std::str::from_utf8(field(&mut rest)?).ok()?, field(&mut rest)?);
-        // SHA-1 signatures are no longer secure.
+        // For RSA keys, accept only SHA-2 signatures, because SHA-1 signatures are no longer secure.
         let is_fitting = match key_type(key) {
             "ssh-rsa" => matches!(name, "rsa-sha2-256" | "rsa-sha2-512"),
             kind => kind == name,

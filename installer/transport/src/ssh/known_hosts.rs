@@ -59,7 +59,8 @@ pub(super) enum Verdict {
     Trusted,
     /// No key of the host is known.
     Unknown,
-    /// Another key of the host is known, of the same type if `same_type`.
+    /// `known_hosts` lists a different key for the host. `same_type` is whether that key has the same type as the
+    /// presented one.
     Changed { place: EntryPlace, same_type: bool },
     /// The key is revoked.
     Revoked { place: EntryPlace },
@@ -71,8 +72,9 @@ pub(super) struct KnownHost {
     /// The names that a certificate for this host may be issued for.
     names: Vec<String>,
     entries: Vec<Entry>,
-    /// Entries under the host's other names, if it has none under its own: a matching key is trusted, but a different one
-    /// proves nothing, since it may belong to another server.
+    /// Entries for the host's alternative names, used if `known_hosts` has no key under its primary name. A matching
+    /// key here is trusted. A different key does not count as a changed key, because the entry may belong to another
+    /// server.
     fallback: Vec<Entry>,
 }
 
@@ -159,8 +161,8 @@ impl KnownHost {
         self.all().any(|entry| entry.kind == Kind::Authority)
     }
 
-    /// The verdict on `certificate`. Returns the reason if it does not authenticate the host, in which case only its
-    /// plain key counts.
+    /// Checks a host certificate against `known_hosts`. If the certificate does not authenticate the host, returns the
+    /// reason as the error. The caller should then check the public key inside the certificate instead.
     pub(super) fn check_certificate(&self, certificate: &Certificate) -> Result<Verdict, String> {
         let is_authority = |entry: &&Entry| entry.is_of(&certificate.authority);
         if let Some(entry) = self.all().filter(is_authority).find(|entry| entry.kind == Kind::Revoked) {

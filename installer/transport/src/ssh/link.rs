@@ -34,7 +34,8 @@ pub(super) enum Interrupted {
 pub(super) enum Call {
     /// Opening a channel, and all calls on the session itself.
     Session,
-    /// Reading either stream, which sends the same window adjustments.
+    /// Reading standard output or standard error. Both count as one kind of call, because both send the same SSH window
+    /// adjustments.
     Read(u64),
     Write(u64),
     /// Sending the end of the input, or closing.
@@ -52,7 +53,8 @@ pub(super) struct Link {
     proxy: Option<ProxyCommand>,
     /// The channel of the last finished command, kept open until the next one starts.
     pub(super) last: Cell<Option<ssh2::Channel>>,
-    /// Whether a held command occupies a channel alongside those of other commands.
+    /// Whether a long-running command, such as one that holds a lock, occupies a channel in addition to those of other
+    /// commands.
     pub(super) holds: Cell<bool>,
 }
 
@@ -75,7 +77,7 @@ impl Link {
         self.proxy = proxy;
     }
 
-    /// The session, for calls that do not send and for other threads.
+    /// The libssh2 session, for calls that send no packets and for use in other threads.
     pub(super) fn session(&self) -> &ssh2::Session {
         &self.session
     }
@@ -90,7 +92,7 @@ impl Link {
         self.valve.advance(interest(&self.session))
     }
 
-    /// Abandons the session to the thread that holds its lock.
+    /// Marks the session as still locked by another thread, so that dropping this link does not call into the session.
     pub(super) fn abandon(&self) {
         self.abandoned.set(true);
     }
@@ -185,7 +187,8 @@ impl Drop for Link {
         if !self.abandoned.get() {
             let _ = self.attempt(Call::Session, || self.session.disconnect(None, "done", None));
         }
-        // libssh2 frees its memory only if no call is pending.
+        // Close the connection so that no libssh2 call stays pending. libssh2 frees its memory only if no call is
+        // pending.
         self.valve.close();
     }
 }

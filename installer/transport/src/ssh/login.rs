@@ -1,4 +1,5 @@
-//! Authentication: the inventory's key, configured keys, the agent, default keys, the password, in this order.
+//! SSH authentication. Credentials are tried in this order: the inventory's key, the keys from `ssh_config`, the SSH
+//! agent's keys, the default keys and the password.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -318,8 +319,8 @@ fn is_refusal(error: &ssh2::Error) -> bool {
     if error.message().starts_with("Waiting for") {
         return false;
     }
-    // FILE, AUTHENTICATION_FAILED, PUBLICKEY_UNVERIFIED, METHOD_NOT_SUPPORTED, PASSWORD_EXPIRED,
-    // AGENT_PROTOCOL, KEYFILE_AUTH_FAILED, ALGO_UNSUPPORTED, PUBLICKEY_PROTOCOL
+    // The codes are libssh2's FILE, AUTHENTICATION_FAILED, PUBLICKEY_UNVERIFIED, METHOD_NOT_SUPPORTED,
+    // PASSWORD_EXPIRED, AGENT_PROTOCOL, KEYFILE_AUTH_FAILED, ALGO_UNSUPPORTED and PUBLICKEY_PROTOCOL.
     [-16, -18, -19, -33, -15, -42, -48, -51, -36].map(ssh2::ErrorCode::Session).contains(&error.code())
 }
 

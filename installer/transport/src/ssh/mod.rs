@@ -77,8 +77,8 @@ pub struct SshConnector {
 }
 
 impl SshConnector {
-    /// A connector for the hosts in `options`. Reads the `ssh_config` without contacting a host, and raises the
-    /// process's limit of open files, since every session takes three.
+    /// Creates a connector for the hosts in `options`. This reads `ssh_config` but contacts no host. It also raises the
+    /// process's limit of open files, because every session uses three file descriptors.
     ///
     /// # Errors
     /// The `ssh_config` cannot be read or is invalid.

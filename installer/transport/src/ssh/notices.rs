@@ -1,5 +1,5 @@
-//! Warnings about the `ssh_config`: unsupported keywords, and a `HostName` in place of the inventory's address. Each appears
-//! once for all of its hosts.
+//! Warnings about `ssh_config`: unsupported keywords, and `HostName` lines that override the inventory's address. Each
+//! warning is reported once, and lists the hosts that it applies to.
 
 use std::collections::BTreeMap;
 

@@ -46,7 +46,8 @@ pub struct SshOptions {
 pub struct Target {
     /// An IP address, or a name that resolves on this machine (or on the last jump host).
     pub address: String,
-    /// Whether the address was chosen for SSH. Otherwise, a `HostName` of `ssh_config` for the host's name replaces it.
+    /// Whether `address` was set explicitly as the SSH address. If not, a `HostName` that `ssh_config` sets for the
+    /// host's name overrides it.
     pub is_fixed: bool,
     /// TCP port, 22 by default.
     pub port: Option<u16>,
@@ -54,8 +55,8 @@ pub struct Target {
     pub user: Option<String>,
     /// The private key to be tried first.
     pub identity_file: Option<Utf8PathBuf>,
-    /// The jump hosts, outermost first; an empty list connects directly. If one has the name of another
-    /// target, that target's settings apply.
+    /// The jump hosts, outermost first; an empty list connects directly. If a jump host has the same name as another
+    /// target host, it uses that host's settings.
     pub jump: Option<Vec<Target>>,
 }
 
@@ -117,8 +118,8 @@ pub struct Limits {
     pub connect: Duration,
     /// The timeout for a command that sets none of its own.
     pub command: Duration,
-    /// The base timeout for an upload. The transfer time at the lowest accepted rate, which depends on the other
-    /// uploads, is added to it.
+    /// The base timeout for an upload. The full timeout adds the time that the file would take at the lowest accepted
+    /// transfer rate. That rate depends on the speed of the other uploads.
     pub upload: Duration,
     /// The longest time without a byte in either direction.
     pub silence: Duration,
@@ -129,8 +130,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// The default size limits for normal and long output, which no legitimate response reaches. They are needed
-    /// because the responses of many hosts are in memory at the same time.
+    /// The default output size limits for normal commands and for commands with long output. No legitimate response
+    /// reaches them. The limits bound memory use, because the responses of many hosts are in memory at the same time.
     pub const ANSWERS: (u64, u64) = (4 << 20, 64 << 20);
 
     /// The timeout and the output size limit of a command.

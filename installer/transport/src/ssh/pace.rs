@@ -1,5 +1,5 @@
-//! Time budgets that keep one host from stalling a run, whether by receiving files very slowly or by being slow at each
-//! of many steps.
+//! Time budgets that keep one slow host from stalling a run. They cover a host that receives files very slowly, and a
+//! host that is slow at each of many steps.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -8,17 +8,17 @@ use std::time::Duration;
 /// The lowest accepted upload rate in bytes per second, used until enough other uploads have finished.
 const SLOWEST: u64 = 8 << 10;
 
-/// How many times slower than the median an upload may be.
+/// How many times slower than the median upload rate an upload may be.
 const SLOWER: u64 = 10;
 
-/// The expected duration of a command. Few take longer, such as one that pulls an image.
+/// The expected duration of a remote command. Only a few commands take longer, such as pulling a container image.
 pub(super) const USUAL: Duration = Duration::from_secs(60);
 
-/// A host's total budget for exceeding expected durations: a minimum, and a multiple of the command timeout. The larger
-/// applies.
+/// The total time by which a host's commands and uploads may exceed their expected durations. The first value is a
+/// minimum, and the second is a multiple of the command timeout. The larger result applies.
 const OVERRUN_BUDGET: (Duration, u32) = (Duration::from_secs(2 * 3600), 4);
 
-/// The pace of all hosts of a connector.
+/// The upload rates and time overruns of all hosts that one connector serves.
 #[derive(Debug, Default)]
 pub(super) struct Pace(Mutex<Paces>);
 

@@ -2,7 +2,7 @@
 
 use wildmatch::WildMatch;
 
-/// A pattern list: one pattern must match, and no excluding one may.
+/// A pattern list. A name matches the list if it matches at least one plain pattern and no pattern with a leading `!`.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct PatternList(Vec<(bool, WildMatch)>);
 

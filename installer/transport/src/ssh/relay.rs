@@ -1,8 +1,13 @@
-//! An SSH agent within this process, which signs for libssh2.
+//! An SSH agent inside this process, which creates signatures for libssh2.
 //!
-//! libssh2 decodes a private key anew for each login, cannot use a certificate for a key that an agent holds, and garbles
-//! the agent's signatures of hardware tokens and of RSA certificates. So it is given this agent instead, which keeps
-//! decoded keys, and passes requests for others on to the operator's agent in the right form.
+//! It works around three problems in libssh2:
+//!
+//! - libssh2 decodes a private key again for each login.
+//! - It cannot use a certificate for a key that an agent holds.
+//! - It corrupts an agent's signatures for hardware tokens and for RSA certificates.
+//!
+//! This agent caches decoded keys and signs with them. It forwards requests for other keys to the operator's agent,
+//! converting them as needed.
 
 use std::collections::BTreeMap;
 use std::os::fd::{AsRawFd as _, OwnedFd};
@@ -37,11 +42,11 @@ static RELAY: Mutex<Option<Arc<Relay>>> = Mutex::new(None);
 
 /// The in-process agent. It runs until the process exits.
 pub(super) struct Relay {
-    /// The socket. Its name is deleted, so that only this process can connect to it.
+    /// The agent's socket. Its path is deleted from the file system, so that only this process can connect to it.
     socket: OwnedFd,
     signers: Signers,
-    /// The only key or certificate that the agent lists, set for one login at a time, because libssh2 rejects long
-    /// lists.
+    /// The only key or certificate that the agent currently lists. It is set for one login at a time. The agent never
+    /// lists more than one key, because libssh2 rejects long key lists.
     listed: Mutex<Vec<u8>>,
     turn: Mutex<()>,
     /// Whether a connection was closed because no file descriptor was available.
@@ -132,16 +137,16 @@ impl Relay {
     }
 
     fn listen(self: Arc<Self>, listener: &UnixListener) {
-        // Without a free descriptor, a connection would stay queued and its login would hang. So reserve one, to accept
-        // and close such connections.
+        // Reserve a spare file descriptor. If the process runs out of descriptors, the spare is used to accept a
+        // connection and close it. Otherwise the connection would stay queued and its login would hang.
         let mut spare = listener.try_clone().ok();
         loop {
             match listener.accept() {
                 Ok((stream, _)) => {
                     let relay = Arc::clone(&self);
-                    // A request can wait for a hardware token, and must not delay others. If no thread can be started,
-                    // the stream is closed, which fails the login; the second handle delays that until the cause is
-                    // recorded.
+                    // Serve each connection in its own thread, because a request that waits for a hardware token must
+                    // not delay others. If no thread can be started, the stream is closed and the login fails. The
+                    // second handle keeps the stream open until the cause has been recorded.
                     let stream = Arc::new(stream);
                     let served = Arc::clone(&stream);
                     if let Err(denied) = local::spawn("signer", move || relay.serve(&served)) {
@@ -162,7 +167,8 @@ impl Relay {
 
 /// Signs `data`, a request for authentication.
 fn sign(signer: &Signer, data: &[u8]) -> Option<Vec<u8>> {
-    // Session, message type, user, service, method, whether a signature follows, algorithm.
+    // The fields of `data` are: session ID, message type, user, service, method, a flag for whether a signature
+    // follows, and algorithm.
     let mut rest = data;
     let _session = field(&mut rest)?;
     rest = rest.get(1..)?;
@@ -180,8 +186,8 @@ fn sign(signer: &Signer, data: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// Puts the parts of a token's signature (signature, flags, counter) into one field, since libssh2 sends only the first
-/// field after the type, and that without its length.
+/// Packs the parts of a hardware token's signature (signature, flags and counter) into one field. libssh2 sends only
+/// the first field after the type, and omits that field's length prefix.
 fn for_libssh2(signature: &[u8]) -> Option<Vec<u8>> {
     let mut rest = signature;
     let kind = field(&mut rest)?;

@@ -36,7 +36,7 @@ pub(super) fn route(
     let settings = config.lookup(&asked(host.as_str(), target))?;
     let mut end = endpoint(options, (host.as_str(), host.to_string()), target, &settings)?;
     let hops = match (&target.jump, &settings.proxy) {
-        // The host's key is usually accepted by its jump hosts, too.
+        // Offer the target's private key to its jump hosts too, since they usually accept it.
         (Some(hops), _) => {
             end.proxy_command = None;
             hops.iter().map(|hop| known(options, hop, target.identity_file.as_ref())).collect()
@@ -90,7 +90,7 @@ fn proxy_jump(settings: &HostSettings, host: &str) -> Result<Vec<Hop>, Transport
     }
 }
 
-/// The endpoints of `hops`; `names` and `port` belong to the host behind them.
+/// Returns the endpoints for the jump hosts `hops`. `names` and `port` identify the host that is reached through them.
 fn jumps(
     options: &SshOptions,
     config: &SshConfig,
@@ -104,11 +104,13 @@ fn jumps(
         let label = format!("jump host {name}");
         let mut jump_host =
             Endpoint { is_jump_host: true, ..endpoint(options, (name, label), target, &settings)? };
-        // A `Host *` block with a ProxyJump matches the jump host too; OpenSSH connects to it directly.
+        // Skip a jump host that is the destination itself. This happens when a `Host *` block with a `ProxyJump` also
+        // matches the jump host, and OpenSSH then connects to it directly.
         if names.contains(&name.as_str()) && jump_host.port == port {
             continue;
         }
-        // Only the first jump host's own proxy matters: the others are reached through the one before.
+        // Only the first jump host's own proxy settings apply, because each later jump host is reached through the
+        // previous one.
         if index == 0 {
             if !seen.insert(name.clone()) {
                 return Err(TransportError::unreachable(Explanation::new(

@@ -16,8 +16,9 @@ use crate::{Command, Held, Output, Session, TransportError, Upload};
 use model::HostPath;
 use model::diagnostic::{Explanation, write_duration};
 
-/// Appends standard input to the file `$1`, which must have `$2` bytes; a new file is readable by root only. The lock
-/// excludes an upload from a lost connection that may still be running.
+/// A script that appends standard input to the file `$1`, which must already have exactly `$2` bytes. A new file is
+/// readable by root only. The script locks the file, because an earlier upload over a lost connection may still be
+/// writing to it.
 const APPEND: &str = r#"umask 077
 if [ "$2" = 0 ] && [ -f "$1" ]; then chmod 600 -- "$1" || exit; fi
 exec >> "$1" || exit
@@ -44,7 +45,8 @@ const LAST_LINES: usize = 5;
 
 /// A logged-in connection to one host.
 pub(super) struct SshSession {
-    /// Channels of held commands. Declared first, so that they are dropped before the link.
+    /// The channels of long-running commands started by `hold`. This field is declared first, so that the channels are
+    /// dropped before the connection.
     held: Vec<ssh2::Channel>,
     /// `None` after an error made the connection unusable.
     link: Option<Link>,
@@ -91,7 +93,8 @@ impl SshSession {
         let mut input = preamble.expose_secret().as_bytes().chain(input);
         let finished = exchange::run(link, &self.elevation.line(command), &mut input, stdout, timeout)
             .map_err(|broken| {
-                // The late output of this command would mix with that of the next one.
+                // Discard the connection, because late output from this command would mix with the output of the next
+                // one.
                 self.link = None;
                 self.broken(what, broken, timeout, stalled)
             })?;
@@ -187,8 +190,8 @@ impl Session for SshSession {
         let (limit, answer) = self.limits.of(command);
         let (pace, place, begun) = (Arc::clone(&self.pace), self.endpoint.place(), Instant::now());
         let remaining_budget = USUAL + pace.remaining_budget(&place, self.limits.command);
-        // A command with its own timeout, such as one that waits for tasks to finish, is exempt from the host's time
-        // budget.
+        // A command with its own timeout, such as one that waits for tasks to finish, is not limited by the host's
+        // overall time budget for slow commands.
         let limit = command.time_limit().unwrap_or(limit.min(remaining_budget));
         let timeout = Timeouts { limit: &|| limit, silence: self.limits.silence, answer };
         let input = &mut command.input();
@@ -301,7 +304,7 @@ fn quoted(command: &Command) -> String {
     format!("`{}`", command.summary())
 }
 
-/// A file that counts its sent bytes: a request for more means that the previous chunk was sent.
+/// A file reader that reports upload progress. Each read is taken to mean that the previous chunk has been sent.
 struct Counted<'a> {
     file: &'a fs_err::File,
     sent: u64,

@@ -1,23 +1,26 @@
 //! Runs commands through any login shell, whatever its syntax is and whatever it prints.
 //!
-//! sshd passes one line to the user's shell. csh, fish and POSIX shells agree only on short words in single quotes, so
-//! that line just starts `sh`, and the command is sent at the start of its input. The command's output is delimited by
-//! two marks.
+//! sshd passes one command line to the user's shell. csh, fish and POSIX shells parse only short single-quoted words in
+//! the same way. The command line therefore just starts `sh`, and the real command is sent at the start of standard
+//! input. A marker is printed before and after the command's output, to separate it from anything that the login shell
+//! prints.
 
-/// Written before the command's output on both streams, and after its standard output.
+/// The marker that delimits a command's output. It is written to both streams before the command runs, and to standard
+/// output afterwards.
 pub(super) const MARK: &[u8] = b"\x1ecalico-mesos-install\x1e";
 
-/// Runs its arguments between the marks. It extends `PATH`, because sudo or a login shell may omit the sbin
-/// directories, and sets `SHLVL`, because under sshd bash rereads `.bashrc` unless it is a nested shell.
+/// A script that runs its arguments as a command, and prints `MARK` before and after the output. It extends `PATH`,
+/// because sudo or a login shell may omit the sbin directories. It sets `SHLVL` so that bash considers itself a nested
+/// shell; under sshd, bash would otherwise read `.bashrc` again.
 pub(super) const MARKED: &str = r#"export PATH="$PATH:/usr/sbin:/sbin" SHLVL=5; unset BASH_ENV CDPATH GREP_OPTIONS POSIXLY_CORRECT
 mark() { printf '\036calico-mesos-install\036'; }
 mark; mark >&2; "$@"; set -- $?; mark; exit "$1""#;
 
-/// Wraps a POSIX shell line. Returns the line for the login shell and the prefix for standard input, which together run
-/// it.
+/// Prepares a POSIX shell command line to run through any login shell. Returns the line to pass to the login shell, and
+/// the text to send at the start of standard input.
 pub(super) fn through_login(posix: &str) -> (String, String) {
-    // The braces keep a partial script from running: a lost connection may truncate it, and a login script may consume
-    // its start.
+    // The braces keep an incomplete script from running. A lost connection may cut off the end of the script, and a
+    // login script that reads standard input may consume its start.
     let script = format!("{{ exec {posix}\n}}");
     let read = format!(r#"while read -r l && [ -z "$l" ]; do :; done; set -- "$(head -c {})""#, script.len());
     // The empty lines satisfy login scripts that wait for a key press.

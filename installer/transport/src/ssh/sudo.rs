@@ -1,9 +1,10 @@
 //! Root privileges: by logging in as root, or through `sudo` with or without a password.
 //!
 //! `sudo` reads the password as the first line of its input. Whether it prompts for one may change during a session,
-//! and an unread password must not become input of the command. So a guard line follows the password, and a small shell
-//! program, already running as root, discards everything up to the guard before it runs the command. `read` consumes
-//! single bytes from a pipe, so no input after the guard is lost.
+//! and a password that sudo does not read must not reach the command's input. So a fixed separator line, `GUARD`, is
+//! sent after the password. A small shell script, already running as root, discards all input up to that line and then
+//! runs the command. The shell's `read` consumes one byte at a time from a pipe, so no input after the separator is
+//! lost.
 
 use secrecy::{ExposeSecret, SecretString};
 
@@ -28,7 +29,8 @@ pub(super) enum Elevation {
 }
 
 impl Elevation {
-    /// The command line for a POSIX shell. The marks are written inside sudo, because sudo may print output of its own.
+    /// Returns the command line for a POSIX shell. The markers that delimit the command's output are printed inside
+    /// sudo, so that sudo's own output falls outside them.
     pub(super) fn line(&self, command: &Command) -> String {
         self.around(command).to_shell()
     }
@@ -56,11 +58,12 @@ impl Elevation {
     }
 }
 
-/// The command line that tests for root privileges. It prints `0` between two pairs of marks, one outside sudo and one
-/// inside.
+/// Returns the command line that tests for root privileges. On success it prints the user ID `0`, enclosed in two pairs
+/// of output markers: one printed outside sudo and one inside.
 pub(super) fn probe_line(elevation: &Elevation) -> String {
     let probe = elevation.around(&Command::new("id").arg("-u"));
-    // sudo's messages are parsed in English; `-k` ignores cached credentials.
+    // Set `LC_ALL=C`, because sudo's messages are parsed and must be in English. `-k` makes sudo ignore cached
+    // credentials.
     let sudo = Command::new("env")
         .args(["LC_ALL=C", "sudo"])
         .args(matches!(elevation, Elevation::Free).then_some("-k"));

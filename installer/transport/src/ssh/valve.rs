@@ -1,9 +1,9 @@
-//! A flow-controlled socket for libssh2, which passes it received bytes in limited chunks.
+//! A flow-controlled socket that passes received bytes to libssh2 in limited chunks.
 //!
 //! libssh2 reads until its socket is empty, and buffers packets that nothing is waiting for. A server that sends
-//! continuously could keep a call running past every timeout and exhaust memory. So libssh2 gets one half of a socket
-//! pair instead. Between its calls, a limited number of bytes is written to the other half, and all of them are
-//! counted.
+//! continuously could therefore keep a call running past every timeout and exhaust memory. To prevent this, libssh2
+//! gets one half of a socket pair instead of the real connection. Between libssh2 calls, this module copies a limited
+//! number of received bytes into the other half, and counts them against the server's allowance.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -26,13 +26,14 @@ const MAX_BEFORE_LOGIN: u64 = 1 << 20;
 /// The number of bytes that a server may send after the login, beyond those that the caller has consumed.
 const MAX_UNCONSUMED: u64 = 64 << 20;
 
-/// The size of a packet that carries a single byte, credited for each read as overhead.
+/// The size of an SSH packet that carries a single byte. Each read adds this much to the server's byte allowance, to
+/// cover packet overhead.
 const PACKET: u64 = 64;
 
 /// A connection to a server.
 pub(super) struct Valve {
     line: OwnedFd,
-    /// The half for libssh2, and the other one.
+    /// The socket pair: first the half that libssh2 uses, then the half that this type reads and writes.
     pair: (Arc<UnixStream>, UnixStream),
     flow: Mutex<Flow>,
 }
@@ -40,7 +41,7 @@ pub(super) struct Valve {
 struct Flow {
     /// The number of bytes that the server may still send.
     allowed: u64,
-    /// Received and sent bytes that did not fit into the next buffer.
+    /// The incoming and outgoing bytes that their destination socket has not accepted yet.
     received: Vec<u8>,
     sent: Vec<u8>,
     /// Whether the server has sent its last byte.
@@ -80,7 +81,7 @@ impl Valve {
         self.flow().allowed = MAX_UNCONSUMED;
     }
 
-    /// Credits bytes that the caller has consumed, and that libssh2 therefore no longer buffers.
+    /// Adds bytes that the caller has consumed back to the server's allowance, since libssh2 no longer buffers them.
     pub(super) fn deliver(&self, bytes: usize) {
         let mut flow = self.flow();
         flow.allowed = flow.allowed.saturating_add(PACKET + bytes as u64).min(MAX_UNCONSUMED);
@@ -118,7 +119,7 @@ impl Valve {
         [PollFd::new(&**near, interest), PollFd::new(&self.line, events)]
     }
 
-    /// Waits until libssh2 can continue, if it waits for `interest`; `false` once `until` has passed.
+    /// Waits until libssh2's socket is ready for the events in `interest`. Returns `false` once `until` has passed.
     pub(super) fn poll(&self, interest: PollFlags, until: Instant) -> bool {
         loop {
             let mut fds = self.advance(interest);
@@ -145,7 +146,8 @@ impl Valve {
                 Moved::Some => {}
                 Moved::Empty | Moved::Full => return,
                 Moved::End => {
-                    // Otherwise libssh2 would wait forever for its socket to become writable.
+                    // The connection is gone, so shut down libssh2's socket too. Otherwise libssh2 would wait forever
+                    // for it to become writable.
                     let _ = shutdown(far, Shutdown::Both);
                     return;
                 }

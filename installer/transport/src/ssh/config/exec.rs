@@ -15,7 +15,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 /// Whether a command succeeded, or why it could not be run. Empty until it has exited.
 type Outcome = OnceLock<Result<bool, String>>;
 
-/// Cached command results, shared by hosts whose commands are equal.
+/// The cached results of `Match exec` commands, by command line. Hosts with the same command line share one result.
 #[derive(Debug, Default)]
 pub(super) struct Commands {
     results: Mutex<BTreeMap<String, Arc<Outcome>>>,

@@ -18,11 +18,11 @@ pub(super) enum Setting {
     IdentitiesOnly(bool),
     IdentityAgent(String),
     Proxy(Proxy),
-    /// Empty for `none`.
+    /// The user's `known_hosts` files; empty if the value is `none`.
     UserKnownHostsFile(Vec<String>),
     GlobalKnownHostsFile(Vec<String>),
     StrictHostKeyChecking(Strictness),
-    /// `None` for `none`.
+    /// The connect timeout; `None` if the value is `none`.
     ConnectTimeout(Option<Duration>),
     AddressFamily(AddressFamily),
     /// The address that connections come from.
@@ -48,7 +48,7 @@ pub(super) enum Setting {
 pub(in crate::ssh) enum Proxy {
     /// The jump hosts, outermost first; empty for `ProxyCommand none`.
     Jump(Vec<String>),
-    /// `ProxyJump none`, which a later `ProxyCommand` replaces.
+    /// `ProxyJump none`. Unlike other values, a later `ProxyCommand` can override it.
     NoJump,
     Command(String),
 }
@@ -82,7 +82,7 @@ pub(in crate::ssh) enum AddressFamily {
     V6,
 }
 
-/// Lists of algorithms for the key exchange.
+/// The `ssh_config` keywords that take a list of algorithms to negotiate during the key exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::ssh) enum Algorithms {
     Ciphers,
@@ -90,7 +90,8 @@ pub(in crate::ssh) enum Algorithms {
     KeyExchange,
 }
 
-/// Unsupported keywords that change how `ssh` reaches or verifies a host, each with its harmless values.
+/// Unsupported keywords that change how `ssh` reaches or verifies a host. Each is listed with the values that have no
+/// such effect and are therefore accepted silently.
 const UNSUPPORTED: &[(&str, &[&str])] = &[
     ("bindinterface", &[]),
     ("canonicalizepermittedcnames", &["none"]),
@@ -103,7 +104,8 @@ const UNSUPPORTED: &[(&str, &[&str])] = &[
     ("securitykeyprovider", &["internal"]),
     ("smartcarddevice", &["none"]),
     ("verifyhostkeydns", &["no", "false"]),
-    // This program chooses among algorithms that are at least as strong as OpenSSH's defaults.
+    // These keywords restrict algorithms. This program ignores them, but uses only algorithms that are at least as
+    // strong as OpenSSH's defaults.
     ("casignaturealgorithms", &[]),
     ("hostkeyalgorithms", &[]),
     ("pubkeyacceptedalgorithms", &[]),

@@ -14,10 +14,11 @@ use crate::ssh::pattern::PatternList;
 pub(in crate::ssh) struct HostQuery<'a> {
     /// The name that `ssh` would be given.
     pub(in crate::ssh) name: &'a str,
-    /// Another name of the host, which blocks can match as well.
+    /// A second name of the host (its inventory name or its address), which `Host` and `Match` blocks can also match.
     pub(in crate::ssh) other: &'a str,
-    /// Whether a block that matches only the other name may set `HostName`. It must not if the SSH address was given
-    /// explicitly: an alias with the same name as an inventory host is then unrelated.
+    /// Whether a block that matches only `other` may set `HostName`. This is false if the inventory gives an explicit
+    /// SSH address. In that case, an `ssh_config` alias with the same name as the inventory host is considered
+    /// unrelated.
     pub(in crate::ssh) other_sets_host_name: bool,
     /// The user and port that `ssh` would be given.
     pub(in crate::ssh) user: Option<&'a str>,
@@ -27,7 +28,7 @@ pub(in crate::ssh) struct HostQuery<'a> {
 /// The settings of one host. Paths contain unexpanded tokens.
 #[derive(Debug, Default, PartialEq)]
 pub(in crate::ssh) struct HostSettings {
-    /// `HostName` with its token replaced, and the location of the line.
+    /// The value of `HostName` with `%h` expanded, and the location of its line.
     pub(in crate::ssh) host_name: Option<(String, Place)>,
     pub(in crate::ssh) host_key_alias: Option<String>,
     pub(in crate::ssh) user: Option<String>,
@@ -50,7 +51,7 @@ pub(in crate::ssh) struct HostSettings {
     pub(in crate::ssh) algorithms: Vec<(Algorithms, String)>,
     /// The reason why the host must not be connected to.
     pub(in crate::ssh) refusal: Option<(String, Place)>,
-    /// Keywords that apply to the host but have no effect.
+    /// Keywords that apply to the host but that this tool does not support, each with the location of its line.
     pub(in crate::ssh) unsupported: Vec<(String, Place)>,
     canonicalize: Option<bool>,
     pub(super) tag: Option<String>,
@@ -61,7 +62,7 @@ pub(in crate::ssh) struct HostSettings {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Active {
     No,
-    /// The block matches only the host's other name.
+    /// The block matches only the host's second name, `HostQuery::other`.
     ByOther,
     Yes,
 }
@@ -77,7 +78,8 @@ impl SshConfig {
         let mut evaluation =
             Evaluation { config: self, asked, found, name: asked.name.to_owned(), is_final: false };
         evaluation.files()?;
-        // The second evaluation uses the host name that the first one found.
+        // `Match final` and `CanonicalizeHostname` require a second pass over the files, which uses the host name that
+        // the first pass found.
         if self.has_final || evaluation.found.canonicalize == Some(true) {
             evaluation.name = evaluation.current().to_ascii_lowercase();
             evaluation.is_final = true;
@@ -135,7 +137,8 @@ impl Evaluation<'_> {
 
     fn by_name(&self, patterns: &PatternList, name: &str) -> Active {
         let HostQuery { name: given, other, .. } = self.asked;
-        // In the second evaluation, `name` replaces the originally given name, which no longer matches.
+        // In the second pass over the files, `name` is the resolved host name. It replaces the name that was originally
+        // given, so patterns no longer match the original.
         let both = if other == given { vec![name] } else { vec![name, other] };
         match (patterns.matches(&[name]), patterns.matches(&both)) {
             (_, false) => Active::No,
@@ -208,7 +211,7 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Applies a setting unless an earlier one has set the same value.
+    /// Applies a setting, unless an earlier line has already set the same keyword.
     fn take(&mut self, setting: &Setting, place: &Place, active: Active) {
         fn first<T: Clone>(target: &mut Option<T>, value: &T) {
             if target.is_none() {
@@ -235,7 +238,7 @@ impl Evaluation<'_> {
             Setting::CertificateFile(file) => add(&mut found.certificate_files, file),
             Setting::IdentitiesOnly(only) => first(&mut found.identities_only, only),
             Setting::IdentityAgent(agent) => first(&mut found.identity_agent, agent),
-            // `ProxyJump none` leaves the choice to a `ProxyCommand`.
+            // After `ProxyJump none`, a later `ProxyCommand` still takes effect.
             Setting::Proxy(proxy) if found.proxy == Some(Proxy::NoJump) && proxy.is_command() => {
                 found.proxy = Some(proxy.clone());
             }
@@ -267,7 +270,8 @@ impl Evaluation<'_> {
             Setting::IgnoreUnknown(patterns) => first(&mut found.ignored, patterns),
             Setting::RefuseConnection(reason) => first(&mut found.refusal, &(reason.clone(), place.clone())),
             Setting::Unknown(keyword) => self.unsupported(keyword, place),
-            // Report only the user's settings: a distribution's defaults are not a decision about these hosts.
+            // Report unsupported settings only from the user's own file. Those in the system-wide file are distribution
+            // defaults, which the operator did not choose for these hosts.
             Setting::Unsupported(keyword) if place.is_own => self.unsupported(keyword, place),
             Setting::Unsupported(_) => {}
         }

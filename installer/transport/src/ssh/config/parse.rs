@@ -121,7 +121,7 @@ impl Parser<'_> {
             };
             let name = name.to_ascii_lowercase();
             if name == "all" {
-                // `Match final all` is common.
+                // Allow one criterion before `all`, because `Match final all` is common.
                 if criteria.len() > 1 || words.next().is_some() {
                     return Err("`all` cannot be combined with other criteria");
                 }

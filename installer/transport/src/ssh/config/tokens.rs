@@ -18,7 +18,7 @@ pub(in crate::ssh) struct Tokens<'a> {
     pub(in crate::ssh) port: u16,
     /// `%r`: the login user.
     pub(in crate::ssh) user: &'a str,
-    /// `%k`: the name in `known_hosts`, if it has one of its own.
+    /// `%k`: the host's `HostKeyAlias`, the name used in `known_hosts`, if one is set.
     pub(in crate::ssh) alias: Option<&'a str>,
     /// `%d`
     pub(in crate::ssh) home: Option<&'a Utf8Path>,
@@ -62,7 +62,7 @@ impl Tokens<'_> {
     }
 }
 
-/// `HostName` with its only token, `%h`: the name that was given.
+/// Expands the value of `HostName`. Its only token is `%h`, which is replaced by the `given` host name.
 pub(super) fn host_name(text: &str, given: &str) -> String {
     replace(text, |letter| (letter == 'h').then(|| given.to_owned()))
 }

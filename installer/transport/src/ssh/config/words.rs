@@ -13,8 +13,8 @@ pub(super) fn split(line: &str) -> Option<(String, &str)> {
     Some((keyword.to_ascii_lowercase(), rest))
 }
 
-/// Splits a text at spaces and tabs. Quotes protect them, `\` escapes a quote, itself and an unquoted space, and a `#` at
-/// the start of a word begins a comment.
+/// Splits a text into words at unquoted spaces and tabs. A backslash escapes a quote, another backslash or an unquoted
+/// space. A `#` at the start of a word begins a comment.
 pub(super) fn words(text: &str) -> Result<Vec<String>, &'static str> {
     let is_space = |letter: &char| matches!(letter, ' ' | '\t');
     let mut words = Vec::new();

@@ -12,8 +12,9 @@ use crate::ssh::known_hosts::{KnownHosts, Verdict, entry_name};
 use crate::ssh::wire::key_type;
 use model::diagnostic::Explanation;
 
-/// Appends `key` for `name` at `port` to `file`, creating the file if needed, unless a key for the host was added
-/// meanwhile. Returns the verdict on the key from before the write.
+/// Appends the SSH host key `key` for `name` at `port` to `file`, creating the file if needed. Nothing is written if
+/// the file has gained a key for that host in the meantime. Returns the result of checking `key` against the file as it
+/// was before the write.
 ///
 /// # Errors
 /// The file cannot be read or written.
@@ -28,7 +29,8 @@ pub(super) fn record(file: &Utf8Path, name: &str, port: u16, key: &[u8]) -> Resu
     if let Some(directory) = file.parent().filter(|directory| !directory.as_str().is_empty()) {
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory).map_err(failed)?;
     }
-    // `ssh-keygen -R` and other programs replace the file by a new one.
+    // `ssh-keygen -R` and other programs may replace the file while this waits for the lock. `Lock::wait` then locks
+    // the new file.
     let mut lock = Lock::wait(file).map_err(failed)?;
     let verdict = KnownHosts::default().of(&[file.to_owned()], (name, port), None)?.check(key);
     if verdict == Verdict::Unknown {

@@ -156,7 +156,7 @@ struct Work {
     waiting: VecDeque<(Request, Slot)>,
     tunnels: Vec<Tunnel>,
     load: Arc<AtomicUsize>,
-    /// The next tunnel number, which distinguishes libssh2's calls.
+    /// The number for the next tunnel. It identifies which tunnel a pending libssh2 call belongs to.
     next: u64,
 }
 
@@ -239,8 +239,8 @@ impl Work {
     }
 
     fn sleep(&self, wanted: bool) {
-        // An idle connection is not polled, since nothing would read its data. The next tunnel detects whether it is
-        // still alive.
+        // Do not poll a jump host connection that has no tunnels, because nothing would read its data. If the
+        // connection is lost meanwhile, opening the next tunnel detects that.
         let is_idle = self.tunnels.is_empty() && self.waiting.is_empty();
         let mut fds = if is_idle { Vec::new() } else { Vec::from(self.link.events()) };
         if wanted {

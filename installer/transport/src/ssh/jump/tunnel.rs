@@ -12,7 +12,7 @@ use crate::ssh::link::{Call, Link};
 /// The size of a few libssh2 packets.
 const BUFFER: usize = 64 * 1024;
 
-/// A tunnel's share of a connection's load, released on drop.
+/// Counts one tunnel towards the load of its jump host connection. The count is decremented on drop.
 pub(super) struct Slot(pub(super) Arc<AtomicUsize>);
 
 impl Drop for Slot {
@@ -193,7 +193,8 @@ impl Tunnel {
         }
     }
 
-    /// Completes a half-sent packet, which blocks all others, and closes the channel.
+    /// Closes the channel. First finishes sending any partly sent packet of this tunnel, because such a packet blocks
+    /// all other tunnels on the connection.
     fn close(&mut self, link: &Link) -> std::io::Result<bool> {
         let _ = self.socket.shutdown(std::net::Shutdown::Both);
         match link.half_sent() {

@@ -31,7 +31,8 @@ impl KnownHostsFile {
     /// # Errors
     /// The file cannot be read.
     pub(super) fn read(path: &Utf8Path) -> std::io::Result<Self> {
-        // Take the stamp before reading, so that a concurrent change is noticed at the next use.
+        // Record the file's size and modification time before reading it, so that a change during the read is noticed
+        // at the next use.
         let stamp = stamp(path);
         let text = match fs_err::read(path) {
             Ok(bytes) => model::text::decode(&bytes),

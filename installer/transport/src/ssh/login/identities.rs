@@ -21,8 +21,9 @@ pub(super) struct Wanted {
 }
 
 impl Attempts<'_> {
-    /// The identities of a key file: its certificates, then the key. A default file (not `named`) may be missing. A key
-    /// that only an agent can use is added to the wanted ones.
+    /// Returns the identities to offer for a key file: its certificates, then the key itself. `named` is false for a
+    /// default key file, which may be missing without being reported. A key that is usable only through an SSH agent is
+    /// added to `self.wanted` instead, to be looked up in the agent later.
     pub(super) fn of_file(&mut self, file: &Utf8Path, named: bool) -> Result<Vec<Identity>, LoginError> {
         let key = match self.credentials.keyring.file(file) {
             Ok(key) => key,
@@ -75,7 +76,8 @@ impl Attempts<'_> {
         named.chain(beside).filter(fits).collect()
     }
 
-    /// The identities of an agent's `keys`: the wanted ones with their certificates, then all others if they are allowed.
+    /// Returns the identities to offer from an SSH agent's `keys`. The keys that correspond to configured key files
+    /// come first, with their certificates. The agent's other keys follow, unless `IdentitiesOnly` is set.
     pub(super) fn of_agent(&self, socket: &Utf8Path, keys: &[AgentKey]) -> Vec<Identity> {
         let identity = |key: &AgentKey, offered: &[u8], label: String| Identity {
             public: offered.to_vec(),

@@ -1,4 +1,5 @@
-//! Authentication with keys, in a thread: a hardware token may wait for a touch, and a forwarded agent may hang.
+//! Public key authentication. It runs in a separate thread with a timeout, because a hardware token may wait for a
+//! touch and a forwarded SSH agent may hang.
 
 use std::sync::Arc;
 use std::time::Instant;
