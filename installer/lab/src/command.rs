@@ -20,8 +20,8 @@ use super::{Error, control_group, network, process};
 ///
 /// [`Error::Locked`], or the lock file cannot be created.
 pub(super) fn lock(layout: &Layout) -> Result<Lock, Error> {
-    // Retry briefly: the child of a killed run may hold the inherited lock until it calls exec. After that, the child
-    // can be found by its command line.
+    // Retry briefly. A child process of a killed run inherits the lock, and holds it until it calls exec. Once the
+    // child has called exec, it can be found by its command line.
     let taken = wait::until("", "", Duration::from_millis(20), Duration::from_secs(1), || {
         let lock = Lock::try_take(&layout.lock()).map_err(Error::io("locking the lab"))?;
         Ok(lock.map_or(Seen::NotYet(String::new()), Seen::Done))
@@ -65,7 +65,8 @@ pub fn down(dir: &Utf8Path) -> Result<Down, Error> {
     tools::check(Work::Boot)?;
     let layout = Layout::of(dir)?;
     let held = if layout.dir().is_dir() { Some(lock(&layout)?) } else { None };
-    // A moved lab keeps the resource names in its record. If the directory was deleted, derive them from its path.
+    // Take the lab's ID, which names its resources, from the lab's state file, because the directory may have been
+    // moved. If there is no state file, for example because the directory was deleted, derive the ID from the path.
     let record = Record::load(&layout.record())?;
     let id = record.as_ref().map_or_else(|| LabId::of(layout.dir()), |record| record.id.clone());
 

@@ -1,9 +1,11 @@
 //! Creates and removes cgroups, because each host's systemd needs its own subtree.
 //!
-//! With `--keep-unit`, systemd-nspawn creates the host's cgroups below its own. Two hosts started from the same cgroup
-//! would share them, so stopping a unit on one host would also stop it on the other. The same applies to every cgroup
-//! v1 controller in which programs create their own cgroups. Each host therefore gets a cgroup in every hierarchy. It
-//! is created below this process's cgroup, whose limits then also apply to the hosts.
+//! With `--keep-unit`, systemd-nspawn creates a host's cgroups below the cgroup that systemd-nspawn itself runs in. Two
+//! hosts started from the same cgroup would therefore share their cgroups, and stopping a unit on one host would also
+//! stop it on the other. The same applies to every cgroup v1 controller in which programs create their own cgroups.
+//!
+//! So each host gets a separate cgroup in every hierarchy. These cgroups are created below this process's cgroup, so
+//! this process's limits also apply to the hosts.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -61,8 +63,8 @@ fn inherit_cpuset(from: &Utf8Path, to: &Utf8Path) -> Result<(), Error> {
     Ok(())
 }
 
-/// Removes the lab's cgroups from all hierarchies. They are searched for, because `lab up` may have run in a different
-/// cgroup.
+/// Removes the lab's cgroups from all hierarchies. Each hierarchy is searched in full, because `lab up` may have
+/// created them below a different cgroup than the one this process runs in.
 ///
 /// # Errors
 ///
@@ -131,8 +133,8 @@ fn parse(mounts: &str, memberships: &str) -> Vec<Hierarchy> {
         let (mut place, mut kind) = (place.split(' ').skip(3), kind.split(' '));
         let (Some(root), Some(mount)) = (place.next(), place.next()) else { continue };
         let (Some(kind), Some(options)) = (kind.next(), kind.nth(1)) else { continue };
-        // A line of `/proc/self/cgroup`: `NUMBER:CONTROLLERS:PATH`. The unified hierarchy has no controllers; the
-        // others list theirs in their mount options, too.
+        // A line of `/proc/self/cgroup` is `NUMBER:CONTROLLERS:PATH`. For the unified hierarchy, `CONTROLLERS` is
+        // empty. For a v1 hierarchy, the same controllers also appear in the mount options.
         let is_this = |controllers: &str| match kind {
             "cgroup2" => controllers.is_empty(),
             "cgroup" => {

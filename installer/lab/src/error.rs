@@ -180,7 +180,7 @@ pub enum Error {
     /// A program failed.
     #[error(transparent)]
     Program(#[from] ProgramError),
-    /// The lab's record is invalid.
+    /// The lab's state file is invalid.
     #[error(
         "{path} is not a valid lab state file\nif another version of the tool created the lab, remove the \
          lab with that version"

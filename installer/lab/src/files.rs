@@ -10,8 +10,8 @@ use super::inventory::{Contents, host_table, inventory, relative};
 use super::record::{Host, Record, random_id};
 use model::{Digest, HostName};
 
-/// The files that a lab creates, except for its record and lock. If one exists without a record, it belongs to someone
-/// else.
+/// The files that a lab creates, except for its state file (`lab.json`) and lock file. If one of them exists in a
+/// directory that has no state file, it was not created by a lab.
 const OWN: &[&str] =
     &["hosts", "id_ed25519", "id_ed25519.pub", "inventory.toml", "known_hosts", "operator.password"];
 
@@ -97,7 +97,7 @@ impl Layout {
             fs_err::rename(self.inventory(), &path).map_err(Error::io("keeping the edited inventory"))?;
             kept = Some(path);
         }
-        // The record is deleted last, so that an interrupted removal can be completed.
+        // Delete the state file `lab.json` last, so that an interrupted removal can be completed.
         for name in OWN.iter().chain(&["lab.json"]) {
             let path = self.0.join(name);
             let removed = match path.symlink_metadata() {
@@ -151,7 +151,7 @@ impl Layout {
         }
     }
 
-    /// Writes the hosts' keys to the lab's `known_hosts`.
+    /// Writes the SSH host key of each lab host to the lab's `known_hosts` file.
     ///
     /// # Errors
     ///
@@ -176,7 +176,8 @@ impl Layout {
         contents: &Contents,
     ) -> Result<(), Error> {
         let text = self.inventory_text(record, new, contents);
-        // Keep the old digest of an edited inventory, so that it still counts as edited.
+        // If the user has edited the inventory, do not update the recorded digest. The mismatch is what marks the file
+        // as edited.
         if !self.is_edited(record)? {
             record.inventory = Some(Digest::of(&text));
         }

@@ -1,4 +1,5 @@
-//! The base image of all hosts, built once and cached by the digest of its recipe.
+//! The base image of all lab hosts. It is built once, and cached under a digest of its Debian release, package list and
+//! build scripts.
 
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -31,8 +32,8 @@ pub struct ImageOptions {
     pub mirror: Option<String>,
 }
 
-/// The path of the hosts' base image, which is built if needed. It must never be changed, since running hosts use it
-/// as their lower layer.
+/// Returns the path of the hosts' base image, and builds the image first if needed. The image must never be modified,
+/// because running hosts use it as the lower layer of their overlay file systems.
 ///
 /// # Errors
 ///
@@ -49,7 +50,8 @@ pub(super) fn is_cached(options: &ImageOptions) -> bool {
     path(&options.cache, options.release).is_dir()
 }
 
-/// The path of the image for this recipe.
+/// Returns the image's path in the cache. Its name is a digest of the Debian release, the package list and the build
+/// scripts.
 fn path(cache: &Utf8Path, release: &str) -> Utf8PathBuf {
     let recipe = [release, &packages(release), BUILD, CUSTOMISE].join("\0");
     cache.join(Digest::of(recipe).short())

@@ -29,8 +29,8 @@ pub struct Contents {
 }
 
 impl Contents {
-    /// Copies the host-independent settings of another inventory: the containerizers, `[access]`, `[tls]`, additional
-    /// master and agent roles, and the variables that are not set yet.
+    /// Copies the host-independent settings from another inventory: the containerizers, `[access]`, `[tls]`, and any
+    /// additional roles of masters and agents. Variables are copied too, unless `self` already sets them.
     ///
     /// # Errors
     ///

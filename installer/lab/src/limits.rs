@@ -1,7 +1,8 @@
-//! The machine's limit of inotify instances, the first one that a large lab reaches.
+//! Checks this machine's limit on inotify instances, which is the first system limit that a large lab reaches.
 //!
-//! Every host's systemd uses some, and all hosts run as this machine's root user. Beyond the limit hosts fail to boot
-//! without a message, so the limit is checked before.
+//! Every host's systemd uses several instances. They all count against one limit, because all hosts run as this
+//! machine's root user. A host that exceeds the limit fails to boot without a message, so the limit is checked before
+//! booting.
 
 use std::os::unix::fs::MetadataExt as _;
 
@@ -14,7 +15,7 @@ const INSTANCES_PER_HOST: usize = 5;
 
 const LIMIT: &str = "/proc/sys/fs/inotify/max_user_instances";
 
-/// Checks that there are enough instances for more hosts.
+/// Checks that enough inotify instances are free to boot `hosts` more hosts.
 ///
 /// # Errors
 ///
@@ -30,7 +31,7 @@ fn compare(hosts: usize, used: usize, limit: usize) -> Result<(), Error> {
     if hosts == 0 || needed <= limit {
         return Ok(());
     }
-    // Twice the requirement, rounded up.
+    // Recommend a limit of twice the needed instances, rounded up.
     Err(Error::Inotify { hosts, used, limit, enough: (2 * needed).next_multiple_of(512) })
 }
 

@@ -19,8 +19,8 @@ const PREPARE: &str = include_str!("scripts/prepare-host.sh");
 const BOOT: &str = concat!(include_str!("scripts/mount-root.sh"), include_str!("scripts/boot-host.sh"));
 const ENTER: &str = concat!(include_str!("scripts/mount-root.sh"), include_str!("scripts/enter-host.sh"));
 
-/// System calls that affect the whole machine. They are filtered, because a privileged container needs the
-/// capabilities that they belong to.
+/// System calls that affect the whole machine. They are blocked with a system call filter rather than by dropping
+/// capabilities, because a privileged container needs the capabilities that allow these calls.
 const FORBIDDEN_CALLS: &str =
     "adjtimex clock_adjtime clock_settime settimeofday init_module finit_module delete_module kexec_load";
 
@@ -46,7 +46,7 @@ impl Systemd {
     }
 }
 
-/// Creates a host's directories and identity, and returns its public key. This is idempotent.
+/// Creates a host's directories and identity, and returns its public SSH host key. This is idempotent.
 ///
 /// # Errors
 ///
@@ -74,8 +74,8 @@ pub(super) fn prepare(
         fs_err::os::unix::fs::symlink(image, &link).map_err(Error::io("linking the base image"))?;
     }
     let address = host.address.to_string();
-    // The PID namespace is killed when this process exits. If this process is killed before the namespace exists, the
-    // last argument lets `lab down` find the child.
+    // The child runs in a PID namespace that is killed when this process exits. If this process is killed before that
+    // namespace exists, the child may survive. The `--machine` argument then lets `lab down` find it.
     let password = fs_err::File::open(layout.password())
         .map_err(Error::io("reading the password of the user `operator`"))?;
     let mut prepare = program::command("setpriv");
@@ -105,7 +105,7 @@ pub(super) fn is_running(record: &Record, host: &Host) -> Result<bool, Error> {
 pub(super) fn boot(layout: &Layout, record: &Record, host: &Host) -> Result<(Systemd, bool), Error> {
     if is_running(record, host)? {
         match wait_until_up(layout, record, host, None, None) {
-            // The host was shutting down.
+            // The host was shutting down and has now exited, so boot it again below.
             Err(Error::Ended { .. }) => {}
             other => return other.map(|systemd| (systemd, true)),
         }
@@ -140,7 +140,8 @@ fn start(layout: &Layout, record: &Record, host: &Host) -> Result<Child, Error> 
         .arg(format!("--system-call-filter=~{FORBIDDEN_CALLS}"))
         .arg(format!("--machine={machine}"))
         .arg(format!("--network-namespace-path={}", network::namespace_path(&machine)))
-        // The network namespace and its kernel parameters belong to the host, so it may forward packets.
+        // Let the host write its network kernel parameters, so that it can enable packet forwarding. They affect only
+        // the host's own network namespace.
         .env("SYSTEMD_NSPAWN_API_VFS_WRITABLE", "network")
         .stdin(Stdio::null())
         .stdout(console.into_file())
@@ -228,8 +229,9 @@ fn parse(text: &str) -> Systemd {
     Systemd { state: state.to_owned(), failed_units }
 }
 
-/// Returns a command that runs inside the host without using its network. It needs a timeout: a host that is powering
-/// off suspends its processes before killing them, and `nsenter` suspends itself along with its child.
+/// Returns a command that runs inside the host without using its network. The command has a timeout, because it could
+/// otherwise hang: a host that is powering off suspends its processes before killing them, and `nsenter` suspends
+/// itself when its child is suspended.
 fn inside(leader: i32) -> Command {
     let mut command = program::command("timeout");
     command

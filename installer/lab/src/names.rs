@@ -1,6 +1,7 @@
-//! The names of a lab's resources on this machine, all derived from its directory.
+//! The names of a lab's resources on this machine, all derived from the path of the lab's directory.
 //!
-//! They let `lab down` find everything after a crash, and keep labs separate.
+//! Deriving the names lets `lab down` find every resource after a crash, and keeps different labs from sharing
+//! resources.
 
 use std::net::Ipv4Addr;
 
@@ -26,7 +27,7 @@ impl LabId {
         &self.0
     }
 
-    /// The bridge's MAC address: locally administered, ending with the lab's number.
+    /// The bridge's MAC address. It is locally administered, and ends with the six hexadecimal digits of the lab's ID.
     pub(super) fn bridge_mac(&self) -> String {
         let (a, b, c) = (self.0.get(3..5), self.0.get(5..7), self.0.get(7..9));
         format!("02:63:6d:{}:{}:{}", a.unwrap_or("00"), b.unwrap_or("00"), c.unwrap_or("00"))
@@ -37,12 +38,12 @@ impl LabId {
         &self.0
     }
 
-    /// The prefix of the lab's machines and network namespaces.
+    /// The prefix of the lab's systemd-nspawn machine names and network namespace names.
     pub(super) fn prefix(&self) -> String {
         format!("{}-", self.0)
     }
 
-    /// The name of a host's machine and network namespace.
+    /// The name of a host's systemd-nspawn machine, which is also the name of its network namespace.
     pub(super) fn machine(&self, name: &str) -> String {
         format!("{}-{name}", self.0)
     }

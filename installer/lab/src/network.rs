@@ -14,8 +14,8 @@ use super::record::{Host, Record};
 /// The directory where `ip` keeps named network namespaces.
 const NAMESPACES: &str = "/run/netns";
 
-/// The kernel's list of network devices. It is always consistent, unlike the output of `ip`, which reads the list in
-/// chunks.
+/// The kernel's list of network devices. It is used instead of `ip`, which reads the list in chunks and so can return
+/// inconsistent results.
 const DEVICES: &str = "/sys/class/net";
 
 /// The flag of an enabled device.
@@ -44,8 +44,8 @@ pub(super) fn check_subnet(id: &LabId, subnet: Ipv4Net) -> Result<(), Error> {
     }
 }
 
-/// Loads the kernel modules that Felix needs but that are not loaded on demand, because lab hosts cannot load modules.
-/// Failures are ignored, because the modules may be built in.
+/// Loads the kernel modules that Calico's Felix needs and that are not loaded on demand. This must happen here, because
+/// lab hosts cannot load modules themselves. Failures are ignored, since the modules may be built into the kernel.
 pub(super) fn load_modules() {
     let mut modprobe = program::command("modprobe");
     drop(program::run(modprobe.args(["-q", "-a", "ip_tables", "ip6_tables"]), "loading kernel modules"));
@@ -88,7 +88,7 @@ fn destination(text: &str) -> Option<Ipv4Net> {
 fn free(routes: &[Route], prefix: u8) -> Ipv4Net {
     let candidates = Ipv4Net::new_assert(Ipv4Addr::new(172, 16, 0, 0), 12);
     let mut subnets: Vec<Ipv4Net> = candidates.subnets(prefix.clamp(12, 24)).into_iter().flatten().collect();
-    // From the last one down, since other programs prefer low private networks.
+    // Search from the highest subnet down, because other programs prefer low private networks.
     subnets.reverse();
     subnets
         .into_iter()
@@ -104,7 +104,7 @@ fn free(routes: &[Route], prefix: u8) -> Ipv4Net {
 pub(super) fn ensure_bridge(record: &Record) -> Result<(), Error> {
     let bridge = record.id.bridge();
     if !device(bridge).exists() {
-        // A fixed MAC address; otherwise it would change with every connected device.
+        // Set a fixed MAC address. Otherwise the bridge's address would change as devices are connected to it.
         ip(["link", "add", bridge, "address", &record.id.bridge_mac(), "type", "bridge"])?;
     }
     let address = format!("{}/{}", record.gateway(), record.subnet.prefix_len());
@@ -126,7 +126,7 @@ pub(super) fn plug(record: &Record, host: &Host) -> Result<(), Error> {
     }
     ip(["-n", &namespace, "link", "set", "lo", "up"])?;
     if device(&cable).exists() {
-        // An existing configuration is kept, even if disconnected.
+        // Keep a device that is already configured, even if the host is currently disconnected from the bridge.
         if configured(&namespace)? {
             return Ok(());
         }
@@ -140,7 +140,7 @@ pub(super) fn plug(record: &Record, host: &Host) -> Result<(), Error> {
     ip(["link", "set", &cable, "master", record.id.bridge(), "up"])?;
     let address = format!("{}/{}", host.address, record.subnet.prefix_len());
     ip(["-n", &namespace, "address", "add", &address, "broadcast", "+", "dev", "eth0"])?;
-    // This must come last, because `configured` treats it as the sign of a complete setup.
+    // Bring `eth0` up last, because `configured` takes an enabled `eth0` to mean that the setup is complete.
     ip(["-n", &namespace, "link", "set", "eth0", "up"])?;
     Ok(())
 }
@@ -209,7 +209,7 @@ pub(super) fn tear_down(id: &LabId) -> Result<(), Error> {
     let own = |name: &str| name.starts_with(&id.prefix()) || name == id.bridge();
     for name in names(DEVICES)?.into_iter().filter(|name| own(name)) {
         let deleted = ip(["link", "delete", &name]);
-        // Deleting one end of a veth pair deletes the other.
+        // Ignore a failure if the device is gone anyway. Deleting one end of a veth pair also deletes the other end.
         if device(&name).exists() {
             deleted?;
         }

@@ -10,8 +10,8 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use super::wait::{self, Seen};
 use super::{Error, names::LabId};
 
-/// The programs that prepare and run hosts; see `machine`. Other programs with the same argument, such as a `grep` for
-/// it, do not belong to the lab.
+/// The programs that prepare and run lab hosts; see `machine`. A process belongs to a lab only if it runs one of these
+/// programs. This excludes others that have the same `--machine=` argument, such as a `grep` for it.
 const PROGRAMS: &[&str] = &["setsid", "unshare", "chroot", "sh", "setpriv", "systemd-nspawn"];
 
 /// A process of the lab.
@@ -44,7 +44,8 @@ pub(super) fn of_machine(machine: &str) -> Result<Vec<Process>, Error> {
     Ok(numbers()?.filter_map(lab_process).filter(|process| process.machine == machine).collect())
 }
 
-/// The machine's first process, its systemd: the child of systemd-nspawn that executed `init`; `None` before that.
+/// Returns the PID of the machine's systemd: the child of systemd-nspawn that executed `init`. Returns `None` if
+/// systemd has not started yet.
 ///
 /// # Errors
 ///

@@ -46,7 +46,7 @@ pub(super) struct Host {
     pub(super) address: Ipv4Addr,
     /// Its `/etc/machine-id`.
     pub(super) machine_id: String,
-    /// Its public host key; `None` until the host is prepared.
+    /// The host's public SSH host key; `None` until the host is prepared.
     pub(super) host_key: Option<String>,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct Record {
     pub(super) id: LabId,
     pub(super) subnet: Ipv4Net,
     pub(super) hosts: Vec<Host>,
-    /// The digest of the inventory as the lab wrote it, which detects edits.
+    /// The digest of the inventory as `lab up` wrote it, used to detect later edits by the user.
     pub(super) inventory: Option<Digest>,
 }
 

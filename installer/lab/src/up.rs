@@ -67,7 +67,7 @@ pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Erro
     fs_err::create_dir_all(layout.dir()).map_err(Error::io("creating the lab directory"))?;
     let _lock = lock(&layout)?;
     let (mut record, new) = recorded(&layout, options)?;
-    // Write the record first, so that `lab down` recognises the directory.
+    // Write the state file first, so that `lab down` recognises the directory as a lab even if a later step fails.
     record.save(&layout.record())?;
 
     let image = image::ensure(&options.image, progress)?;
@@ -127,7 +127,7 @@ fn count_stopped(record: &Record) -> Result<usize, Error> {
     Ok(stopped)
 }
 
-/// Returns the record with the requested hosts added, and the hosts that are not in the inventory yet.
+/// Returns the lab's state with the requested hosts added, and a list of the hosts that are not in the inventory yet.
 fn recorded(layout: &Layout, options: &UpOptions) -> Result<(Record, Vec<Host>), Error> {
     let known = Record::load(&layout.record())?;
     if known.is_none() {
@@ -143,7 +143,7 @@ fn recorded(layout: &Layout, options: &UpOptions) -> Result<(Record, Vec<Host>),
     };
     network::check_subnet(&record.id, record.subnet)?;
     record.grow(options.masters.unwrap_or(default.0), options.agents.unwrap_or(default.1))?;
-    // Hosts are added to the inventory only after they have keys, so a host without a key is new.
+    // A host is added to the inventory only after its SSH host key has been created, so a host without a key is new.
     let new = record.hosts.iter().filter(|host| host.host_key.is_none()).cloned().collect();
     Ok((record, new))
 }

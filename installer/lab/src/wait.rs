@@ -14,8 +14,8 @@ pub(super) enum Seen<T> {
 
 /// Checks a condition every `interval` until it is met, for at most `limit`.
 ///
-/// `what` completes the timeout error, as in "timed out after 60s waiting for WHAT". The argument after it is that error's
-/// help.
+/// `what` completes the timeout error, as in "timed out after 60s waiting for WHAT". `remedy` is the help text of that
+/// error.
 ///
 /// # Errors
 ///
