@@ -1,4 +1,5 @@
-//! The difference between the stored and the desired policy: what to write, and which connections open and close.
+//! The difference between the network policy stored in the cluster and the desired one: which profiles to write, and
+//! which connections become allowed or blocked.
 
 use std::fmt;
 
@@ -70,8 +71,8 @@ impl Change {
             stored.policy.profiles.get(group) != Some(profile) || stored.foreign.contains_key(group)
         };
         let mut written: Vec<(Group, Profile)> = resolved.filter(differs).collect();
-        // Write profiles that gain permissions first, so that a permission that moves between two groups of a task is
-        // never briefly absent.
+        // Write the profiles that gain permissions before those that lose them. If a permission moves from one of a
+        // task's groups to another, the task then never loses it in between.
         written.sort_by_cached_key(|(group, new)| {
             let old = stored.policy.profile(group);
             (may_allow_more(&old, new), !may_allow_more(new, &old))
@@ -164,7 +165,7 @@ impl Change {
 
 type Named = (String, Party);
 
-/// The effects on the connections from one party to another.
+/// Returns how the allowed connections from one endpoint to another differ between the old and the new policy.
 fn between(policies: [&Policy; 2], (sender, from): &Named, (receiver, to): &Named) -> Vec<Effect> {
     let ends = policies.map(|policy| (End::new(policy, from), End::new(policy, to)));
     let [old, new] = ends.each_ref().map(|(from, to)| Path::new(from, to));
@@ -187,7 +188,8 @@ fn between(policies: [&Policy; 2], (sender, from): &Named, (receiver, to): &Name
     effects.collect()
 }
 
-/// Whether `one` has a tag or an allow rule that `other` does not have, or is missing one of `other`'s deny rules.
+/// Whether `one` might allow traffic that `other` does not. This is the case if `one` has an extra tag or allow rule,
+/// or if `other` has an extra deny rule.
 fn may_allow_more(one: &Profile, other: &Profile) -> bool {
     let has_own = |action, rules: &[Rule], others: &[Rule]| {
         rules.iter().any(|rule| rule.action == action && !others.contains(rule))
@@ -198,7 +200,8 @@ fn may_allow_more(one: &Profile, other: &Profile) -> bool {
         || lists.any(|(one, other)| has_own(Action::Allow, one, other) || has_own(Action::Deny, other, one))
 }
 
-/// Formats a profile as lines for a diff. The group's own tag is implied, and only mentioned if it is missing.
+/// Formats a profile as lines for a diff. Every profile normally has its own group's tag, so that tag gets a line only
+/// if it is missing.
 fn lines(group: &Group, profile: &Profile) -> String {
     let own = Tag::Group(group.clone());
     let mut lines = String::new();

@@ -37,7 +37,7 @@ pub enum Service {
     Udp(u16),
     /// An ICMP echo request.
     Ping,
-    /// Any protocol that rules cannot specify.
+    /// Any protocol that policy rules have no keyword for.
     Other,
 }
 
@@ -74,7 +74,7 @@ impl From<Service> for Packet {
 pub enum Verdict {
     /// The connection's packets are dropped.
     Denied,
-    /// The result depends on something unknown: a task's address or host, or the source port.
+    /// The result depends on a detail that is not known here: a task's address or host, or the source port.
     Depends,
     /// The connection's packets pass.
     Allowed,
@@ -104,7 +104,7 @@ pub enum Cause {
     NoRule,
     /// The connection is between a task and its own host, and no rule applies to it.
     OwnHost,
-    /// This end is not a task.
+    /// This end of the connection is not a task, so no rules apply to it.
     NoTask,
 }
 
@@ -158,7 +158,7 @@ impl Holds {
     }
 }
 
-/// A party with the profiles of its groups.
+/// One end of a connection, with the Calico profiles of the groups that it belongs to.
 pub(super) struct End<'a> {
     party: &'a Party,
     profiles: Vec<(&'a Group, Cow<'a, Profile>)>,
@@ -178,7 +178,7 @@ impl<'a> End<'a> {
         }
     }
 
-    /// Whether this party meets the tag and address conditions of `side`.
+    /// Whether this end of the connection meets the tag and address conditions of `side`.
     fn meets(&self, side: &Side, address: Ipv4Net) -> Holds {
         let is_in = |cidr: Ipv4Net| Holds::new(cidr.contains(&address), address.contains(&cidr));
         let of_tag = side.tag.as_ref().map_or(Holds::Always, |tag| self.has(tag));
@@ -286,8 +286,8 @@ fn is_dns_or_dhcp(Packet { service, source_ports }: Packet) -> bool {
         || service == Service::Udp(DHCP_SERVER) && source_ports == Ports::one(DHCP_CLIENT)
 }
 
-/// The ruling of the first rule that definitely matches, or `Depends` if an earlier rule might match with a different
-/// verdict.
+/// Returns the verdict of the first rule that definitely matches the packet. If an earlier rule might match and has a
+/// different verdict, returns `Depends` instead.
 fn first_match(candidates: &[Candidate<'_>], packet: Packet) -> Ruling {
     let (before, ruling) =
         match candidates.iter().position(|candidate| candidate.matches(packet) == Holds::Always) {

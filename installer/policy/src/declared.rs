@@ -20,7 +20,8 @@ use model::diagnostic::{Place, Spanned, commas};
 /// The policy of an inventory.
 #[derive(Debug, Clone, Default)]
 pub struct Declared {
-    /// The profiles of the groups that have a table.
+    /// The Calico profiles of the groups that the inventory declares in a `[netgroups.NAME]` or `[networks.NAME]`
+    /// table.
     pub policy: Policy,
     /// The addresses of the cluster.
     pub site: Site,
@@ -28,11 +29,12 @@ pub struct Declared {
     pub lists: BTreeMap<(Group, Direction), DeclaredList>,
     /// The kinds of groups that the cluster's containerizers support.
     pub kinds: BTreeSet<Kind>,
-    /// The tags of the profiles that the inventory creates without a table.
+    /// The tags of the profiles that the inventory only lists by name in a variable, without a `[netgroups.NAME]` or
+    /// `[networks.NAME]` table.
     pub other_profiles: BTreeSet<Tag>,
     /// The host that applies the policy for the whole cluster. A run may choose another one.
     pub host: Option<HostName>,
-    /// The groups that other hosts have declared in earlier runs.
+    /// The groups that earlier runs declared while a different host applied the policy.
     pub inherited: Applied,
 }
 
@@ -62,7 +64,8 @@ pub struct Reason {
     pub verdict: Verdict,
     /// The deciding rule; none if no rule matches or applies.
     pub rule: Option<String>,
-    /// The inventory line of the deciding rule, or of the list in which no rule matches; none for a default.
+    /// The inventory line of the deciding rule. If no rule matches, the line of the rule list. None if the group uses
+    /// the default rules.
     pub line: Option<usize>,
     /// The whole reason as a sentence.
     pub text: String,
@@ -87,7 +90,8 @@ impl Declared {
         written.flat_map(|(text, rules)| rules.iter().map(move |_| text)).nth(*index)
     }
 
-    /// The reasons for a decision, from each end whose verdict equals the overall verdict.
+    /// Returns the reasons for a decision. The sender and the receiver each contribute a reason only if their own
+    /// verdict equals the overall verdict.
     pub fn reasons(&self, from: &Party, to: &Party, decision: &Decision) -> Vec<Reason> {
         let ends =
             [(from, Direction::Outbound, &decision.outbound), (to, Direction::Inbound, &decision.inbound)];

@@ -9,7 +9,8 @@ use super::profile::{Policy, Profile};
 use super::program::Program;
 use super::stored::Stored;
 
-/// The groups that runs have declared, each with the profile that it had before it was first declared, if any.
+/// The groups that earlier runs have declared. Each maps to the profile that it had in the cluster before it was first
+/// declared, if there was one.
 pub type Applied = BTreeMap<Group, Option<Profile>>;
 
 /// The policy that a host applies for the whole cluster.
@@ -19,13 +20,15 @@ pub struct DesiredPolicy {
     pub policy: Policy,
     /// The addresses of the cluster.
     pub site: Site,
-    /// Whether the host can manage networks.
+    /// Whether the host can manage Docker networks.
     pub has_networks: bool,
-    /// The tags of the profiles that the inventory creates without a table.
+    /// The tags of the profiles that the inventory only lists by name in a variable, without a `[netgroups.NAME]` or
+    /// `[networks.NAME]` table.
     pub other_profiles: BTreeSet<Tag>,
-    /// The groups that other hosts have declared in earlier runs. The host's own receipt takes precedence.
+    /// The groups that earlier runs declared while a different host applied the policy. If a group is also in this
+    /// host's receipt (its record of what was applied), the receipt takes precedence.
     pub inherited: Applied,
-    /// Whether it is the policy of an earlier run.
+    /// Whether this policy comes from an earlier run and is being restored by a rollback.
     pub is_rollback: bool,
     /// The program that reads and writes the stored policy.
     pub program: Program,
@@ -45,7 +48,8 @@ impl DesiredPolicy {
         manageable.filter(|(group, _)| !self.policy.profiles.contains_key(group))
     }
 
-    /// The script that reads the stored policy for planning; `None` if no group is declared or dropped.
+    /// Returns the script that reads the cluster's current policy for planning. Returns `None` if there is nothing to
+    /// plan: the inventory declares no group, and no previously declared group has been removed from it.
     pub fn question(&self, earlier: &Applied) -> Option<String> {
         let has_dropped = self.dropped(earlier).next().is_some();
         let declares_networks = self.policy.profiles.keys().any(|group| group.kind() == Kind::Network);
@@ -71,16 +75,19 @@ impl DesiredPolicy {
         }
     }
 
-    /// The profile that a dropped group keeps; `None` if the group is removed. A rollback must restore connectivity for
-    /// tasks that a group's first declared rules cut off, so it gives them the rules that they would have without the
-    /// table.
+    /// Returns the profile to leave in the cluster for a group that is no longer declared; `None` if the group is
+    /// removed.
+    ///
+    /// A rollback must reconnect the tasks that were cut off when the group was first declared. It therefore restores
+    /// the rules that those tasks would have if the inventory did not declare the group.
     fn remaining(&self, group: &Group, found: Option<&Profile>, is_used: bool) -> Option<Profile> {
         let exists_anyway = self.other_profiles.contains(&Tag::Group(group.clone()))
             || self.is_rollback && is_used && group.kind() == Kind::Netgroup;
         found.filter(|_| self.is_rollback).cloned().or_else(|| exists_anyway.then(|| Profile::initial(group)))
     }
 
-    /// The groups to record in the receipt, given the policy that was `stored` before the run.
+    /// Returns the declared groups, to be saved in the host's receipt (its record of what was applied). `stored` is the
+    /// cluster's policy before this run.
     pub fn applied(&self, earlier: &Applied, stored: Option<&Stored>) -> Applied {
         let found = |group: &Group| match earlier.get(group).or(self.inherited.get(group)) {
             Some(found) => found.clone(),

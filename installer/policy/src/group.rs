@@ -12,7 +12,8 @@ const PUBLIC: &str = "public";
 /// The prefix that calico-mesos adds to the name of any other netgroup to form its profile name.
 const NETGROUP_PREFIX: &str = "ng_";
 
-/// The prefix that calico-mesos adds to a host name to form the name of the profile that all tasks on that host have.
+/// Each host has a profile that all of its tasks share. calico-mesos names that profile by adding this prefix to the
+/// host name.
 const HOST_PREFIX: &str = "default_";
 
 /// Names that have a special meaning for `docker run --net`.
@@ -20,7 +21,7 @@ const RESERVED: [&str; 5] = ["bridge", "container", "default", "host", "none"];
 
 const LONGEST_NAME: usize = 128;
 
-/// The kind of a group. Each containerizer has its own.
+/// The kind of a group of tasks. Each containerizer has its own kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
@@ -92,8 +93,8 @@ impl Group {
             Kind::Network if RESERVED.contains(&name) => {
                 "choose another name: Docker reserves this one for a built-in network mode"
             }
-            // Mesos looks up the task's address by a dot-separated path that contains the network name
-            // (src/docker/docker.cpp of 0.28).
+            // Reject dots, because Mesos looks up a task's address by a dot-separated path that contains the network
+            // name (src/docker/docker.cpp of 0.28).
             Kind::Network if name.contains('.') => {
                 "replace the dot with `-` or `_`: otherwise the agent cannot find the addresses of the \
                  network's tasks"
@@ -124,7 +125,8 @@ impl Group {
         &self.name
     }
 
-    /// The group's name, prefixed with its kind if a group of the other kind in `others` has the same name.
+    /// Returns the group's name. If `others` has a group with the same name but a different kind, the name is prefixed
+    /// with the kind, as in `network:web`.
     pub fn label<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> String {
         match others.into_iter().any(|other| other.name == self.name && other.kind != self.kind) {
             true => self.full_label(),
@@ -143,8 +145,8 @@ impl Group {
         format!("[{}s.{quote}{}{quote}]", self.kind, self.name)
     }
 
-    /// The name of a netgroup's profile, which is also its tag. `None` for a network, which uses its ID for both; that
-    /// ID is only known in the cluster.
+    /// Returns the name of a netgroup's Calico profile, which is also the netgroup's tag. Returns `None` for a Docker
+    /// network, whose profile and tag are named after a network ID that only the running cluster knows.
     pub(super) fn profile_name(&self) -> Option<String> {
         let prefix = if self.is_public() { "" } else { NETGROUP_PREFIX };
         (self.kind == Kind::Netgroup).then(|| format!("{prefix}{}", self.name))
@@ -218,7 +220,7 @@ impl Tag {
         }
     }
 
-    /// The host name, if this is the tag that all Mesos containerizer tasks on one host have.
+    /// Returns the host name if this is a per-host tag. All Mesos containerizer tasks on a host share such a tag.
     pub(super) fn host(&self) -> Option<&str> {
         match self {
             Self::Group(_) => None,

@@ -6,8 +6,8 @@ use super::group::{Group, Kind, Tag};
 use super::profile::{Direction, Profile};
 use super::stored::{Stored, tag_name};
 
-/// Generates inventory tables that reproduce the stored policy, so that a plan changes nothing. Only groups of these
-/// `kinds` are imported, and comments list what is left out.
+/// Generates inventory tables that reproduce the cluster's current policy, so that applying them changes nothing. Only
+/// groups of the given `kinds` are imported. TOML comments list what was left out.
 pub fn import(stored: &Stored, kinds: &BTreeSet<Kind>) -> String {
     let mut left_out: Vec<String> = stored
         .others
@@ -37,7 +37,8 @@ fn table(group: &Group, profile: &Profile, stored: &Stored, declared: &BTreeMap<
         let network = stored.networks.iter().find(|(_, network)| Some(*network) == tag.group());
         network.map_or_else(|| tag_name(tag), |(id, _)| id.clone())
     };
-    // `netgroup` and `network` in a rule are errors if the group has no table, so use the plain tag instead.
+    // A rule that says `netgroup NAME` or `network NAME` is an error if the inventory does not declare that group.
+    // Refer to an undeclared group by its raw Calico tag instead.
     let nameable = |tag: Tag| match tag.group() {
         Some(other) if !declared.contains_key(other) => Tag::Plain(stored_name(&tag).into()),
         _ => tag,

@@ -1,8 +1,8 @@
-//! Network policy rules, and the connections that they allow. This crate is pure.
+//! Network policy rules, and the connections that they allow. This crate does no I/O.
 //!
 //! A [`Policy`] gives each [`Group`] of tasks a [`Profile`] of [`Rule`]s. [`Policy::decide`] determines what happens to
 //! a packet between two [`Party`]s. The [`Matrix`], the effects of a [`Change`] and the expectations of `verify` are
-//! all derived from it.
+//! all derived from that decision.
 //!
 //! [`Declared`] is the policy in an inventory. [`Stored`] is the policy of a running cluster, which a [`Program`] on
 //! one host reads and writes.

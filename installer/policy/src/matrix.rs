@@ -10,11 +10,12 @@ use super::party::{Party, Site};
 use super::profile::{Policy, Profile};
 use super::traffic::Traffic;
 
-/// The allowed connections between all parties that a policy distinguishes.
+/// The allowed connections between all endpoints that a policy can tell apart.
 #[derive(Debug)]
 pub struct Matrix<'a> {
     policy: &'a Policy,
-    /// The parties with their names: a task of each group, and then the machines.
+    /// The endpoints with their names: one representative task for each group, followed by the hosts and other
+    /// machines.
     pub parties: Vec<(String, Party)>,
 }
 

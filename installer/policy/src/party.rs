@@ -9,7 +9,7 @@ use super::group::{Group, Kind};
 use super::rule::{Rule, Side};
 use model::HostName;
 
-/// The label for all addresses outside the pool that no rule mentions.
+/// The label for all addresses that are outside the tasks' IP pool and that no rule mentions.
 const ELSEWHERE: &str = "(elsewhere)";
 
 /// The addresses of a cluster.
@@ -39,12 +39,12 @@ pub struct Party {
     pub kind: Option<Kind>,
     /// A task's groups, in the order in which their rules apply.
     pub groups: Vec<Group>,
-    /// The host itself, or the host that a task runs on. A task without a host is assumed to run on a different host
-    /// than its peer.
+    /// For a host, its name. For a task, the name of the host that it runs on. A task with `None` is assumed to run on
+    /// a different host than the other end of the connection.
     pub host: Option<HostName>,
     /// The range that the party's address is known to be in.
     pub(super) address: Ipv4Net,
-    /// The range that the source address of its packets to tasks is known to be in.
+    /// The address range known to contain the source address of packets that this endpoint sends to tasks.
     pub(super) source: Ipv4Net,
 }
 
@@ -72,7 +72,8 @@ impl Party {
 }
 
 impl Site {
-    /// A task in these groups, which must be of one kind and in the order of the task's definition.
+    /// Returns a task that belongs to `groups`. The groups must all be of one kind, and in the order in which the
+    /// task's definition lists them.
     pub fn task(&self, groups: &[Group]) -> Party {
         let mut groups = groups.to_vec();
         // `_isolate` in calico_mesos.py moves `public` to the front.
@@ -99,8 +100,8 @@ impl Site {
         groups.iter().copied().map(task).collect()
     }
 
-    /// The machines that these rules distinguish, with their labels: one for each CIDR outside the pool, and a final
-    /// one for all other addresses.
+    /// Returns the labelled non-task endpoints that these rules can tell apart: one for each CIDR in the rules that is
+    /// outside the tasks' IP pool, and a final one for all other addresses.
     pub(super) fn machines<'a>(&self, rules: impl Iterator<Item = &'a Rule>) -> Vec<(String, Party)> {
         let everything = Ipv4Net::default();
         let mut cidrs: BTreeSet<Ipv4Net> = rules.flat_map(Rule::sides).filter_map(Side::ipv4).collect();
@@ -112,7 +113,8 @@ impl Site {
         outside.filter_map(machine).collect()
     }
 
-    /// The names of the hosts in a CIDR if it has no other addresses, or else the CIDR itself.
+    /// Returns a label for a CIDR: the host names if every address in the CIDR belongs to a cluster host, otherwise the
+    /// CIDR itself.
     fn name_of(&self, cidr: Ipv4Net) -> String {
         if cidr.prefix_len() == 0 {
             return ELSEWHERE.to_owned();
@@ -129,7 +131,7 @@ impl Site {
     }
 }
 
-/// The first address of a CIDR that is in none of the narrower ones among `all`.
+/// Returns the first address of `cidr` that is not covered by a narrower CIDR in `all`.
 fn own_address(cidr: Ipv4Net, all: &BTreeSet<Ipv4Net>) -> Option<Ipv4Addr> {
     let mut address = cidr.network();
     for narrower in

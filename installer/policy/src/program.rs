@@ -14,8 +14,9 @@ use super::stored::{StoredRule, profile_name, tag_name};
 pub struct Program(pub Arc<str>);
 
 impl Program {
-    /// The shell script that prints all Calico profiles, for [`Stored::parse`](super::Stored::parse). `with_networks`
-    /// adds Docker's networks, at the cost of a request; `with_tasks` adds the tasks' endpoints, which enlarges etcd's response.
+    /// Returns the shell script that prints all Calico profiles, for [`Stored::parse`](super::Stored::parse). With
+    /// `with_networks`, the script also lists Docker's networks, which costs an extra request. With `with_tasks`, it
+    /// also lists the tasks' endpoints, which enlarges etcd's response.
     pub fn read(&self, with_networks: bool, with_tasks: bool) -> String {
         format!(
             "exec 2>&1\n{}",

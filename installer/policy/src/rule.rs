@@ -53,9 +53,9 @@ pub enum Protocol {
 /// The conditions on the sender or on the receiver.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Side {
-    /// A tag that it must have.
+    /// A tag that the sender or receiver must have.
     pub tag: Option<Tag>,
-    /// A network that must contain its address.
+    /// A network that must contain the address of the sender or receiver.
     pub cidr: Option<IpNet>,
     /// The ports to match; empty for any port.
     pub ports: Vec<Ports>,
@@ -133,7 +133,7 @@ impl Ports {
         Self { first: port, last: port }
     }
 
-    /// Whether both have a port in common.
+    /// Whether the two ranges have a port in common.
     pub fn overlaps(self, other: Self) -> bool {
         self.first <= other.last && other.first <= self.last
     }

@@ -12,14 +12,15 @@ use super::syntax::{cidr, port_range};
 use super::{MOST_GROUPS, MOST_RULES};
 use model::diagnostic::beginning;
 
-/// The factor by which a cluster may exceed the inventory limits, because it can also contain manually created
-/// profiles.
+/// The factor by which a running cluster may exceed the inventory's limits on groups and rules. The margin allows for
+/// profiles that were created manually.
 const HEADROOM: usize = 5;
 
 /// The policy of a running cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stored {
-    /// The profiles of all netgroups and networks, without their `foreign` parts.
+    /// The profiles of all netgroups and networks, without the parts that an inventory cannot express. Those parts are
+    /// in `foreign`.
     pub policy: Policy,
     /// The parts of profiles that an inventory cannot express, such as rules with selectors.
     pub(super) foreign: BTreeMap<Group, Vec<String>>,
@@ -33,7 +34,7 @@ pub struct Stored {
     pub(super) tasks: BTreeMap<Group, Vec<String>>,
 }
 
-/// The output of the program.
+/// The output of the Python program that reads the policy on a host.
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Output {
@@ -79,7 +80,7 @@ impl Stored {
             |(id, name): (&String, &String)| Some((id.clone(), Group::new(Kind::Network, name).ok()?));
         let mut stored =
             Self { networks: names.iter().filter_map(network).collect(), unusable, ..Self::default() };
-        // A network exists even if its profile was removed.
+        // A Docker network still exists if its Calico profile was removed, so give it an empty profile.
         for id in stored.networks.keys() {
             profiles.entry(id.clone()).or_default();
         }
@@ -124,12 +125,14 @@ impl Stored {
     }
 }
 
-/// The profile name to send to the program, which replaces `network NAME` with the network's ID.
+/// Returns the group's profile name for the Python program on the host. For a Docker network this is the placeholder
+/// `network NAME`, which the program replaces with the network's ID.
 pub(super) fn profile_name(group: &Group) -> String {
     group.profile_name().unwrap_or_else(|| group.to_string())
 }
 
-/// The tag name to send to the program, which replaces `network NAME` with the network's ID.
+/// Returns the tag's name for the Python program on the host. For a Docker network this is the placeholder
+/// `network NAME`, which the program replaces with the network's ID.
 pub(super) fn tag_name(tag: &Tag) -> String {
     tag.name().unwrap_or_else(|| tag.to_string())
 }

@@ -1,4 +1,5 @@
-//! Parses rules. The grammar is that of `calicoctl profile … rule add` in 0.20, with three more conditions and in any order:
+//! Parses rules. The grammar is that of `calicoctl profile … rule add` in 0.20, except that it adds the conditions
+//! `netgroup`, `network` and `hosts`, and accepts conditions in any order:
 //!
 //! ```text
 //! rule      = (allow | deny) [tcp | udp | (icmp | icmpv6) [type N [code N]]] [from condition…] [to condition…]

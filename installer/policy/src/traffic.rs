@@ -23,8 +23,8 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Partitions all traffic by the result of `judge`. Only one port is tested in each range that the `rules` treat
-    /// alike.
+    /// Partitions all traffic by the result of `judge`. The ports are split into ranges that `rules` treat alike, and
+    /// `judge` is called for only one port of each range.
     pub(super) fn divide<'a, K: Ord>(
         rules: impl Iterator<Item = &'a Rule>,
         judge: impl Fn(Service) -> K,

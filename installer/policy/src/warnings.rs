@@ -46,7 +46,8 @@ struct Review<'a> {
 }
 
 impl Review<'_> {
-    /// Checks one written rule in isolation. The `rules` that it expands to differ only in host addresses.
+    /// Checks one inventory rule in isolation. `rules` are the Calico rules that it expands to, which differ only in
+    /// host addresses.
     fn of_rule(&self, place: &Place, rules: &[Rule]) -> Option<Diagnostic> {
         let Some(rule) = rules.first() else {
             return Some(never(
@@ -78,7 +79,7 @@ impl Review<'_> {
         };
         match tag {
             Tag::Group(group) if group.is_public() => None,
-            // A netgroup works without a table, so warn only if the name looks like a typo.
+            // A netgroup works even if the inventory does not declare it, so warn only if the name looks like a typo.
             Tag::Group(group) => {
                 let help = format!("{} Otherwise add `{}`", similar(group.name())?, group.header());
                 Some(
@@ -128,7 +129,8 @@ impl Review<'_> {
         has_no_port.then(|| never(place, "no connection uses port 0", "to match all ports, omit `ports`"))
     }
 
-    /// Whether a member of the group can have `tag`. A netgroup member may get it from another netgroup.
+    /// Whether a task in this group can have `tag`. A task in a netgroup may also get the tag from another netgroup
+    /// that it belongs to.
     fn may_have(&self, tag: &Tag) -> bool {
         match self.group.kind() {
             Kind::Network => self.declared.policy.profile(self.group).tags.contains(tag),
@@ -157,7 +159,8 @@ fn ipv6(place: &Place, rule: &Rule) -> Option<Diagnostic> {
     Some(Diagnostic::new(place, message).help("remove the rule: tasks have only IPv4 addresses"))
 }
 
-/// The warning for a written rule whose packets are all decided by the `earlier` ones.
+/// Returns a warning if a rule can never apply, because the `earlier` rules already match every packet that it would
+/// match.
 fn shadowed(
     place: &Place,
     rules: &[Rule],
@@ -187,8 +190,8 @@ fn shadowed(
     Some(warning.also(first?, "this earlier rule matches first"))
 }
 
-/// Whether `wide` matches every packet that `narrow` matches, ignoring the destination port. A tag implies an address
-/// in `pool`, because only tasks have tags.
+/// Whether `wide` matches every packet that `narrow` matches, ignoring the destination port. Only tasks have tags, so a
+/// tag condition implies an address in the tasks' IP `pool`.
 fn includes(wide: &Rule, narrow: &Rule, pool: Ipv4Net) -> bool {
     fn is_implied<T: PartialEq>(wide: &Option<T>, narrow: &Option<T>) -> bool {
         wide.is_none() || wide == narrow
