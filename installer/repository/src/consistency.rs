@@ -1,13 +1,14 @@
-//! Checks that the packages of a set are from one build.
+//! Checks that the packages of a repository come from the same build.
 //!
-//! Every build records the cache keys of the packages that it was built with. This detects a module that was compiled
-//! against another version of its program before it reaches a host.
+//! Each package's build records the cache keys of the packages that it was built against. Comparing these keys detects,
+//! for example, a module that was compiled against another version of the program that loads it. The mismatch is thus
+//! found before the module reaches a host.
 
 use super::{Manifest, PackageSet, RepositoryError};
 use model::Digest;
 
 impl Manifest {
-    /// The digest of the keys of all builds, which identifies the set.
+    /// Returns a digest of the cache keys of all package builds, which identifies this set of packages.
     pub fn identify(&self) -> Digest {
         let lines: String =
             self.builds.iter().map(|(package, build)| format!("{package} {}\n", build.key)).collect();
@@ -37,7 +38,7 @@ impl Manifest {
             }
         }
         let owned = |file| self.builds.values().any(|build| build.rpms.contains(file));
-        // Manifests of old versions of the tool contain no builds to compare.
+        // Skip this check if the manifest lists no builds, as in manifests written by old versions of the tool.
         let stray = self.packages.iter().find(|package| !self.builds.is_empty() && !owned(&package.file));
         if let Some(stray) = stray {
             return Some(format!("{} does not belong to any build in build.json", stray.file));

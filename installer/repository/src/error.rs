@@ -57,7 +57,7 @@ pub enum RepositoryError {
         /// The path in the manifest.
         named: Utf8PathBuf,
     },
-    /// A `build.json` is missing the digests of the metadata that mirrors serve.
+    /// A `build.json` does not list the digests of the `repodata/` files, which package mirrors serve to hosts.
     #[error(
         "build.json in {directory} does not list the repository metadata that mirrors serve\nRun the same \
          `calico-mesos-install build --sign` command again to add it."

@@ -5,8 +5,8 @@ use std::os::fd::AsRawFd as _;
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-/// An RPM in the repository. The verified file is kept open, because another user with write access could replace it
-/// with a link to any file.
+/// An RPM in the repository. After verification the file is kept open instead of being reopened by path, because
+/// another user with write access could replace the path with a link to any file.
 #[derive(Debug)]
 pub struct PackageFile {
     path: Utf8PathBuf,

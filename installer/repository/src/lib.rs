@@ -96,8 +96,8 @@ impl Repository {
         required
     }
 
-    /// The package set for a host, by its architecture and distribution. A set without information about its hosts is
-    /// used if it is the only one for the architecture.
+    /// Returns the package set that matches a host's architecture and distribution. A set whose manifest does not say
+    /// which distributions it supports is used only if there is no other set for that architecture.
     ///
     /// # Errors
     /// No set fits the host; the error lists the available ones.
@@ -146,8 +146,8 @@ impl PackageSet {
         }
     }
 
-    /// Rejects a set that is in another set's directory. A valid signature proves who built it, not that it is for this
-    /// release.
+    /// Rejects a package set that is in the directory of another release, distribution or architecture. A signature
+    /// cannot detect this: it only proves who built the packages.
     fn verify_location(&self, repo: &Utf8Path) -> Result<(), RepositoryError> {
         let Manifest { release, distro, arch, .. } = &self.manifest;
         let built_for = format!("{release}/{distro}/{arch}");
@@ -162,8 +162,8 @@ impl PackageSet {
         self.manifest.packages.iter().find(|package| package.nevra.name == *name)
     }
 
-    /// The version of `needed` that `package` was built with. An error if that build is not in this set; `None` if
-    /// the manifest does not contain the information.
+    /// Returns the version of `needed` that `package` was built against. Returns `Some(Err(()))` if that build of
+    /// `needed` is not in this package set, and `None` if the manifest does not record the dependency.
     pub fn built_with(&self, package: &str, needed: &str) -> Option<Result<&str, ()>> {
         let key = self.manifest.builds.get(package)?.needs.get(needed)?;
         let build = self.manifest.builds.get(needed).filter(|build| build.key == *key);
@@ -228,7 +228,8 @@ impl PackageSet {
             return differs("size", format!("{found} bytes"), format!("{size} bytes"));
         }
         let mut bytes = (&rpm).take(size);
-        // Hash the same header bytes that are returned, because the file could change between two reads.
+        // Read the headers once, and use the same bytes for the digest and for the result. If they were read twice, the
+        // file could change in between.
         let mut start = Vec::new();
         let has_headers = header::read(&mut bytes.by_ref().take(header::LIMIT), &mut start).map_err(read)?;
         let digest = Digest::of_reader(start.as_slice().chain(bytes)).map_err(read)?;

@@ -16,7 +16,7 @@ pub struct Manifest {
     pub distro: String,
     /// The architecture of the build machine.
     pub arch: Arch,
-    /// The packages, sorted by identity.
+    /// The packages, sorted by NEVRA (name, epoch, version, release and architecture).
     pub packages: Vec<BuiltPackage>,
     /// The hosts that can install the packages.
     #[serde(default)]
@@ -33,7 +33,7 @@ pub struct Manifest {
     /// The timestamp of all files in the packages, in seconds since 1970.
     #[serde(default)]
     pub source_date_epoch: u64,
-    /// The digest of the keys of all builds, which identifies the set.
+    /// A digest of the cache keys of all package builds, which identifies this set of packages.
     #[serde(default)]
     pub identity: Option<Digest>,
     /// The fingerprint of the key that signed packages and metadata.
@@ -74,10 +74,11 @@ pub struct BuiltPackage {
     pub size: u64,
     /// The RPM's digest.
     pub sha256: Digest,
-    /// rpm's `SHA1HEADER`, which is also stored on installation. It distinguishes two builds of the same version,
-    /// with every rpm since 4.0.
+    /// rpm's `SHA1HEADER`, which rpm also records when it installs the package. It distinguishes two builds of the same
+    /// version, and every rpm since 4.0 supports it.
     pub header_sha1: String,
-    /// Its executable files and links, which configuration may refer to as commands or libraries.
+    /// The package's executable files and symbolic links. Configuration may refer to these paths as commands or
+    /// libraries.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub programs: Vec<String>,
     /// The packages of the same set that it requires.
@@ -147,7 +148,7 @@ pub struct Lint {
 pub struct PackageBuild {
     /// The component's version.
     pub version: String,
-    /// The digest of its inputs: equal keys mean equal RPMs.
+    /// The cache key: a digest of the build's inputs. Builds with equal keys produce equal RPMs.
     pub key: Digest,
     /// All inputs that affect the result, by name: digests of spec, files, sources and patches, and versions of the
     /// tools.
@@ -198,8 +199,8 @@ impl PackageBuild {
 pub struct HostMatch {
     /// `ID`.
     pub id: String,
-    /// Accepted alternatives to `ID`: the host's `ID` or a word of its `ID_LIKE`. Rocky Linux has the `ID` `rocky`
-    /// and is like `rhel`.
+    /// Other distribution IDs to accept. A host matches if its `ID`, or a word of its `ID_LIKE`, is in this list. For
+    /// example, `rhel` accepts Rocky Linux, whose `ID` is `rocky` and whose `ID_LIKE` contains `rhel`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub like: Vec<String>,
     /// Accepted values of `VERSION_ID`, or of its part before a dot; empty for any version.

@@ -1,4 +1,4 @@
-//! Verifies the signatures of a repository with gpg and rpm, which get only the keys of the inventory.
+//! Verifies the signatures of a repository with gpg and rpm. Both trust only the signing keys that the inventory lists.
 
 use std::sync::LazyLock;
 
@@ -25,7 +25,7 @@ pub fn read_keys<'a>(
         let decoded = home.path().join("keys.asc");
         fs_err::write(&decoded, &text).map_err(read)?;
         let mut gpg = gpg(&home);
-        // Without a command, older versions list the keys in a file.
+        // Older versions of gpg have no `--show-keys`, but they list the keys in a file when given no command.
         let show: &[&str] = if gpg_supports("--show-keys") {
             &["--show-keys"]
         } else {
@@ -68,8 +68,8 @@ fn listed(listing: &str, text: &str) -> Vec<PackageKey> {
     keys
 }
 
-/// Verifies the detached signature of `file` against `text`, its content as already read. The file itself may have
-/// changed since.
+/// Verifies the detached signature of `file`. The signature is checked against `text`, the content that the caller has
+/// already read, because the file may have changed since.
 ///
 /// # Errors
 /// The signature is missing, or was not made by one of the keys.
