@@ -27,7 +27,7 @@ pub enum Compatibility {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Table {
-    /// The package that determines the versions of the others.
+    /// The package whose version determines which versions of the other packages are compatible.
     package: PackageName,
     rows: Vec<Row>,
 }
@@ -35,7 +35,7 @@ struct Table {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Row {
-    /// The versions of that package.
+    /// The versions of the table's `package` that this row applies to.
     versions: Vec<String>,
     /// The source that documents this combination.
     source: String,
@@ -85,7 +85,8 @@ pub fn check(data: &Data, release: &Document) -> Result<Diagnostics, Diagnostics
 }
 
 impl Table {
-    /// Finds the incompatible packages in `versions`; empty if the table's determining package is not among them.
+    /// Finds the incompatible packages in `versions`. Returns an empty list if `versions` does not include
+    /// `self.package`, against which all other packages are checked.
     fn incompatibilities(&self, versions: &BTreeMap<&PackageName, &str>) -> Vec<Incompatibility> {
         let Some(version) = versions.get(&self.package) else { return Vec::new() };
         let of = format!("{} {version}", self.package);

@@ -8,15 +8,18 @@ use super::{Data, File};
 use model::Digest;
 use model::diagnostic::{Diagnostic, Diagnostics, Source};
 
-/// The maximum number of errors in other files that the message for a copy shows.
+/// When an operator's copy of a built-in file causes errors in other files, at most this many of those errors are
+/// shown.
 const SHOWN: usize = 3;
 
-/// The roles and templates of all releases: a path and the first 16 digits of its SHA-256 on each line.
+/// The role and template files that each release of this tool shipped. Each line has a path and the first 16 digits of
+/// the file's SHA-256.
 const RELEASED: &str = include_str!("released.txt");
 
 impl Data {
-    /// Returns a note for each unmodified copy of a file from an earlier release whose built-in version has changed
-    /// since. Such a copy can be valid and still fail on hosts in combination with the newer files.
+    /// Returns a note for each outdated copy of a built-in file. A copy is outdated if it is identical to a file from
+    /// an earlier release of this tool, and the built-in file has changed since. Such a copy can pass validation and
+    /// still fail on hosts when combined with the newer files.
     pub fn outdated_copies(&self) -> Vec<Diagnostic> {
         let is_released = |path: &Utf8PathBuf, file: &File| {
             let line = format!("{path} {}", Digest::of(&file.bytes));
@@ -53,9 +56,11 @@ impl Data {
         self.own().into_iter().filter_map(|(_, file, original)| original.map(|_| file.name.clone())).collect()
     }
 
-    /// Replaces the errors that copies cause, in any file, with one error per incompatible copy. `found` is the result
-    /// of `check` on this data. The culprits are identified by running `check` on the built-in files and adding the
-    /// copies one at a time.
+    /// Attributes errors to the operator's copies of built-in files. All errors that one copy causes, in any file, are
+    /// replaced by a single error for that copy.
+    ///
+    /// `found` is the result of `check` on this data. To find the responsible copies, `check` is run on the built-in
+    /// files, and again as each copy is added.
     pub fn blame_copies(&self, found: Diagnostics, check: impl Fn(&Self) -> Diagnostics) -> Diagnostics {
         let mut fitting = self.clone();
         let mut copies = Vec::new();
@@ -74,7 +79,8 @@ impl Data {
             return found;
         }
         let mut blamed = Diagnostics::new();
-        // Path order puts roles first, which matters because templates need their variables.
+        // The copies are sorted by path, so roles are added before templates. This order matters, because templates use
+        // variables that roles define.
         for (path, copy, original) in copies {
             fitting.files.insert(path.clone(), copy.clone());
             let caused: Vec<Diagnostic> = check(&fitting).into_iter().filter(is_caused).collect();
@@ -91,7 +97,8 @@ impl Data {
     }
 }
 
-/// The error for an incompatible copy: all errors in the copy, and the first few that it causes in other files.
+/// Returns the error for an operator's copy of a built-in file that is incompatible with this version of the tool. It
+/// lists all errors in the copy, and the first few that the copy causes in other files.
 fn incompatible_copy(path: &Utf8PathBuf, copy: &File, caused: Vec<Diagnostic>) -> Diagnostic {
     let help = format!(
         "delete this copy to use the built-in {path}, or redo your changes in a fresh copy from version {}",

@@ -56,8 +56,8 @@ impl Releases {
         })
     }
 
-    /// Whether the package has its own spec, in which case a release contains it only if it lists it. Other packages
-    /// can be subpackages of any spec.
+    /// Whether the package has its own RPM spec. Such a package is part of a release only if the release file lists it.
+    /// A package without its own spec may be a subpackage of any spec.
     pub fn has_spec(&self, package: &PackageName) -> bool {
         self.specs.contains(package.as_str())
     }

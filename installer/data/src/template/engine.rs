@@ -15,7 +15,7 @@ use model::diagnostic::{Diagnostic, Diagnostics, Place, Source};
 /// The name under which the main template is registered in its Tera instance.
 const NAME: &str = "template";
 
-/// The name of the part with the conditions of a plain script.
+/// The name of the Tera template that holds the `# when:` conditions of a script.
 const CONDITIONS: &str = "conditions of the script";
 
 /// A Tera template with the delimiters `{{ }}`, `[% %]` and `[# #]`, because Tera's defaults conflict with RPM macros
@@ -40,16 +40,18 @@ pub struct Template {
 #[derive(Clone)]
 struct Texts {
     main: Source,
-    /// The TOML string that contains the main text, if there is one.
+    /// The location of the TOML string that contains the template, if the template is embedded in a TOML file.
     string: Option<Place>,
-    /// The plain script whose declarations are the main text, if there is one.
+    /// The script that the template was built from, if the template consists of a script's `# input:` and `# when:`
+    /// declarations.
     script: Option<PlainScript>,
-    /// The parts that the template may include, by name.
+    /// The other templates that this template may include, by name.
     parts: BTreeMap<String, Source>,
 }
 
 impl Template {
-    /// Parses a template without parts, or a plain script, of which only the declared inputs are templates.
+    /// Parses a template that includes no other templates. `source` may also be a plain script, in which only the
+    /// `# input:` and `# when:` declarations are templates and the code is left as is.
     ///
     /// # Errors
     /// The template has a syntax error.
@@ -99,8 +101,8 @@ impl Template {
         }
     }
 
-    /// Reports the names in the template and its parts that a context of this shape does not define. Tera itself would
-    /// silently evaluate unknown names in conditions as false.
+    /// Reports the variable names that the template or its includes use, but that a context of the given `shape` does
+    /// not define. Tera itself would silently evaluate unknown names in conditions as false.
     pub fn unknown_names(&self, shape: &Shape) -> Diagnostics {
         let mut diagnostics = Diagnostics::new();
         let found = names::check(&self.texts.main, &self.texts.parts, shape);
@@ -167,7 +169,7 @@ pub struct Shared {
 impl Shared {
     /// Serializes `value` once, to be exposed to templates as `name`.
     pub fn new(name: &'static str, value: &impl Serialize) -> Self {
-        // A value that cannot be serialized is reported as unknown by the template that uses it.
+        // If serialization fails, store an undefined value. A template that uses it then reports the name as unknown.
         Self { name, value: Value::try_from_serializable(value).unwrap_or_else(|_| Value::undefined()) }
     }
 }
@@ -291,9 +293,10 @@ fn property(text: &str) -> String {
     escaped
 }
 
-/// The filter `rendezvous_hash(key)`: selects a record, each of which has a `name`, for a key by rendezvous hashing:
-/// each pair of key and name has a weight, and the greatest wins. Keys are evenly distributed, and adding or removing
-/// a record moves only its own keys. Returns nothing for an empty list.
+/// The filter `rendezvous_hash(key)`: selects one record from a list by rendezvous hashing. Each record must have a
+/// `name`, and the record with the greatest hash of `key` and `name` wins. Keys are evenly distributed over the
+/// records, and adding or removing a record reassigns only the keys that map to that record. Returns nothing for an
+/// empty list.
 fn rendezvous_hash(records: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<Value> {
     let key = kwargs.must_get::<&str>("key")?;
     let named: Option<Vec<(&str, &Value)>> =

@@ -236,7 +236,8 @@ impl<'a> Checker<'a> {
         self.scopes.push(scope);
     }
 
-    /// The shape of an expression that is a path, optionally with shape-preserving filters; otherwise unknown.
+    /// Returns the shape of an expression such as `a.b`, which may be followed by shape-preserving filters. Any other
+    /// expression has the shape `Any`.
     fn shape_of(&mut self, tokens: &[Token<'_>]) -> Shape {
         let Some(first) = tokens.first().filter(|token| token.kind == Kind::Name) else { return Shape::Any };
         let Some(root) = self.lookup(first.text) else { return Shape::Any };
@@ -275,7 +276,7 @@ impl<'a> Checker<'a> {
 
     fn expression(&mut self, tokens: &[Token<'_>]) {
         let mark = self.scopes.last().map_or(0, Vec::len);
-        // In `[x for x in list]` the name is used before its definition.
+        // Define loop variables first, because in `[x for x in list]` the variable is used before its definition.
         for window in tokens.windows(3) {
             if window[0].text == "for" {
                 for token in window[1..].iter().filter(|token| token.kind == Kind::Name && token.text != "in")
@@ -323,8 +324,8 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Follows `.name`, `?.name` and `["name"]` from the first token; returns the resulting shape and the number of
-    /// tokens.
+    /// Follows the member accesses (`.name`, `?.name` and `["name"]`) after the first token. Returns the shape of the
+    /// resulting value and the number of tokens consumed.
     fn follow(&mut self, mut shape: Shape, tokens: &[Token<'_>], start: usize) -> (Shape, usize) {
         let mut at = start + 1;
         let text = |at: usize| tokens.get(at).map_or("", |token| token.text);

@@ -79,8 +79,8 @@ impl PlainScript {
         self.template_of(self.declarations.iter())
     }
 
-    /// One template for the conditions, if there are any. They are rendered first, because inputs can be expensive,
-    /// such as a list of all hosts.
+    /// Returns one template for all `# when:` conditions, if there are any. The conditions are rendered before the
+    /// inputs, because an input such as a list of all hosts can be expensive to render.
     pub(super) fn conditions(&self) -> Option<Source> {
         let conditions = self.declarations.iter().filter(|it| it.name.is_none());
         Some(self.template_of(conditions)).filter(|template| !template.text().is_empty())
