@@ -14,8 +14,8 @@ const WRITTEN: usize = 3;
 /// The maximum number of names and ranges in a list. Any remaining hosts are only counted.
 const LISTED: usize = 8;
 
-/// How many of the most recent groups a host is compared with. This is enough, because similar hosts are adjacent in
-/// the inventory.
+/// How many of the most recent groups a host is compared with. Older groups need not be searched, because similar hosts
+/// are adjacent in the inventory.
 const COMPARED: usize = 16;
 
 /// The maximum number of hosts for which each host gets its own output lines.
@@ -30,7 +30,8 @@ pub(crate) struct Alike<'a, T> {
     pub(crate) hosts: Vec<&'a str>,
 }
 
-/// A host's output, as pairs of the text with the host's name and address masked and the original text.
+/// The texts that are printed for one host. Each pair holds a text with the host's name and address masked, followed by
+/// the original text.
 struct Texts(Vec<(String, String)>);
 
 impl Texts {
@@ -44,8 +45,8 @@ impl Texts {
         Self(texts.into_iter().map(|text| (common(&text), text)).collect())
     }
 
-    /// Whether the texts differ only in each host's own name and address. The original texts are compared too, because
-    /// a text that lists several hosts is masked differently for each of them.
+    /// Whether the texts of two hosts differ only in each host's own name and address. Identical original texts also
+    /// match: a text that lists several hosts is masked differently for each host, so the masked copies would differ.
     fn are_like(&self, other: &Self) -> bool {
         let is_like =
             |(one, other): (&(String, String), &(String, String))| one.0 == other.0 || one.1 == other.1;
@@ -104,7 +105,7 @@ pub(crate) fn names<'a>(hosts: impl IntoIterator<Item = &'a str>) -> String {
     format!("{} ({} hosts)", listed.join(", "), hosts.len())
 }
 
-/// Names with consecutive numbers.
+/// A range of host names with consecutive numbers, such as `agent-1` to `agent-40`.
 struct Range<'a> {
     first: &'a str,
     last: &'a str,
@@ -112,7 +113,7 @@ struct Range<'a> {
 }
 
 impl<'a> Range<'a> {
-    /// Adds a name if it has the next number.
+    /// Appends `name` to the range if its number directly follows the last one. Returns whether it was appended.
     fn extend(&mut self, name: &'a str) -> bool {
         let is_next = match (parts(self.last), parts(name)) {
             (Some((before, last, behind)), Some((to, next, end))) => {

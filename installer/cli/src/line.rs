@@ -51,11 +51,11 @@ pub enum Answer<'a> {
     },
     /// `backup`: the file that was written.
     Backup {
-        /// Its path.
+        /// The path of the backup file.
         file: &'a str,
-        /// Its size in bytes.
+        /// The file's size in bytes.
         size: u64,
-        /// Its description.
+        /// The description of the backup's contents.
         #[serde(flatten)]
         manifest: &'a Manifest,
     },
@@ -63,26 +63,26 @@ pub enum Answer<'a> {
     Source {
         /// The source's name, as `--source` takes it.
         name: &'a str,
-        /// The version of the packages built from it.
+        /// The version of the packages that are built from this source.
         version: &'a str,
-        /// The packages built from it.
+        /// The packages that are built from this source.
         packages: Vec<&'a str>,
         /// `git`, `download`, `image`, `given`, `deb`, `folder` or `self`.
         kind: &'a str,
-        /// Its URL, or how to create it.
+        /// The source's URL, or instructions for creating the source.
         from: &'a str,
         /// The pinned digest or commit; none if nothing is recorded yet.
         pinned: Option<&'a str>,
-        /// Whether it is on this machine.
+        /// Whether the source is available on this machine.
         here: bool,
     },
     /// `sources verify`: the result for a source.
     SourceVerified {
-        /// Its name.
+        /// The source's name.
         name: &'a str,
-        /// Whether it matches its pinned digest.
+        /// Whether the source matches its pinned digest.
         ok: bool,
-        /// The error, with its help.
+        /// The error message, including its help text.
         error: Option<&'a str>,
     },
     /// `apps list`, `launch`, `restart`, `recover` and `remove`: the current state of an app, with the command's result for it.
@@ -93,10 +93,10 @@ pub enum Answer<'a> {
         outcome: Option<AppOutcome>,
         /// The error, if the command failed for this app.
         error: Option<&'a str>,
-        /// The state of its tasks, how it differs from its definition, or the error. For `list`, the cause of its
-        /// condition.
+        /// A description: the state of the app's tasks, how the app differs from its definition, or the error. For
+        /// `list`, the cause of the app's condition.
         text: Option<&'a str>,
-        /// Its tasks, if known.
+        /// The app's tasks, if known.
         tasks: Option<&'a [Task]>,
         /// The requested number of tasks, if known.
         instances: Option<u64>,
@@ -106,7 +106,7 @@ pub enum Answer<'a> {
         staged: Option<u64>,
         /// Whether a deployment is in progress, if known.
         deploying: Option<bool>,
-        /// The failure message of its last failed task.
+        /// The failure message of the app's last failed task.
         failure: Option<&'a str>,
         /// The app's condition; only for `list`.
         condition: Option<Condition>,
@@ -117,7 +117,7 @@ pub enum Answer<'a> {
     TaskOutput {
         /// The task's ID.
         task: &'a str,
-        /// Its agent.
+        /// The agent that runs or ran the task.
         host: &'a str,
         /// Whether the task has exited.
         exited: bool,
@@ -130,17 +130,17 @@ pub enum Answer<'a> {
     },
     /// `apps render`: the definition of an app.
     Definition {
-        /// The sample that contains it.
+        /// The sample that the app belongs to.
         sample: &'a str,
-        /// The definition, as it is sent to the framework.
+        /// The app definition, as it is sent to Marathon.
         #[schemars(with = "Map<String, Json>")]
         app: &'a AppDefinition,
     },
     /// `apps render --names`: a sample that the cluster can run.
     Sample {
-        /// Its name.
+        /// The sample's name.
         name: &'a str,
-        /// Its description.
+        /// The sample's description.
         description: &'a str,
     },
     /// `apps render --policy`: the commands that allow connections between the parts of a sample.
@@ -150,7 +150,7 @@ pub enum Answer<'a> {
         /// The commands, one per line.
         commands: &'a str,
     },
-    /// `policy`: what one party may send to another.
+    /// `policy`: the traffic that the network policy allows from one sender to one receiver.
     Reach {
         /// The sender: a group, hosts, a CIDR, or `(elsewhere)`.
         from: &'a str,
@@ -175,22 +175,22 @@ pub enum Answer<'a> {
     },
     /// `policy --import`: the policy of the running cluster.
     PolicyTables {
-        /// The tables for the inventory.
+        /// The policy as TOML tables, to be added to the inventory.
         toml: &'a str,
     },
     /// `lab`: the state of a local host after the command.
     LabHost {
-        /// Its name.
+        /// The host's name.
         name: &'a str,
-        /// Its state.
+        /// The host's state.
         state: LabState,
-        /// Whether the command changed its state.
+        /// Whether the command changed the host's state.
         changed: bool,
-        /// Its address, if the host exists.
+        /// The host's IP address, if the host exists.
         address: Option<IpAddr>,
-        /// Its role, if the host exists.
+        /// The host's role, if the host exists.
         role: Option<&'a str>,
-        /// The state of its systemd, if the host is running and was queried.
+        /// The system state that systemd reports, if the host is running and was queried.
         systemd: Option<&'a str>,
         /// The failed units of the host.
         failed_units: &'a [String],
@@ -203,7 +203,7 @@ pub enum Answer<'a> {
     },
     /// `lab image`: the base image of local hosts.
     Image {
-        /// Its path.
+        /// The path of the image.
         path: &'a str,
     },
     /// An error in a configuration file.
@@ -222,7 +222,7 @@ pub enum Answer<'a> {
     },
     /// The command failed.
     Error {
-        /// The operation, the cause and the help.
+        /// The error message: the operation that failed, the cause and the help text.
         message: &'a str,
         /// The exit status.
         exit: u8,
@@ -235,23 +235,24 @@ pub enum Answer<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum AppOutcome {
-    /// All its tasks are running.
+    /// All tasks of the app are running.
     Running,
-    /// The framework accepted it.
+    /// Marathon accepted the request for the app.
     Accepted,
     /// Some tasks were not running before the timeout.
     Waiting,
-    /// The framework rejected it or did not respond, or an app that it depends on is not running.
+    /// Marathon rejected the request or did not respond, or one of the app's dependencies is not running.
     Failed,
-    /// Its tasks were stopped.
+    /// The app was removed, which stops its tasks.
     Removed,
-    /// In a dry run: it would be created or changed.
+    /// In a dry run: the app would be created or changed.
     Differs,
-    /// In a dry run: it equals its definition. For `recover`: it has no lost volume.
+    /// In a dry run: the app matches its definition. For `recover`: the app has no lost volume.
     Unchanged,
-    /// It belongs to a launched group but is not in the group's file. It was left unchanged.
+    /// Marathon has the app in a group that was launched, but the group's definition file does not list it. The app was
+    /// left unchanged.
     Unlisted,
-    /// Its lost or orphaned volumes were released.
+    /// The app's lost or orphaned volumes were released.
     Released,
 }
 
@@ -303,8 +304,8 @@ pub struct Summary {
     pub command: String,
     /// Hosts by outcome.
     pub hosts: Totals,
-    /// The number of completed changes; for `plan` and `status`, of pending ones; for `build`, of built packages; for
-    /// `lab`, of changed hosts.
+    /// The number of changes that were made. For `plan` and `status`, it counts pending changes instead. For `build`,
+    /// it counts built packages, and for `lab`, changed hosts.
     pub changes: usize,
     /// The duration of the command.
     pub duration_ms: u64,
@@ -361,7 +362,7 @@ pub struct PackageTotals {
     pub unchanged: usize,
     /// Failed, or skipped because of a failed package.
     pub failed: usize,
-    /// Files that differ from the new build.
+    /// With `--verify`: the number of existing files that differ from their rebuilt versions.
     pub different: usize,
 }
 

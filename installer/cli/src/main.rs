@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-/// With thousands of hosts, the C library's allocator would take a third of the run time.
+/// Use mimalloc, because with thousands of hosts the C library's allocator would take a third of the run time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -80,7 +80,8 @@ impl Args {
     }
 }
 
-/// Shows what the last run did not complete. The new run does not depend on it: it plans from the hosts themselves.
+/// Shows the steps that the last run did not complete. This is only informational, because the new run is planned from
+/// the current state of the hosts.
 fn show_unfinished(common: &Common, cluster: &str) {
     let Some(run) = journals::unfinished(cluster) else {
         if !common.json {

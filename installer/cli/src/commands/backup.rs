@@ -28,8 +28,8 @@ pub struct Args {
     /// The file to write, or `-` for standard output. An existing file is replaced once the new one is complete.
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     out: Utf8PathBuf,
-    /// Back up the newest copies that membership changes have left on the hosts, instead of the live data. No service
-    /// has to be running.
+    /// Instead of the live data, back up the newest data copies that were saved on the hosts when a service's members
+    /// changed. No service has to be running.
     #[arg(long)]
     from_copies: bool,
     /// Use only copies that are older than this time, such as 2030-01-31T12:00:00Z.

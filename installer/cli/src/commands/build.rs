@@ -24,8 +24,8 @@ pub struct Args {
     /// The release, which determines the version and source of every component.
     #[arg(long, required_unless_present_any = ["verify", "inventory"])]
     pub release: Option<String>,
-    /// Use this inventory's release, and build only the packages that its hosts need. If any of their sources is
-    /// missing, nothing is built.
+    /// Use this inventory's release, and build only the packages that its hosts need. If the source of any of these
+    /// packages is missing, nothing is built.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["packages", "verify"], value_hint = clap::ValueHint::FilePath)]
     pub inventory: Option<Utf8PathBuf>,
     /// Only check that this machine has the architecture, programs and disk space to lock the sources and build the
@@ -198,7 +198,8 @@ fn show_summary(summary: &Summary, lint: (usize, usize), started: Instant) {
     if !missing.is_empty() {
         parts.push(format!("{} skipped", missing.len()));
     }
-    // Repeat the skipped packages, because the first report may have scrolled by half an hour ago.
+    // List the skipped packages again, because they may have been reported half an hour ago and scrolled off the
+    // screen.
     for (package, reason) in missing {
         eprintln!("{}   {package}: {reason}", "skipped".red());
     }

@@ -20,8 +20,8 @@ pub(super) fn run(args: &Args) -> Exit {
     Exit::Done
 }
 
-/// Works around a clap_complete bug in the bash script. In some places it treats the hyphens in the program name as
-/// subcommand separators, which breaks completion below the first level.
+/// Works around a clap_complete bug in the bash script. In some places, clap_complete treats the hyphens in the program
+/// name as subcommand separators, which breaks completion after the first subcommand.
 fn repaired(script: &str) -> String {
     script.replace("calico__subcmd__mesos__subcmd__install", "calico__mesos__install")
 }

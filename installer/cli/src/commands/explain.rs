@@ -111,7 +111,8 @@ fn pick<'a>(sets: &'a [Arc<PackageSet>], distro: Option<&str>) -> Result<&'a Pac
     })
 }
 
-/// Marks packages that were not built as provided by the hosts' own repositories, so that they are installed by name.
+/// Marks each package that is not in the built package set as provided by the hosts' own repositories. Such a package
+/// is installed by name, without a version.
 fn without_versions(hosts: &mut [DesiredHost], packages: Option<&PackageSet>) {
     for package in hosts.iter_mut().flat_map(|host| &mut host.packages) {
         package.provided |= packages.is_none_or(|set| set.find(&package.name).is_none());

@@ -69,11 +69,11 @@ struct Context<'a> {
 struct Hosts<'a> {
     /// `masters` or `agents`.
     kind: &'static str,
-    /// The names, as a range for several hosts.
+    /// The host name, or a range of names such as `agent-{1..10}` if the group has several hosts.
     name: String,
-    /// The addresses, as a range for several hosts.
+    /// The IP address, or a range of addresses if the group has several hosts.
     address: String,
-    /// Their roles.
+    /// The roles of every host in the group.
     roles: Vec<&'a str>,
 }
 
@@ -142,7 +142,8 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
 /// 172.24.197.101, the first address in the demo setups that this tool replaces.
 const FIRST_ADDRESS: u32 = u32::from_be_bytes([172, 24, 197, 101]);
 
-/// `count` hosts named `NAME-1` and so on, with one group for each network of 254 addresses.
+/// Generates `count` hosts named `NAME-1`, `NAME-2` and so on, with consecutive addresses starting at `next`. A new
+/// group begins whenever the 254 addresses of a /24 network are used up.
 fn groups<'a>(
     name: &str,
     count: u32,

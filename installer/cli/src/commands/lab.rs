@@ -118,7 +118,7 @@ fn variable(text: &str) -> Result<(String, String), &'static str> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
-/// The cache and the origin of the base image.
+/// Options for where the base image of lab hosts is cached and what it is built from.
 #[derive(Debug, clap::Args)]
 struct Image {
     /// The cache directory for the base image [default: calico-mesos-install/lab in $XDG_CACHE_HOME or /var/cache]
@@ -381,8 +381,8 @@ fn ssh(args: &Ssh) -> Result<lab::Error, lab::Error> {
     let source = std::process::Command::new("ssh")
         .args(["-F", "none", "-o", "IdentitiesOnly=yes", "-o", "StrictHostKeyChecking=yes"])
         .args(["-o", "GlobalKnownHostsFile=none", "-o", "LogLevel=ERROR", "-o", "ConnectTimeout=10"])
-        // The default key exchange takes a tenth of a second, which is wasted on a connection that never leaves this
-        // machine.
+        // Use a faster key exchange algorithm. The default takes a tenth of a second, which is wasted on a connection
+        // that never leaves this machine.
         .args(["-o", "KexAlgorithms=curve25519-sha256"])
         .arg("-o")
         .arg(format!("UserKnownHostsFile=\"{}\"", login.known_hosts))
@@ -447,7 +447,7 @@ impl Output {
         }
     }
 
-    /// The numbers of changed, unchanged and failed hosts.
+    /// With `--json`, prints the summary line with the numbers of changed, unchanged and failed hosts.
     fn summary(&self, command: &str, (changed, unchanged, failed): (usize, usize, usize)) {
         if self.json {
             let hosts = Totals { changed, unchanged, failed, ..Totals::default() };

@@ -51,7 +51,7 @@ Examples:
   calico-mesos-install apply .lab/inventory.toml --limit '@agent,!agent-1'
   calico-mesos-install verify .lab/inventory.toml";
 
-/// The command line. Its description is that of the package.
+/// The command line. The description in `--help` is taken from `Cargo.toml`.
 #[derive(Debug, Parser)]
 #[command(name = "calico-mesos-install", version, about, long_about = None, arg_required_else_help = true, after_long_help = after_help())]
 pub struct Cli {
@@ -179,8 +179,8 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
     }
 }
 
-/// Runs a command. If it fails, the error and an empty summary are written to its `--json` output and its journal, so
-/// that the last line of both is always a summary.
+/// Runs a command. If the command fails, writes the error and then an empty summary to the `--json` output and to the
+/// run's journal. This ensures that both always end with a summary line.
 fn with_summary(
     common: &Common,
     command: &'static str,

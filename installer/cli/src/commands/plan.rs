@@ -53,7 +53,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         saved_plan::note_of_new_files(&prepared.inventory, &prepared.cluster);
     }
     let changes: usize = reports.iter().map(|report| report.changes).sum();
-    // The reporter only finishes once all event senders are dropped, including the run's.
+    // Drop `run` first, because it holds an event sender, and the reporter only finishes once all senders are dropped.
     drop(run);
     let exit = finish::finish("plan", reporter, &prepared, &reports, Changes::Pending, begun);
     Ok(match exit {

@@ -21,8 +21,8 @@ use planner::plan::reboot::RebootOptions;
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
-    /// Select hosts by running this shell command on each as root, even in a dry run. Exit status 0 reboots the host, 1
-    /// skips it, and with any other status the run is refused.
+    /// Run this shell command as root on each host to decide whether to reboot it, even in a dry run. Exit status 0
+    /// reboots the host, and 1 skips it. With any other status, the run is refused.
     #[arg(long = "if", value_name = "COMMAND", value_parser = NonEmptyStringValueParser::new())]
     condition: Option<String>,
     /// Run this shell command as root on each host, after it is drained and before it reboots. A failure stops the run.
@@ -45,7 +45,8 @@ pub struct Args {
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    // Also lock the other quorum members, so that a concurrent run cannot take one of them down.
+    // Also lock the hosts that share a quorum with a selected host, so that a concurrent run cannot take one of them
+    // down.
     let mut prepared = Prepared::load_with_quorums(common, &args.hosts)?;
     if args.no_drain {
         prepared.cluster.rollout.drain = Drain::Never;

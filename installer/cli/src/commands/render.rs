@@ -83,7 +83,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 fn write(hosts: &[DesiredHost], out: &Utf8Path) -> Result<(), Error> {
     let failed = |source| Error::Io { directory: out.to_owned(), source };
     let replaces = is_there(out)?;
-    // A link is kept; its target is replaced.
+    // If `out` is a symbolic link, keep the link and replace the directory that it points to.
     let out = if replaces { &out.canonicalize_utf8().map_err(failed)? } else { out };
     let parent = match out.parent() {
         Some(parent) if !parent.as_str().is_empty() => parent,
@@ -141,7 +141,8 @@ fn write_all(hosts: &[DesiredHost], directory: &Utf8Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes a block beside the path of its file, because the rest of that file exists only on the host.
+/// Writes a managed block (a section that the tool maintains within a host's file) to `PATH.block`. The whole file
+/// cannot be written here, because the rest of it exists only on the host.
 fn write_block(root: &Utf8Path, path: &HostPath, block: &ManagedBlock) -> io::Result<()> {
     let target = Utf8PathBuf::from(format!("{}.block", root.join(path.relative())));
     if let Some(parent) = target.parent() {
@@ -150,8 +151,10 @@ fn write_block(root: &Utf8Path, path: &HostPath, block: &ManagedBlock) -> io::Re
     fs_err::write(target, block.content.as_bytes())
 }
 
-/// Writes a file, keeping it private until its final mode is set. That is the mode on the host, except that secrets
-/// stay owner-only, because groups have different members on this machine.
+/// Writes a file, keeping it private until its final mode is set.
+///
+/// The final mode is the one that the file would have on the host. Files with secrets are the exception and stay
+/// owner-only, because the file's group has different members on this machine.
 fn write_file(target: &Utf8Path, file: &ManagedFile) -> io::Result<()> {
     let mode = u32::from_str_radix(&file.mode.to_string(), 8).map_err(io::Error::other)?;
     let mode = if file.secret { mode & 0o700 } else { mode };

@@ -34,8 +34,8 @@ pub struct Args {
     /// Verify the file, run the checks and show the plan, without changing anything.
     #[arg(long, conflicts_with = "yes")]
     dry_run: bool,
-    /// Continue without these agents if they are unreachable. They must be powered off, because their tasks' addresses
-    /// may be reassigned to other tasks.
+    /// Continue without these agents if they are unreachable. The agents must be powered off, because the IP addresses
+    /// of their tasks may be reassigned to other tasks.
     #[arg(long, value_name = "SELECTOR")]
     powered_off: Option<String>,
     #[command(flatten)]

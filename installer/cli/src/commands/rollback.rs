@@ -23,8 +23,8 @@ pub struct Args {
     /// List the runs that hosts can be rolled back to, without changing anything.
     #[arg(long)]
     list: bool,
-    /// Roll back to the state after this run [default: the run before the latest]. A run that only one host has
-    /// recorded, and that this machine did not start, is used only if you specify it here.
+    /// Roll back to the state after this run [default: the run before the latest]. The default ignores a run if only
+    /// one host has recorded it and it was not started from this machine. To use such a run, specify it here.
     #[arg(long, value_name = "RUN", conflicts_with = "list")]
     to: Option<String>,
     /// Make the changes without asking for confirmation.
@@ -48,7 +48,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     change(common, &prepared, &how, |run| mission(&prepared, run, args.to.as_deref()))
 }
 
-/// Creates the mission that rolls back to a run recorded on the hosts.
+/// Reads the run history from the hosts, picks the run to return to, and creates the rollback operation for it.
 fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<Rollback, Failure> {
     let histories = run.histories()?;
     let runs = earlier_runs(&histories, |run, host| journals::has_changed(run, host, &prepared.cluster.name));

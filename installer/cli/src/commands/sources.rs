@@ -106,7 +106,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 struct Chosen {
     data: Data,
     release: Release,
-    /// Empty for the whole release.
+    /// The selected packages. An empty list selects the whole release.
     packages: Vec<String>,
     options: Options,
 }
@@ -133,14 +133,16 @@ impl Chosen {
         Ok(Self { data, release, packages, options })
     }
 
-    /// The selected packages, as for `build`; packages without an available source are reported.
+    /// Returns the packages that `build` would select, and prints a note for each package that is left out because its
+    /// source is not available.
     fn requested(&self) -> Vec<String> {
         let (requested, left_out) = self.release.requested(&self.packages, &self.options);
         left_out.iter().for_each(|message| eprintln!("{} {message}", "note:".cyan()));
         requested
     }
 
-    /// The sources, each once, with all packages that are built from it.
+    /// Returns each source that `packages` need once, paired with a comma-separated list of the packages that are built
+    /// from it.
     fn wanted(&self, packages: &[String]) -> Result<Vec<(SourceRequest<'_>, String)>, Failure> {
         let mut found: BTreeMap<(&str, &str), (SourceRequest<'_>, String)> = BTreeMap::new();
         for wanted in self.release.sources(packages).map_err(Failure::usage)? {
@@ -171,7 +173,7 @@ fn list(common: &Common, which: &Which, started: Instant) -> Result<Exit, Failur
                 here,
             });
         } else {
-            // A table would break the addresses and commands apart.
+            // Print plain lines instead of a table, because a table would wrap long URLs and commands.
             let of = if packages == source.name { String::new() } else { format!(" for {packages}") };
             let pinned = pinned.map_or_else(|| "not locked".to_owned(), |pin| format!("pinned to {pin}"));
             println!(
@@ -267,7 +269,8 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
 
 fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, &args.which)?;
-    // Do not filter by availability when online: that would skip images that are not locked yet.
+    // When online, include packages whose source is not available yet. Leaving them out would skip the images that
+    // still have to be locked.
     let wanted =
         chosen.wanted(&if chosen.options.offline { chosen.requested() } else { chosen.packages.clone() })?;
     let wanted: Vec<_> = wanted.into_iter().map(|(source, _)| source).collect();

@@ -61,14 +61,15 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 /// The services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
     hosts: Vec<(HostName, Result<HostStatus, String>)>,
-    /// A line for each host that leads an ensemble.
+    /// One output line for each host that is the elected leader of a replicated service, such as ZooKeeper.
     leaders: Vec<String>,
     findings: Vec<Finding>,
     of_applications: Vec<Finding>,
 }
 
 impl ClusterStatus {
-    /// Evaluates the facts of a run, and reads the journals of unhealthy services.
+    /// Builds the status from the facts that `run` has gathered from the hosts, and reads the systemd journals of
+    /// unhealthy services.
     pub(super) fn of(prepared: &Prepared, run: &mut Run<'_>) -> Result<Self, Failure> {
         run.plan(&prepared.converge());
         let cluster = &prepared.cluster;
@@ -102,8 +103,8 @@ impl ClusterStatus {
     fn reports(&self) -> impl Iterator<Item = HostReport> {
         self.hosts.iter().map(|(name, status)| {
             let mut report = report(name, status);
-            // A missing mount fails the host, because services can look healthy while running on the empty directory
-            // beneath it.
+            // Mark the host as failed if one of its mounts is missing. Its services can look healthy while they run on
+            // the empty directory beneath the mount point.
             let mounts = self.findings.iter().filter(|finding| finding.name == MOUNTS);
             if mounts.chain(&self.of_applications).any(|it| it.fails() && it.host.as_ref() == Some(name)) {
                 report.outcome = Outcome::Failed;
@@ -136,7 +137,7 @@ fn last_lines(cluster: &Cluster, host: &mut HostRun<'_>, unit: &UnitName) -> Opt
     Some(relevant_lines(if may_keep_crashing { until_last_failure(&journal) } else { &journal }))
 }
 
-/// The services of one host, and the number of its differences from the inventory.
+/// Returns the state of one host's services, and the number of changes needed for the host to match the inventory.
 fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
     let facts = &host.connection.as_ref().map_err(|error| with_causes(error))?.facts;
     let services = problems(&host.desired().units, facts).into_iter().map(|(unit, problem)| {
@@ -155,7 +156,7 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
     Ok(HostStatus { services, drift: host.known_drift() })
 }
 
-/// The outcome for a host: changed if it differs from the inventory.
+/// Returns the outcome for a host. A healthy host is `Changed` if it differs from the inventory.
 fn outcome(status: &Result<HostStatus, String>) -> Outcome {
     match status {
         Err(_) => Outcome::Unreachable,

@@ -65,14 +65,15 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Loads the inventory, checks the versions of its release, and notes what cannot be checked.
+/// Loads the inventory, checks that the package versions in its release are compatible, and prints notes about settings
+/// that cannot be checked.
 fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostics>, Failure> {
     let checked = load::check(common, &args.hosts.inventory)?;
     let Ok(load::Loaded { cluster, hosts, .. }) = &checked else { return Ok(checked) };
     let (data, mut notes) = (common.data()?, unchecked_settings(cluster));
     let release = data.text(format!("specs/releases/{}.toml", cluster.release)).map_err(Failure::usage)?;
-    // `build` rejects an incompatible release. If its packages already exist, the cluster may still work, so only print
-    // notes.
+    // Incompatible versions are an error only if packages still have to be built, because `build` would reject the
+    // release. If the packages already exist, the cluster may still work, so only notes are printed.
     let needs_build = || {
         let mut packages = hosts.iter().flat_map(|host| &host.packages);
         packages.any(|package| !package.provided && !package.optional)
@@ -99,8 +100,8 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
     Ok(checked)
 }
 
-/// Warns about packages that are compiled against the release's build of a dependency, when the hosts get that
-/// dependency elsewhere.
+/// Warns about each package that is compiled against the release's build of a dependency, if `[packages] provided`
+/// makes the hosts install that dependency from their own repositories instead.
 fn warn_of_provided_builds(cluster: &Cluster) {
     let used = cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some());
     let pairs = used.flat_map(|role| &role.requires).filter_map(|requirement| requirement.built_for.as_ref());
@@ -148,7 +149,8 @@ fn ask_hosts(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
     let excluded = findings.iter().filter(|finding| finding.level >= Level::Excluded);
     let excluded: BTreeSet<&HostName> = excluded.filter_map(|finding| finding.host.as_ref()).collect();
-    // Other hosts that `apply` would skip are already reported in the findings.
+    // Collect the hosts without a plan. Leave out those that a check has excluded, because the findings already report
+    // them.
     let is_gone = |host: &&HostRun<'_>| host.steps().is_none() && !excluded.contains(host.name());
     let gone: Vec<HostReport> =
         run.hosts.iter().filter(is_gone).filter_map(|host| host.report.clone()).collect();

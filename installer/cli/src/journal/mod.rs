@@ -1,7 +1,7 @@
 //! Past runs: parsed from their journals, and rendered as a self-contained HTML page.
 //!
-//! This module does no I/O, and does not depend on where journals are stored or what writes them. Their lines are
-//! [`deploy::event`]s.
+//! A journal is a file that records one run, with one [`deploy::event`] per line. This module does no I/O, and does not
+//! depend on where journals are stored or what writes them.
 
 mod page;
 mod read;
@@ -19,7 +19,7 @@ use deploy::event::{Outcome, RunBegun, Totals};
 /// A past run.
 #[derive(Debug, Clone)]
 pub struct Run {
-    /// The event that started it.
+    /// The event that started the run.
     pub begun: RunBegun,
     /// The start time.
     pub at: Timestamp,
@@ -40,28 +40,28 @@ pub struct Run {
 /// A host of a past run.
 #[derive(Debug, Clone)]
 pub struct HostRun {
-    /// Its name.
+    /// The host's name.
     pub name: String,
-    /// Its address.
+    /// The host's IP address.
     pub address: IpAddr,
-    /// Its roles, including those that other roles include.
+    /// All roles of the host, including the roles that it gets indirectly because another role includes them.
     pub roles: Vec<String>,
-    /// Its top-level roles: those that none of its other roles includes.
+    /// The host's top-level roles: the roles that are not included by any other role of the host.
     pub top_roles: Vec<String>,
     /// The distribution, if the host was reachable.
     pub os: Option<String>,
-    /// The steps of its plan.
+    /// The steps in the host's plan.
     pub steps: Vec<StepRun>,
     /// The outcome; `None` if unknown.
     pub outcome: Option<Outcome>,
-    /// The number of completed changes; for `plan`, of pending ones.
+    /// The number of changes that were made to the host. For a `plan` run, the number of pending changes.
     pub changes: usize,
-    /// The error, with its help.
+    /// The error message, including its help text.
     pub error: Option<String>,
 }
 
 impl HostRun {
-    /// The steps that were completed, and those that were not.
+    /// Returns the descriptions of the host's completed steps, and of its remaining steps.
     pub fn steps(&self) -> (Vec<&str>, Vec<&str>) {
         let (done, left): (Vec<&StepRun>, Vec<&StepRun>) =
             self.steps.iter().partition(|step| step.duration.is_some() && step.error.is_none());
@@ -89,19 +89,20 @@ pub struct StepRun {
     pub error: Option<String>,
 }
 
-/// A finding of a past run.
+/// The result of one check in a past run.
 #[derive(Debug, Clone, serde::Deserialize)]
 pub struct CheckRun {
-    /// Its name.
+    /// The name of the check.
     pub name: String,
     /// The host concerned; `None` for the whole cluster.
     pub host: Option<String>,
     /// Whether the check passed.
     pub ok: bool,
-    /// The observation.
+    /// What the check observed.
     #[serde(default)]
     pub seen: String,
-    /// The level of the result; `warned` for a warning, in the first release `warn`.
+    /// The severity of the result. A warning is recorded as `warned`, or as `warn` in journals from the tool's first
+    /// release.
     #[serde(default)]
     pub level: Option<String>,
     /// The help text.
@@ -121,7 +122,7 @@ impl CheckRun {
 pub struct SummaryRun {
     /// Hosts by outcome.
     pub hosts: Totals,
-    /// The number of completed changes; for `plan`, of pending ones.
+    /// The number of changes that were made. For a `plan` run, the number of pending changes.
     pub changes: usize,
     /// The duration.
     pub duration_ms: u64,

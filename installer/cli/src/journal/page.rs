@@ -102,7 +102,7 @@ struct Failure<'a> {
     host: &'a str,
     outcome: &'static str,
     error: Option<&'a str>,
-    /// The names of the other hosts.
+    /// The names of the other hosts with the same failure.
     others: String,
 }
 
@@ -116,7 +116,7 @@ struct Check<'a> {
     remedy: Option<&'a str>,
 }
 
-/// The findings, each with the hosts that have it.
+/// Returns the check results that `which` selects. Hosts with the same result share one entry.
 fn checks<'a>(run: &'a Run, address_of: AddressOf<'_>, which: fn(&CheckRun) -> bool) -> Vec<Check<'a>> {
     let found = run.checks.iter().filter(|check| which(check)).map(|check| {
         let CheckRun { name, host, seen, remedy, .. } = check;
@@ -134,7 +134,8 @@ fn checks<'a>(run: &'a Run, address_of: AddressOf<'_>, which: fn(&CheckRun) -> b
     groups(found, address_of).into_iter().map(shown).collect()
 }
 
-/// The hosts whose steps are not shown, each with the first host that has the same steps, diffs and results.
+/// Finds the hosts whose timeline is omitted because more than `TIMELINES` hosts have the same steps, diffs and
+/// results. Maps each omitted host to the first of those identical hosts.
 fn repeated<'a>(run: &'a Run, address_of: AddressOf<'_>) -> BTreeMap<&'a str, &'a str> {
     let texts = |step: &StepRun| {
         let result = format!("{} {} {:?} {}", step.text, step.reason, step.error, step.duration.is_some());
@@ -247,8 +248,10 @@ fn by_roles<'a>(hosts: &[Host<'a>]) -> Vec<Group<'a>> {
     groups.into_iter().map(|(_, group)| group).collect()
 }
 
-/// Returns a host's outcome as one word. Commands that only run checks record no outcome, so it is derived from
-/// `refuted`: the hosts with a failed check, or `None` if no checks ran.
+/// Returns a host's outcome as one word.
+///
+/// Commands that only run checks record no outcome, so for them the word is derived from `refuted`. That argument
+/// contains the hosts with a failed check, or is `None` if no checks ran.
 fn outcome(host: &HostRun, refuted: Option<&BTreeSet<&str>>) -> &'static str {
     match host.outcome {
         Some(Outcome::Changed) => "changed",

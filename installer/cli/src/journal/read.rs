@@ -28,7 +28,7 @@ pub enum JournalError {
 
 #[derive(Deserialize)]
 struct Line {
-    /// None in the output of `--json`, which has no timestamps.
+    /// The time of the event. It is `None` if the file was saved from `--json` output, which has no timestamps.
     #[serde(default)]
     time: Option<Timestamp>,
     #[serde(flatten)]
@@ -36,8 +36,8 @@ struct Line {
 }
 
 impl Run {
-    /// Parses a journal. If the file contains several runs, the last one is returned. Unknown lines are skipped,
-    /// whether they are truncated or were written by a newer version or another program.
+    /// Parses a journal. If the file contains several runs, the last one is returned. Unrecognized lines are skipped.
+    /// They may be truncated, or come from a newer version of the tool or from another program.
     ///
     /// # Errors
     /// The file has no `run-started` line, or the last run has a newer format.
@@ -64,10 +64,10 @@ impl Run {
 /// The parser state for one run.
 struct Reader {
     run: Run,
-    /// The positions of the hosts, by name.
+    /// The index of each host in `run.hosts`, by host name.
     places: BTreeMap<String, usize>,
-    /// The number of steps in each host's earlier plans. Adding ensemble members can take several plans, and each
-    /// numbers its steps from 0.
+    /// For each host, the total number of steps in the plans before its current one. A run that adds members to a
+    /// replicated service can have several plans per host, and each plan numbers its steps from 0.
     earlier: BTreeMap<HostName, usize>,
 }
 

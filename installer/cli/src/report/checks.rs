@@ -1,4 +1,4 @@
-//! The findings of `verify` as text: in brief, or all of them.
+//! Formats the check results of `verify` as text, either as a summary or in full.
 
 use std::iter::once;
 
@@ -9,14 +9,16 @@ use crate::alike::{AddressOf, names};
 use facts::finding::{Edge, Finding, Level};
 use model::diagnostic::{commas, quantity};
 
-/// The check whose connection table is shown even when it passes, because it covers the operator's own groups.
+/// The name of the check that tests the network policy. Its table of tested connections is shown even if the check
+/// passes, because the table covers the groups that the operator declared.
 const OF_POLICY: &str = "policy-reach";
 
-/// The maximum number of connections for which the brief output includes the table. `-v` prints a table for each round
-/// of probes.
+/// The brief output omits a table of tested connections if it has more connections than this. With `-v`, a table is
+/// printed for each batch of connection tests.
 const MOST_CELLS: usize = 200;
 
-/// The result, a line for each kind of check, and then the details of warnings and failures.
+/// Formats the brief output of `verify`: the overall verdict, one line for each check name, and then the details of
+/// warnings and failures.
 pub fn show_verdict(checks: &[Finding], address_of: AddressOf<'_>) -> String {
     let mut kinds: Vec<(&str, Vec<&Finding>)> = Vec::new();
     for check in checks {
@@ -52,8 +54,9 @@ fn verdict(checks: &[Finding]) -> String {
     }
 }
 
-/// Returns the summary line for all checks of one name: their counts, or their observation if a single one covers the
-/// whole cluster.
+/// Returns the summary line for all results of the check `name`. The line normally shows how many passed, warned,
+/// failed or were skipped. If a single observation applies to the whole cluster, the line shows that observation
+/// instead.
 fn line_of_kind(name: &str, checks: &[&Finding]) -> String {
     let count = |levels: &[Level]| checks.iter().filter(|check| levels.contains(&check.level)).count();
     let failed = count(&[Level::Excluded, Level::Failed]);
@@ -138,7 +141,8 @@ fn is_same_skip(checks: &[Finding], check: &Finding) -> bool {
     check.level == Level::Skipped && checks.iter().filter(same).count() > 1
 }
 
-/// Returns one line per skip reason, for checks that were skipped repeatedly and for checks between tasks.
+/// Returns one line for each combination of check and skip reason, with a count. Only two kinds of skipped checks are
+/// included: those that were skipped several times for the same reason, and connection tests between tasks.
 fn skipped_together(checks: &[Finding]) -> String {
     let mut counts: Vec<(&str, &str, usize)> = Vec::new();
     let wanted = |check: &&Finding| {

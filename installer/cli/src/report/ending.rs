@@ -25,7 +25,8 @@ pub fn count_checks(checks: &[Finding]) -> String {
     format!("{} passed, {} failed{names}, {skipped} skipped{warned}", quantity(passed, "check"), failed.len())
 }
 
-/// The numbers of healthy and unhealthy services, and of unreachable hosts and `pending` changes if there are any.
+/// Formats the numbers of healthy and unhealthy services. The numbers of unreachable hosts and of `pending` changes are
+/// added unless they are zero.
 pub fn count_services(hosts: &[(HostName, Result<HostStatus, String>)], pending: usize) -> String {
     let services = hosts.iter().flat_map(|(_, status)| status).flat_map(|status| &status.services);
     let healthy = services.clone().filter(|service| service.healthy).count();
@@ -40,7 +41,8 @@ pub fn count_services(hosts: &[(HostName, Result<HostStatus, String>)], pending:
     text
 }
 
-/// The addresses of the web interfaces on `hosts`, a line for each port with `web` in a role.
+/// Formats the URLs of the web interfaces on `hosts`, one line per interface. A port counts as a web interface if its
+/// role file gives it a `web` name.
 pub fn show_addresses<'a>(cluster: &Cluster, hosts: impl IntoIterator<Item = &'a DesiredHost>) -> String {
     let mut found: Vec<(&str, Vec<String>)> = Vec::new();
     for desired in hosts {

@@ -39,8 +39,8 @@ pub(super) fn grouped<'a>(
     shared
 }
 
-/// Formats findings, each with its check, hosts, observation and help. A finding that several hosts share is shown
-/// once, in the first host's wording.
+/// Formats findings, each with its check name, hosts, observation and help. A finding that several hosts share is shown
+/// once, with the text that was reported for the first of them.
 pub fn show_findings(findings: &[Finding], address_of: AddressOf<'_>) -> String {
     let mut text = String::new();
     let (mut shared, mut known) = (Vec::<Shared<'_>>::new(), BTreeMap::new());

@@ -21,7 +21,7 @@ pub fn junit(command: &str, findings: &[Finding], took: Duration) -> Result<Stri
 
 fn case(finding: &Finding) -> TestCase {
     let name = finding.case().map_or_else(|| finding.name.clone(), |case| format!("{} {case}", finding.name));
-    // The XML writer would drop characters that XML does not allow.
+    // Escape the text first, because the XML writer would silently drop characters that XML does not allow.
     let seen = escape(&finding.seen);
     let status = match finding.level {
         Level::Passed | Level::Warned => TestCaseStatus::success(),

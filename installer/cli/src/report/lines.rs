@@ -11,7 +11,7 @@ use model::diagnostic::{elapsed, few, quantity};
 pub(super) struct Lines {
     verbosity: u8,
     finished: Steps,
-    /// The phase, and the steps in progress.
+    /// The description of the current phase of the run. `steps` holds the steps in progress.
     phase: Option<String>,
     steps: BTreeMap<(HostName, usize), String>,
 }
@@ -43,7 +43,7 @@ impl Show for Lines {
             Event::StepStarted { host, index, step } => {
                 self.steps.insert((host.clone(), *index), format!("{host}: {}", step.action));
             }
-            // The steps after a failed one never finish.
+            // If a step fails, forget all steps of that host, because the steps after a failed one never finish.
             Event::StepFinished { host, index, error, .. } => {
                 self.steps.retain(|(other, at), _| other != host || at != index && error.is_none());
             }

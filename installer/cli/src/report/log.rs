@@ -28,8 +28,8 @@ impl Log {
         Self { file, has_failed: false }
     }
 
-    /// Opens a log file for appending, or creates it with mode 0600, because diffs may contain text that only root can
-    /// read on the hosts.
+    /// Opens a log file for appending. A new file is created with mode 0600, because logged diffs may contain text that
+    /// only root can read on the hosts.
     ///
     /// # Errors
     /// Another user created the file or can read it, or it cannot be written.
@@ -51,7 +51,7 @@ impl Log {
     /// Appends a line with a timestamp.
     pub fn line(&mut self, line: &impl Serialize) {
         let entry = Entry { time: Timestamp::now(), line };
-        // A full disk must not interrupt a run that is changing hosts.
+        // A write error is only a warning, because a full disk must not interrupt a run that is changing hosts.
         let json = serde_json::to_string(&entry).unwrap_or_default();
         if let Err(error) = writeln!(self.file, "{}", escape_json(&json))
             && !std::mem::replace(&mut self.has_failed, true)

@@ -59,7 +59,7 @@ pub enum Format {
 }
 
 impl Format {
-    /// Detects the format: JSON if requested, otherwise according to standard error.
+    /// Chooses the format: JSON if requested, progress bars if standard error is a terminal, and plain lines otherwise.
     pub fn detect(json: bool) -> Self {
         match json {
             true => Self::Json,
@@ -82,7 +82,7 @@ struct Joined(Option<JoinHandle<()>>);
 
 impl Drop for Joined {
     fn drop(&mut self) {
-        // A panic in that thread was already printed, and must not cause another one here.
+        // Ignore a panic in the joined thread. It was already printed, and must not cause a second panic here.
         let _ = self.0.take().map(JoinHandle::join);
     }
 }
@@ -132,7 +132,7 @@ impl Reporter {
                     Message::Record(line) => logs.iter_mut().for_each(|log| log.line(&line)),
                     Message::Flush(shown) => {
                         show.flush();
-                        // The requester may have stopped waiting.
+                        // Ignore a send error, because the thread that requested the flush may have stopped waiting.
                         let _ = shown.send(());
                     }
                 }

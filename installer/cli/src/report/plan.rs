@@ -9,7 +9,7 @@ use crate::alike::{AddressOf, Alike, groups, names};
 use model::diagnostic::{commas, quantity};
 use planner::plan::{Action, HostPlan, PackageChange, Sign, Step};
 
-/// The number of changes above which a brief plan only counts the routine ones.
+/// If a host has more changes than this, its brief plan shows counts of the routine changes instead of listing them.
 const LISTED: usize = 12;
 
 /// Formats the plans. Hosts without changes are omitted. Hosts whose plans differ only in their own names and addresses
@@ -64,8 +64,8 @@ fn brief(plan: &HostPlan) -> Vec<String> {
     lines
 }
 
-/// The kinds of change that an installation or a reset has dozens of. Restarts, upgrades and data loss are never
-/// routine.
+/// The kinds of change that occur dozens of times in an installation or a reset, and that a brief plan may therefore
+/// just count. Restarts, upgrades and changes that lose data are never routine.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Routine {
     Install,
@@ -76,7 +76,8 @@ enum Routine {
 }
 
 impl Routine {
-    /// The kind of a routine action, and the number of things that it changes.
+    /// Returns the kind of a routine action and the number of items that it changes, such as packages. Returns `None`
+    /// if the action is not routine.
     fn of(action: &Action) -> Option<(Self, usize)> {
         let is_new = |change: &PackageChange| {
             matches!(change, PackageChange::Install { .. } | PackageChange::InstallProvided { .. })

@@ -19,7 +19,7 @@ pub(super) struct Progress {
     screen: MultiProgress,
     total: Option<ProgressBar>,
     hosts: BTreeMap<HostName, ProgressBar>,
-    /// The total number of steps, for the common bar.
+    /// The total number of steps on all hosts, for the overall progress bar.
     steps: usize,
     /// The number of hosts in this phase.
     count: usize,
@@ -77,8 +77,8 @@ impl Show for Progress {
     }
 
     fn event(&mut self, event: &Event) {
-        // With many hosts, step lines would push the plan off the screen. Failures are still shown at the end, in
-        // groups.
+        // With many hosts, print no line for finished steps, because those lines would push the plan off the screen.
+        // Failures are still shown at the end of the run, grouped by error.
         if let Some(Finished { text, took }) =
             self.finished.follow(event).filter(|_| self.count <= MAX_UNGROUPED_HOSTS)
         {
@@ -117,7 +117,7 @@ impl Show for Progress {
                 self.line(&settling_line(host.as_ref(), waits_for, reason));
             }
             Event::Plan { plan } => self.steps += plan.steps.len(),
-            // The command itself shows all findings together.
+            // Ignore these events here, because the command shows all findings together.
             Event::Check(_) | Event::Run(_) | Event::Host(_) => {}
         }
     }

@@ -14,8 +14,8 @@ use rustix::io::Errno;
 use super::wrap::fitted;
 use crate::escape::escape;
 
-/// Marks the tool's own colours until they are printed. Hosts cannot imitate the mark,
-/// because it contains a random number.
+/// A marker that replaces the ESC character in the tool's own colour codes until they are printed, so that they are not
+/// escaped. The marker contains a random number, so text from a host cannot imitate it.
 static OWN: LazyLock<String> =
     LazyLock::new(|| format!("\u{1b}{:016x}", RandomState::new().build_hasher().finish()));
 
@@ -38,7 +38,8 @@ fn escaped(text: &str, colours: ColorChoice) -> String {
     if colours == ColorChoice::Never { plain(text) } else { screen(text) }
 }
 
-/// Marks the colours of a library's output as the tool's own. The texts in it must be escaped already.
+/// Marks the colour codes in a library's output as the tool's own, so that they are not escaped when printed. Any text
+/// that was passed to the library must already have been escaped.
 pub(crate) fn own(drawn: &str) -> String {
     drawn.replace('\u{1b}', &OWN)
 }
@@ -114,12 +115,12 @@ pub(crate) fn show_raw(text: &str) {
 /// Whether standard output is reserved for [`copy_to_output`].
 static IS_DIVERTED: AtomicBool = AtomicBool::new(false);
 
-/// From now on, prints on standard error whatever is meant for standard output.
+/// Redirects everything that is later printed for standard output to standard error.
 pub(crate) fn divert_output() {
     IS_DIVERTED.store(true, Ordering::SeqCst);
 }
 
-/// Copies a file to standard output. Here, a closed pipe is an error.
+/// Copies a file to standard output. Unlike for other output, a closed pipe is an error.
 pub(crate) fn copy_to_output(mut file: impl Read) -> Result<(), Error> {
     let mut buffer = vec![0; 1 << 16];
     while let count @ 1.. = file.read(&mut buffer)? {
@@ -131,7 +132,7 @@ pub(crate) fn copy_to_output(mut file: impl Read) -> Result<(), Error> {
 /// The first failure to write on standard output.
 static LOST: OnceLock<Errno> = OnceLock::new();
 
-/// Why standard output is incomplete.
+/// Returns the first error that occurred while writing to standard output, if any.
 pub(crate) fn lost_output() -> Option<Error> {
     LOST.get().copied().map(Error::from)
 }

@@ -1,5 +1,5 @@
-//! Decides which finished steps get an output line. Steps with the same host and topic share one line, which is printed
-//! when the last of them finishes.
+//! Decides which finished steps get an output line. A host's steps on the same topic, such as packages or files, share
+//! one line, which is printed when the last of those steps finishes.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use planner::plan::{Action, HostPlan};
 /// What a group of steps is about.
 type Topic = &'static str;
 
-/// The topic of an action; `None` if it always gets a line of its own.
+/// Returns the topic under which an action is grouped in the output, or `None` if the action always gets its own line.
 fn topic(action: &Action) -> Option<Topic> {
     use Action as A;
     match action {

@@ -33,7 +33,7 @@ pub enum Changes {
 }
 
 impl Changes {
-    /// The outcome of a host with changes.
+    /// Returns the label for a host that has changes: `changed` or `to change`.
     pub(super) fn outcome(self) -> &'static str {
         match self {
             Self::Made => "changed",
@@ -112,7 +112,7 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
 /// The status of one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostStatus {
-    /// Its services.
+    /// The host's services.
     pub services: Vec<Service>,
     /// The number of pending changes, or why it is unknown.
     pub drift: Result<usize, String>,
@@ -146,7 +146,7 @@ pub fn show_problems(
     show_paragraphs(found, address_of)
 }
 
-/// The rows about a host, without its name.
+/// Returns the table rows for one host's services, without the column for the host name.
 fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
     let Ok(HostStatus { services, drift: changes }) = status else {
         return vec![vec!["-".to_owned(), "-".to_owned(), "unreachable".red()]];
@@ -175,7 +175,8 @@ fn problems_of(status: &Result<HostStatus, String>, is_verbose: bool) -> Vec<Str
     };
     let of_service = |service: &Service| {
         let problem = format!("{}: {}", service.name, service.problem.as_ref()?);
-        // A failed or crashing service would not be `inactive`.
+        // `inactive` means that the service was merely stopped. A failed or crashing service would have a different
+        // state.
         let is_merely_stopped = service.state == "inactive";
         if service.log.is_empty() || (is_merely_stopped && !is_verbose) {
             return Some(problem);
@@ -273,8 +274,8 @@ fn table<'a>(header: impl IntoIterator<Item = &'a str>) -> Grid {
 }
 
 impl Grid {
-    /// Adds a row. Its texts must already be escaped, because column widths depend on the visible characters. Long
-    /// texts are truncated, because wrapping takes quadratic time.
+    /// Adds a row. The cells are escaped before they are added, because column widths depend on the visible characters.
+    /// Long cells are truncated, because wrapping takes quadratic time.
     fn add_row(&mut self, cells: impl IntoIterator<Item = String>) {
         self.0.add_row(cells.into_iter().map(|cell| screen(&shortened(cell, LONGEST_CELL))));
     }

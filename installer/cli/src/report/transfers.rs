@@ -1,4 +1,4 @@
-//! The progress of sources: bars on a terminal, lines elsewhere, or JSON.
+//! Shows the progress of fetching package sources: as bars on a terminal, as lines elsewhere, or as JSON.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -7,7 +7,7 @@ use super::screen::Paint as _;
 use super::{Bars, Format, json_line};
 use build::sources::{SourceEvent, SourceLocation};
 
-/// Shows the events of sources, which may come from several threads.
+/// Shows the events that occur while package sources are fetched. The events may come from several threads.
 pub struct Transfers {
     format: Format,
     bars: Mutex<Bars>,

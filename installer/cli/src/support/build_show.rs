@@ -98,7 +98,8 @@ impl Shown {
                 let what = differences.first().map(|first| format!(": {first}")).unwrap_or_default();
                 let more = differences.len().saturating_sub(1);
                 let more = if more > 0 { format!(", and {more} more") } else { String::new() };
-                // Only show the reason for a rebuild, unless output is verbose.
+                // Print a line with the reason only if the package is being rebuilt. For a first build, print it only
+                // in verbose mode.
                 if self.is_verbose || *reason != Reason::New {
                     self.bars.line(&format!("building  {package} ({reason}{what}{more})"));
                 }

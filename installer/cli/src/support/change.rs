@@ -33,7 +33,8 @@ pub(crate) struct Change<'a> {
     pub(crate) skip: BTreeSet<&'a str>,
 }
 
-/// Changes hosts: gathers facts, creates the mission from them and completes the run.
+/// Runs a command that changes hosts. It gathers facts from the hosts, calls `mission` to create the operation (such as
+/// an apply or a reset) from those facts, and carries the operation out.
 pub(crate) fn change<M: Mission>(
     common: &Common,
     prepared: &Prepared,
@@ -77,7 +78,7 @@ pub(crate) struct Terminal<'a> {
 }
 
 impl Terminal<'_> {
-    /// Shows what a mission would change, and changes nothing.
+    /// Shows what an operation, such as an apply or a reset, would change. Nothing is changed.
     pub(crate) fn dry_run(&self, run: &mut Run<'_>, mission: &dyn Mission) -> Result<(), Failure> {
         run.dry_run(mission, self).map_err(|error| refusal::of_run(error.into(), run))?;
         self.show_drafts(&run.plans());
@@ -119,8 +120,10 @@ impl Terminal<'_> {
         }
     }
 
-    /// Saves the newly generated secrets and certificates. Nothing is saved if there are no plans, because then no host
-    /// has confirmed that it does not already use different ones.
+    /// Saves the newly generated secrets and certificates on this machine.
+    ///
+    /// Nothing is saved if no host could be planned. In that case it is unknown whether the hosts already use different
+    /// secrets or certificates.
     pub(crate) fn save_drafts(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
         if plans.is_empty() { Ok(()) } else { self.prepared.cluster.drafts.save().map_err(Failure::usage) }
     }

@@ -7,14 +7,15 @@ use config::roles::Catalogue;
 use model::diagnostic::{Explanation, suggestion};
 use planner::checks;
 
-/// Checks that earlier releases had. They are still accepted, because scripts may pass them to `--skip-check`.
+/// The names of checks that existed in earlier releases of the tool. `--skip-check` still accepts these names, because
+/// existing scripts may pass them.
 const FORMER: [&str; 1] = ["task-routes"];
 
 /// Options of the commands that run checks.
 #[derive(Debug, clap::Args)]
 pub(crate) struct CheckArgs {
-    /// Skip the check with this name. Can be repeated. The run may then fail partway through on the problem that the
-    /// check would have found.
+    /// Skip the check with this name. Can be repeated. If the check would have found a problem, the run may then fail
+    /// partway through.
     #[arg(long = "skip-check", value_name = "NAME")]
     skip: Vec<String>,
 }

@@ -20,7 +20,7 @@ const INPUTS: [&str; 3] = ["inventory", "file", "plan"];
 const STREAMED: (&str, &str) = ("backup", "out");
 
 /// Rejects any path argument of `command` that could create a file or directory named `-`. A user who types `-` expects
-/// a pipe, and would unknowingly leave secrets in a file.
+/// the output to go to a pipe, and would not notice that secrets were left in a file.
 pub(crate) fn check(command: &clap::Command, matches: &ArgMatches) -> Result<(), Failure> {
     for argument in command.get_arguments().filter(|it| !INPUTS.contains(&it.get_id().as_str())) {
         let id = argument.get_id().as_str();
@@ -98,7 +98,8 @@ fn is_same(stream: impl AsFd, other: impl AsFd) -> bool {
     is_at(stream, rustix::fs::fstat(other))
 }
 
-/// Whether `stream` refers to this file or pipe. A device such as /dev/null stores nothing, so sharing it is harmless.
+/// Whether `stream` refers to the same file or pipe as `place`. Returns false for a device such as /dev/null, which
+/// stores nothing and is harmless to share.
 fn is_at(stream: impl AsFd, place: rustix::io::Result<rustix::fs::Stat>) -> bool {
     let (Ok(stream), Ok(place)) = (rustix::fs::fstat(stream), place) else { return false };
     let is_device = rustix::fs::FileType::from_raw_mode(place.st_mode).is_char_device();

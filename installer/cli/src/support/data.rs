@@ -28,8 +28,9 @@ impl Common {
     }
 }
 
-/// The packaged data files that belong to `program`: `/usr/bin` uses `/usr/share`. A program elsewhere must not use
-/// the files of an installed one, which may have another version.
+/// Returns the directory of packaged data files that belongs to `program`: a program in `PREFIX/bin` uses
+/// `PREFIX/share`. Returns `None` for a program outside a `bin` directory. Such a program must not use the data files
+/// of an installed package, which may be of another version.
 fn share(program: Option<&Utf8Path>) -> Option<Utf8PathBuf> {
     let directory = program?.parent()?;
     (directory.file_name() == Some("bin")).then(|| directory.parent().map(|prefix| prefix.join(SHARE)))?

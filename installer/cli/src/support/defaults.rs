@@ -1,5 +1,5 @@
-//! Compares an inventory with the output of `init`. Updating the tool never applies new defaults automatically, so they
-//! are only pointed out.
+//! Compares an inventory with the default inventory that `init` prints. Upgrading the tool never applies new defaults
+//! automatically, so missing defaults are only reported in a note.
 
 use serde::Deserialize;
 
@@ -19,7 +19,8 @@ struct Hosts {
     roles: Vec<String>,
 }
 
-/// A note with the roles and variables of `defaults` that no host of the cluster has; `None` if there are none.
+/// Returns a note that lists the roles and variables that appear in the inventory text `defaults` but on no host of the
+/// cluster. Returns `None` if nothing is missing.
 pub(crate) fn note(defaults: &str, cluster: &Cluster) -> Option<String> {
     let defaults: Defaults = toml::from_str(defaults).ok()?;
     let missing = [missing_roles(&defaults, cluster), missing_vars(&defaults, cluster)].concat();

@@ -44,8 +44,10 @@ pub(crate) fn show(diagnostics: &Diagnostics) {
     );
 }
 
-/// Returns the diagnostics to show, each with the similar ones that it represents. Diagnostics are similar if they
-/// differ only in numbers, or if many differ only in quoted values.
+/// Returns the diagnostics to show, each paired with the similar diagnostics that are left out in its favour.
+///
+/// Diagnostics are similar if they differ only in numbers. Diagnostics that differ only in quoted values are also
+/// similar, but only if there are more than `VALUES` variants.
 fn grouped(diagnostics: &Diagnostics) -> Vec<(&Diagnostic, Vec<&Diagnostic>)> {
     let keys = |diagnostic: &Diagnostic| {
         let text = format!("{}\n{}", diagnostic.message, diagnostic.help.as_deref().unwrap_or_default());

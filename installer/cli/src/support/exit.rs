@@ -19,7 +19,7 @@ pub enum Exit {
     Usage = 2,
     /// Changes are pending (`plan --detailed-exitcode`).
     ChangesPending = 3,
-    /// A check, the operator or a changed plan prevented the run before any change.
+    /// The run was refused before any change: a check failed, the operator declined, or the saved plan is out of date.
     Refused = 4,
     /// Another run holds the lock.
     Locked = 5,

@@ -44,7 +44,8 @@ pub(crate) fn exit(prepared: &Prepared, all_well: bool) -> Exit {
     }
 }
 
-/// Counts the host outcomes of a read-only run. `has_failed` classifies the reachable hosts.
+/// Counts the host outcomes of a read-only run. For each reachable host, `has_failed` decides whether it counts as
+/// failed or as unchanged.
 pub(crate) fn totals(run: &Run<'_>, has_failed: impl Fn(&HostRun<'_>) -> bool) -> Totals {
     Totals::count(run.hosts.iter().map(|host| match &host.connection {
         Err(error) => outcome_of(error),

@@ -7,7 +7,7 @@ use config::inventory::Rollout;
 /// The heading of these options in the help.
 const HEADING: &str = "Host options";
 
-/// Parses `--forks`, with the limit of the inventory's `[rollout] forks`.
+/// Parses `--forks`, which has the same maximum as `[rollout] forks` in the inventory.
 fn forks(text: &str) -> Result<u32, String> {
     let number = text.parse().ok().filter(|number| (1..=Rollout::MAX_FORKS).contains(number));
     number.ok_or_else(|| format!("expected a number from 1 to {}", Rollout::MAX_FORKS))
@@ -25,14 +25,14 @@ pub(crate) struct HostArgs {
     /// The number of hosts to work on in parallel [default: the inventory's `[rollout] forks`]
     #[arg(long, value_name = "N", value_parser = forks, help_heading = HEADING)]
     pub forks: Option<u32>,
-    /// Add the keys of unknown hosts to `known_hosts`. Changed keys are always rejected.
+    /// Add the SSH host keys of unknown hosts to `known_hosts`. A host whose key has changed is always rejected.
     #[arg(long, help_heading = HEADING)]
     pub accept_new_host_keys: bool,
     /// Ask for the sudo password of the hosts. You can also supply it with the inventory's `[ssh] become_password_file`
     /// or the environment variable CALICO_MESOS_INSTALL_BECOME_PASSWORD.
     #[arg(short = 'K', long, help_heading = HEADING)]
     pub ask_become_password: bool,
-    /// Take over hosts that were installed under another name or for another cluster.
+    /// Take over hosts that this tool installed earlier under a different host name or for a different cluster.
     #[arg(long, help_heading = HEADING)]
     pub adopt: bool,
     /// Ask for the SSH login password of the hosts. You can also supply it with the environment variable

@@ -29,13 +29,15 @@ use transport::ssh::SshConnector;
 pub(crate) struct Prepared {
     pub(crate) inventory: Inventory,
     pub(crate) cluster: Cluster,
-    /// The cluster that is installed on the hosts, once the run has found that it differs from the inventory's.
+    /// The cluster as it is currently installed on the hosts. It is set only if the run finds that it differs from the
+    /// cluster that the inventory describes.
     pub(crate) installed: OnceLock<Cluster>,
     /// The desired states of the selected hosts.
     pub(crate) desired: Vec<Arc<DesiredHost>>,
-    /// The hosts in `desired` that `--limit` excludes. They are only queried for the state of their quorums.
+    /// The hosts that are in `desired` although `--limit` excludes them. Each shares a quorum with a selected host, and
+    /// is only queried for the state of that quorum.
     pub(crate) bystanders: BTreeSet<HostName>,
-    /// Renders the desired states again.
+    /// A function that renders the desired states of the selected hosts again during the run.
     render: Box<Render>,
     pub(crate) repository: Option<Repository>,
     pub(crate) forks: usize,
@@ -68,12 +70,13 @@ impl Prepared {
         Self::of(load::load_and_read(common, &args.inventory)?, args, false).map(|(prepared, _)| prepared)
     }
 
-    /// Like [`Prepared::load_for_inspection`], with all hosts that share a quorum with a selected one.
+    /// Like [`Prepared::load_for_inspection`], but also includes every host that shares a quorum with a selected host.
     pub(crate) fn load_with_quorums(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
         Self::of(load::load_and_read(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
     }
 
-    /// The prepared run, and the error if the repository cannot be used.
+    /// Prepares a run from a loaded inventory. If the package repository cannot be used, that error is returned
+    /// alongside the run, so that the caller can decide whether it matters.
     fn of(
         loaded: load::Loaded,
         args: &HostArgs,
@@ -161,7 +164,8 @@ impl Prepared {
         Ok(reporter)
     }
 
-    /// The parameters of a run; with `lock`, each host is locked under that owner's name.
+    /// Returns the options for a run. If `lock` is given, the run locks each host and records `lock` as the name of the
+    /// lock holder.
     pub(crate) fn options<'a>(
         &'a self,
         reporter: &Reporter,
@@ -189,8 +193,8 @@ impl Prepared {
         Run::gather(self.options(reporter, None, BTreeSet::new()), &self.desired)
     }
 
-    /// Fails if the hosts use certificates but this machine has none of them. Their services would otherwise appear
-    /// unreachable.
+    /// Fails if the hosts use generated TLS certificates but this machine has none of those certificates. Without this
+    /// check, the hosts' services would appear to be unreachable.
     pub(crate) fn require_certificates(&self, run: &Run<'_>) -> Result<(), Failure> {
         let Tls::Generate(settings) = &self.inventory.tls else { return Ok(()) };
         let mut receipts = run.hosts.iter().filter_map(|host| host.facts()?.receipt.as_ref());
@@ -214,13 +218,13 @@ impl Prepared {
         self.cluster.host(host).map(|host| host.address)
     }
 
-    /// The mission of `apply`.
+    /// Returns the operation that `apply` performs: bringing each host to its desired state.
     pub(crate) fn converge(&self) -> Converge<'_> {
         Converge { repository: self.repository.as_ref() }
     }
 }
 
-/// The other hosts that share a quorum with one of the `picked` ones.
+/// Returns the hosts outside `picked` that share a quorum with a host in `picked`.
 fn quorum_peers(hosts: &[DesiredHost], picked: &BTreeSet<HostName>) -> BTreeSet<HostName> {
     let (inside, outside): (Vec<_>, Vec<_>) = hosts.iter().partition(|host| picked.contains(&host.host));
     let quorums: BTreeSet<_> = inside
@@ -233,8 +237,8 @@ fn quorum_peers(hosts: &[DesiredHost], picked: &BTreeSet<HostName>) -> BTreeSet<
     fellows.map(|host| host.host.clone()).collect()
 }
 
-/// Opens the repository, unless the hosts' own repositories provide all packages. A package that no set contains is
-/// an error.
+/// Opens the tool's package repository. Returns `None` if the hosts get all packages from their own repositories. Fails
+/// if a required package is not in the repository for any distribution.
 fn open_repository(
     inventory: &Inventory,
     desired: &[DesiredHost],

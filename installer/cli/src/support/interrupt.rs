@@ -1,4 +1,5 @@
-//! Signals: the first one stops the run after the steps in progress, a second SIGINT or SIGTERM terminates the process.
+//! Signal handling. The first signal stops the run once the steps in progress have finished. A second SIGINT or SIGTERM
+//! terminates the process.
 
 use std::io;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use deploy::host::Cancel;
 pub(crate) struct Interrupts {
     /// Set by the first signal.
     pub(crate) cancel: Cancel,
-    /// Whether the command is waiting for the operator, so that any signal terminates the process.
+    /// Whether the command is waiting for the operator. While this is set, any signal terminates the process.
     is_idle: Arc<AtomicBool>,
 }
 
@@ -30,12 +31,13 @@ impl Interrupts {
         let status = Exit::Interrupted as i32;
         let is_repeated = Arc::<AtomicBool>::default();
         for signal in [SIGINT, SIGTERM] {
-            // The order matters: the termination check must run before this signal sets its flag.
+            // Register the shutdown handler first, so that it tests `is_repeated` before the current signal sets that
+            // flag.
             register_conditional_shutdown(signal, status, Arc::clone(&is_repeated))?;
             register(signal, Arc::clone(&is_repeated))?;
         }
-        // SIGHUP never counts as a second signal: the shell and the kernel each send one when a terminal closes, and systemd sends
-        // one right after SIGTERM.
+        // SIGHUP never counts as a second signal, because one event can cause two signals. When a terminal closes, the
+        // shell and the kernel each send SIGHUP. systemd sends SIGHUP right after SIGTERM.
         let hangup = (!is_hangup_ignored()).then_some(SIGHUP);
         for signal in [SIGINT, SIGTERM].into_iter().chain(hangup) {
             register_conditional_shutdown(signal, status, Arc::clone(&self.is_idle))?;
@@ -44,8 +46,8 @@ impl Interrupts {
         Ok(())
     }
 
-    /// Runs `wait`, which waits for the operator and changes nothing; meanwhile a signal terminates the process at
-    /// once.
+    /// Calls `wait`, a function that waits for the operator and changes nothing. While it runs, a signal terminates the
+    /// process immediately.
     pub(crate) fn interruptible<T>(&self, wait: impl FnOnce() -> T) -> T {
         self.is_idle.store(true, Ordering::SeqCst);
         let result = wait();
@@ -54,7 +56,8 @@ impl Interrupts {
     }
 }
 
-/// Whether the process was started by `nohup`, whose purpose a handler would defeat.
+/// Whether SIGHUP is ignored, as it is under `nohup`. Installing a SIGHUP handler would then defeat the purpose of
+/// `nohup`.
 fn is_hangup_ignored() -> bool {
     let status = fs_err::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));

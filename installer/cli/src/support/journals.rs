@@ -14,8 +14,8 @@ use model::{HostName, RunName};
 
 /// The number of journals to keep.
 const KEPT: usize = 50;
-/// The number of additional, older journals of host-changing runs to keep. Frequent `verify` runs would otherwise evict
-/// them.
+/// The number of older journals that are kept in addition to `KEPT` if their runs changed hosts. Frequent `verify` runs
+/// would otherwise evict those journals.
 const KEPT_CHANGES: usize = 10;
 const EXTENSION: &str = "jsonl";
 
@@ -25,13 +25,13 @@ pub(crate) fn new_name() -> String {
     format!("{}-{}", jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ"), std::process::id())
 }
 
-/// Creates the journal of the run `name` and deletes the oldest ones. A failure is reported but does not prevent the
-/// run. `at` receives the journal's path.
+/// Creates the journal file for the run `name`, stores its path in `at`, and deletes the oldest journals. A failure is
+/// reported but does not prevent the run.
 pub(crate) fn journal(name: &str, at: &OnceLock<Utf8PathBuf>) -> Option<Log> {
     let directory = directory()?;
     match begin(&directory, name) {
         Ok(log) => {
-            // A process executes a single run.
+            // `at` cannot be set already, because a process executes a single run.
             let _ = at.set(file(&directory, name));
             Some(log)
         }
@@ -132,7 +132,8 @@ fn names(directory: &Utf8Path) -> Vec<String> {
     };
     let ours = files.iter().filter(|file| file.extension() == Some(EXTENSION));
     let mut names: Vec<String> = ours.filter_map(|file| Some(file.file_stem()?.to_owned())).collect();
-    // `…-2` sorts after the name without a number, and `…-10` after `…-9`. Names in local time, without `Z`, are older.
+    // Names from older versions use local time and have no `Z`, so they sort first. Then sort by timestamp. Within one
+    // timestamp, a name without a numeric suffix comes first, and `…-9` comes before `…-10`.
     names.sort_by_key(|name| {
         (name.contains('Z'), name.split('-').next().unwrap_or_default().to_owned(), name.len(), name.clone())
     });

@@ -30,7 +30,8 @@ pub(crate) struct Loaded {
     pub(crate) templates: Templates,
 }
 
-/// Loads, resolves and renders the inventory at `path` for a command that contacts no host, and so needs no key.
+/// Loads, resolves and renders the inventory at `path`, for a command that contacts no host. The key files that the
+/// inventory refers to need not exist.
 ///
 /// # Errors
 /// Exit status 2: a file cannot be read, or the inventory has errors, which are all reported at once.
@@ -46,7 +47,8 @@ pub(crate) fn load_and_read(common: &Common, path: &Utf8Path) -> Result<Loaded, 
     with(common, path, Access::Read)?.map_err(Failure::usage)
 }
 
-/// Like [`load`], but for commands that plan: generates missing secrets and missing or expiring certificates in memory.
+/// Like [`load`], but for commands that create plans. Missing secrets are generated, and missing or expiring
+/// certificates are issued. Both are kept in memory only.
 ///
 /// # Errors
 /// Exit status 2: a file cannot be read, or the inventory has errors.
@@ -62,7 +64,8 @@ pub(crate) fn check(common: &Common, path: &Utf8Path) -> Result<Result<Loaded, D
     with(common, path, Access::Offline)
 }
 
-/// Only resolves the inventory. Its keys, certificates and secrets need not be on this machine.
+/// Parses the inventory and resolves its roles and variables, without rendering any files. The keys, certificates and
+/// secrets that it refers to need not be on this machine.
 ///
 /// # Errors
 /// Exit status 2: the inventory cannot be read or has errors.
@@ -140,8 +143,9 @@ fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loade
     Ok(rendered.map(|hosts| Loaded { inventory, cluster, hosts, templates }))
 }
 
-/// Warns about shared or placeholder secrets and certificates. Commands that plan leave this to their checks, where the
-/// result depends on the hosts.
+/// Warns about secrets or certificates that are shared with another cluster, and about secrets that are still
+/// placeholders. Commands that create plans report these problems through their checks instead, where the result
+/// depends on the state of the hosts.
 fn warn_of_files(cluster: &Cluster) {
     let shared = cluster.shared.iter().map(|shared| match shared.is_own {
         true => shared.as_common(&cluster.name),

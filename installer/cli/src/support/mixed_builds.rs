@@ -6,14 +6,14 @@ use super::{Exit, Failure};
 /// The option that accepts packages from different builds.
 #[derive(Debug, clap::Args)]
 pub(crate) struct MixedBuildsArgs {
-    /// Install packages even if they come from different builds. Modules may then have been compiled against a
-    /// different version.
+    /// Install packages even if they come from different builds. A Mesos module may then have been compiled against a
+    /// different version than the one that is installed.
     #[arg(long)]
     allow_mixed_builds: bool,
 }
 
 impl MixedBuildsArgs {
-    /// Checks that the packages of every set in the repository are from one build.
+    /// Checks that, for each distribution in the repository, all packages come from the same build.
     pub(crate) fn check(&self, prepared: &Prepared) -> Result<(), Failure> {
         if self.allow_mixed_builds {
             return Ok(());

@@ -65,7 +65,8 @@ pub struct Common {
     /// When to use colours. `NO_COLOR` is honoured.
     #[arg(long, global = true, value_enum, default_value_t, value_name = "WHEN")]
     pub color: Color,
-    /// The run's journal, once it exists, so that a refusal can be recorded in it.
+    /// The path of the run's journal, which is set once the file exists. It is used to record the error if the run is
+    /// refused.
     #[arg(skip)]
     pub(crate) journal: OnceLock<Utf8PathBuf>,
 }
@@ -101,7 +102,7 @@ impl Common {
     }
 }
 
-/// The owner of the hosts' locks: `user@machine, process 1234, since …`.
+/// Returns the text that identifies this run as the holder of the host locks: `user@machine, process 1234, since …`.
 pub(crate) fn lock_owner() -> String {
     let user =
         std::env::var("USER").or_else(|_| std::env::var("LOGNAME")).unwrap_or_else(|_| "unknown".to_owned());

@@ -1,7 +1,7 @@
-//! Saved plans: written by `plan --out`, and confirmed by `apply --plan`.
+//! Saved plans: written by `plan --out`, and checked by `apply --plan`.
 //!
-//! A saved plan is never executed itself. It records what the operator agreed to: `apply` makes a new plan, and
-//! continues only if both have the same changes.
+//! A saved plan is never executed itself. It records what the operator agreed to. `apply` makes a new plan, and
+//! continues only if the new plan has the same changes as the saved one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,7 +51,8 @@ pub(crate) fn write(
         hosts: plans.iter().map(|plan| (*plan).clone()).collect(),
     };
     let text = serde_json::to_string_pretty(&saved).map_err(Failure::usage)?;
-    // Private, because diffs may contain text that only root can read on the hosts.
+    // Save the file so that only its owner can read it, because diffs may contain text that only root can read on the
+    // hosts.
     local::save(file, (text + "\n").as_bytes()).map_err(Failure::usage)
 }
 
@@ -106,8 +107,10 @@ pub(crate) fn same(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]
     ))
 }
 
-/// Returns the help for an outdated plan. A saved plan does not contain secrets, certificates or packages, so if those
-/// differ, the help lists the files to bring along.
+/// Returns the help text for a saved plan that is out of date.
+///
+/// A saved plan does not contain secrets, certificates or packages. If the new plan differs in one of these, the help
+/// lists the files to copy from the checkout where the plan was saved.
 fn remedy(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]) -> String {
     let mut paths = Vec::new();
     let by_host: BTreeMap<_, _> = saved.hosts.iter().map(|plan| (&plan.host, plan)).collect();

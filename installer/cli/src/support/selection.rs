@@ -53,7 +53,7 @@ impl Selection {
     }
 }
 
-/// The packages of the release whose RPMs the hosts install.
+/// Returns the release's packages that must be built to provide the RPMs that the hosts install.
 fn used(cluster: &Cluster) -> Result<Vec<String>, String> {
     let (mut used, mut unknown) = (BTreeSet::new(), BTreeSet::new());
     for role in cluster.hosts.iter().flat_map(|host| cluster.roles_of(host)) {

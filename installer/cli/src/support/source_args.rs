@@ -19,18 +19,18 @@ pub struct SourceArgs {
     /// Use a local copy of a source: an archive or other file, a directory, or a git repository.
     #[arg(long = "source", value_name = "NAME=PATH", value_parser = named_path)]
     pub sources: Vec<(String, Utf8PathBuf)>,
-    /// Choose one of the release's versions of a package [default: the one that you have locked or built]
+    /// Choose a package's version, if the release offers several [default: the version that you have locked or built]
     #[arg(long = "package-version", value_name = "PACKAGE=VERSION", value_parser = named_version)]
     pub versions: Vec<(String, String)>,
-    /// A mirror to try before upstream. It is a directory or URL that contains files under their own names, and git
-    /// repositories under their source names. Can be repeated.
+    /// A mirror to try before the upstream location. It is a directory or URL in which each file has its original file
+    /// name, and each git repository is named after its source. Can be repeated.
     #[arg(long = "mirror", value_name = "DIR|URL")]
     pub mirrors: Vec<String>,
     /// Do not access the network. Sources that are not on this machine count as missing.
     #[arg(long)]
     pub offline: bool,
-    /// The lock file that records file digests. It supplements the lock file in the data files [default:
-    /// specs/sources.lock below --data, otherwise sources.lock].
+    /// The lock file that records the digests of source files. It is used in addition to the lock file that comes with
+    /// the tool's data files [default: specs/sources.lock below --data, otherwise sources.lock].
     #[arg(long, value_name = "FILE")]
     pub lock: Option<Utf8PathBuf>,
 }
@@ -89,7 +89,8 @@ impl SourceArgs {
         }
     }
 
-    /// Records the digests of given files that have no record yet.
+    /// Adds the digests of source files that the operator supplied to the operator's lock file, unless they are already
+    /// locked.
     ///
     /// # Errors
     /// Exit status 2: a file cannot be read, or the lock file cannot be written.

@@ -12,7 +12,8 @@ use model::diagnostic::with_causes;
 pub(super) struct Agents<'c> {
     connect: &'c dyn Connect,
     selected: BTreeSet<HostName>,
-    /// The connections so far. Failures are cached too, so that an unreachable agent costs only one timeout.
+    /// The result of each connection attempt so far, by agent. Failures are cached too, so that an unreachable agent
+    /// costs only one timeout.
     open: BTreeMap<HostName, Result<Box<dyn Host + 'c>, String>>,
 }
 

@@ -18,14 +18,15 @@ use services::apps::health::Condition;
 use services::apps::volumes::blocks_rolling_restart;
 use services::apps::{AppDefinition, Dependencies, Update};
 
-/// The delay between two rounds of requests. The wait happens on the host.
+/// The delay between two polls of Marathon, and before a request is retried. The wait happens on the remote host.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// How long the same tasks must stay up before their app counts as running. Tasks that crash often do so within
 /// seconds.
 const STEADY: Duration = Duration::from_secs(5);
 
-/// Maps each app whose tasks are all running to its task IDs and the time at which they were first seen.
+/// Maps each app whose tasks are all running to the IDs of those tasks and the time when all of them were first seen
+/// running.
 type RunningSince = BTreeMap<String, (Vec<String>, Instant)>;
 
 /// How apps are launched or restarted.
@@ -52,7 +53,8 @@ impl Deployment {
         }
     }
 
-    /// Launches each of the sorted apps once those that it depends on are running. Returns the outcomes in the same order.
+    /// Launches each app once its dependencies are running. `apps` must be sorted by dependency, and the outcomes are
+    /// returned in the same order.
     pub(super) fn launch(
         mut self,
         session: &mut Session<'_, '_>,
@@ -149,7 +151,7 @@ impl Deployment {
             return Ok(session.blocked(id, obstacle));
         }
         let mut calls = update.scale_down(self.force);
-        // The change must not cancel the scale-down.
+        // Do not force the update if it follows a scale-down, because a forced request would cancel that scale-down.
         let force = self.force && calls.is_empty();
         let change = match update.alone(force) {
             None => update
@@ -172,8 +174,10 @@ impl Deployment {
         Ok(Outcome { changes, ..self.request(session, id, Some(&current), &calls)? })
     }
 
-    /// Sends `calls` for an app in order, retrying while Marathon reports the app as locked. The first call is retried
-    /// only if no deployment is in progress. Later calls also wait for the deployment that the previous call started.
+    /// Sends `calls` for an app in order, retrying while Marathon reports the app as locked.
+    ///
+    /// If the app was already being deployed, the first call is not retried. Each later call is retried for longer,
+    /// because it must wait for the deployment that the previous call started.
     fn request(
         &self,
         session: &mut Session<'_, '_>,
@@ -204,8 +208,8 @@ impl Deployment {
         ))
     }
 
-    /// Polls the apps that are still starting, after `pause`, and updates their outcomes. Returns whether there were
-    /// any.
+    /// Waits for `pause`, polls the apps that are still starting, and updates their outcomes. Returns whether any app
+    /// had to be polled.
     fn poll_all<'o>(
         &mut self,
         session: &mut Session<'_, '_>,
@@ -223,7 +227,7 @@ impl Deployment {
                 continue;
             }
             let view = view.get_or_insert_with(|| session.view().unwrap_or_default());
-            // Skip the cause of a failing app, because the outcome's text already includes the failure.
+            // If the app is failing, do not append the cause, because the outcome's text already describes the failure.
             let cause = view
                 .app(&outcome.id)
                 .map(|app| view.condition(app))
@@ -241,8 +245,8 @@ impl Deployment {
         has_any
     }
 
-    /// Polls the tasks of an accepted app. The outcome remains `Accepted` until the tasks are steady or the wait is
-    /// over.
+    /// Polls the tasks of an app whose deployment Marathon has accepted. The outcome remains `Accepted` until the same
+    /// tasks have run for `STEADY`, the deadline passes, or the command is interrupted.
     fn poll_app(&mut self, session: &mut Session<'_, '_>, id: &str, pause: Duration) -> Outcome {
         let state =
             match session.marathon.call(&Call::app(id), pause).map(|json| AppState::read(&json["app"])) {
@@ -266,7 +270,8 @@ impl Deployment {
     }
 }
 
-/// Returns the definition to send. With `keeps_instances`, it has the app's current instance count.
+/// Returns the app definition to send to Marathon. If `keeps_instances` is set, the instance count is copied from
+/// `current`, the app that is already deployed.
 pub(super) fn kept(app: &AppDefinition, current: &Value, keeps_instances: bool) -> AppDefinition {
     match current["instances"].as_u64().filter(|_| keeps_instances) {
         Some(instances) => app.clone().with_instances(instances),
@@ -293,7 +298,7 @@ fn is_steady(state: &AppState, sightings: &mut RunningSince) -> bool {
     if !state.is_done() {
         return false;
     }
-    // A task with volumes keeps its ID when it is launched again.
+    // Compare start times as well as IDs, because a task with volumes keeps its ID when it is launched again.
     let mut tasks: Vec<String> =
         state.tasks.iter().map(|task| format!("{} {:?}", task.id, task.since)).collect();
     tasks.sort();

@@ -119,8 +119,8 @@ fn unlisted(session: &mut Session<'_, '_>, groups: &[String], apps: &[AppDefinit
     outcomes
 }
 
-/// Returns an error message for each app that uses a Docker network that no queried agent has. Calico networks exist on
-/// all agents, so one query is usually enough.
+/// Returns an error message for each app that uses a Docker network which was not found on any of the queried agents.
+/// Querying one agent is usually enough, because Calico networks exist on all agents.
 fn missing_networks(session: &mut Session<'_, '_>, apps: &[AppDefinition]) -> BTreeMap<String, Explanation> {
     /// The maximum number of agents to query.
     const MOST: usize = 10;

@@ -39,8 +39,8 @@ pub(super) fn run(common: &Common, args: &LogsArgs) -> Result<Exit, Failure> {
             Err(error) if error.is_unknown() => return Ok(vec![Outcome::unknown(id)]),
             Err(error) => return Ok(vec![Outcome::failed(id, with_causes(&error))]),
         };
-        // Marathon's last failure can be older than the most recently exited task. Mark it as seen, so that `--follow`
-        // does not show it as new.
+        // The last failed task that Marathon remembers can be older than the exited task that is shown below. Mark that
+        // failed task as seen, so that `--follow` does not show it as new.
         let mut seen: BTreeSet<String> = match args.follow {
             true => self::runs(session, id, false, Duration::ZERO)
                 .into_iter()
@@ -92,7 +92,7 @@ pub(super) fn run(common: &Common, args: &LogsArgs) -> Result<Exit, Failure> {
     })
 }
 
-/// Prints new output until Ctrl-C, or until the application or the reader of standard output is gone.
+/// Prints new task output until the user presses Ctrl-C, the application is removed, or standard output is closed.
 fn follow(
     session: &mut Session<'_, '_>,
     args: &LogsArgs,
@@ -114,7 +114,8 @@ fn follow(
                 tail.read(session, false);
                 return None;
             }
-            // Marathon may be electing a leader, while the tasks keep running.
+            // Ignore API errors and keep following: Marathon may be electing a leader, and the tasks keep running
+            // meanwhile.
             Err(MarathonError::Api(_)) => {}
             Err(error) => return Some(Outcome::failed(&args.app, with_causes(&error))),
         }
@@ -132,7 +133,7 @@ fn is_output_closed() -> bool {
     poll(&mut watched, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok_and(|ready| ready > 0)
 }
 
-/// Shows the latest output of one task for each app whose tasks prevented it from starting.
+/// For each app that did not start in time because of problems with its tasks, shows the latest output of one task.
 pub(super) fn show_failing_tasks(session: &mut Session<'_, '_>, outcomes: &[Outcome]) {
     let is_troubled = |it: &&Outcome| {
         it.word == AppOutcome::Waiting && it.state.as_ref().is_some_and(AppState::has_trouble)
@@ -146,8 +147,8 @@ pub(super) fn show_failing_tasks(session: &mut Session<'_, '_>, outcomes: &[Outc
     }
 }
 
-/// Returns the task runs of an app, after `pause`. The masters know about more exited tasks than Marathon, but their
-/// response is large, so querying them is optional.
+/// Waits for `pause`, and returns the running and exited tasks of an app. The Mesos masters know about more exited
+/// tasks than Marathon does. Their response is large, so they are queried only if `asks_masters` is set.
 fn runs(
     session: &mut Session<'_, '_>,
     id: &str,
@@ -179,8 +180,9 @@ struct Tail {
 }
 
 impl Tail {
-    /// Marks exited runs, adds readers for new runs, and returns whether any were added. A new run may already have
-    /// exited, because a task can start and exit between two polls.
+    /// Updates the readers from the latest list of tasks: marks the tasks that have exited, and adds readers for new
+    /// tasks. Returns whether any reader was added. A new task may already have exited, because it can start and exit
+    /// between two polls.
     fn track(&mut self, runs: &[TaskRun]) -> bool {
         let is_live = |task: &str| runs.iter().any(|run| run.task == task && !run.is_over);
         self.readers.iter_mut().for_each(|reader| reader.run.is_over = !is_live(&reader.run.task));
@@ -197,7 +199,7 @@ impl Tail {
         self.readers.len() > before
     }
 
-    /// Prints new output, drops the readers of exited runs, and returns the read errors.
+    /// Prints new output, drops the readers of tasks that have exited, and returns the read errors.
     fn read(&mut self, session: &mut Session<'_, '_>, continues: bool) -> BTreeSet<String> {
         let mut problems = BTreeSet::new();
         let mut by_host: BTreeMap<String, Vec<usize>> = BTreeMap::new();
@@ -205,8 +207,8 @@ impl Tail {
             by_host.entry(reader.run.host.clone()).or_default().push(place);
         }
         let mut output: BTreeMap<usize, Lines> = BTreeMap::new();
-        // The output of an exited task may be gone because its agent was lost or it exited long ago. That is only a
-        // note while other tasks are running.
+        // The output of an exited task may be gone because its agent was lost or it exited long ago. If other tasks are
+        // still running, report the missing output as a note instead of an error.
         let has_live = self.readers.iter().any(|reader| !reader.run.is_over);
         let mut notes = BTreeSet::new();
         for (host, places) in by_host {

@@ -15,7 +15,7 @@ use services::apps::parse_id;
 
 /// A reachable Marathon instance. Any instance will do, because each knows all apps.
 pub(in crate::commands) struct Marathon<'f, 'h> {
-    /// The run, with all its hosts.
+    /// The current run of this tool, which holds the connections to the hosts.
     pub(super) run: &'f mut Run<'h>,
     on: &'h ClusterHost,
     port: u16,
@@ -128,7 +128,7 @@ impl<'f, 'h> Marathon<'f, 'h> {
         Ok(ids)
     }
 
-    /// The cause of an app's condition, as `status` and `apps list` report it.
+    /// Explains why an app is in its current condition, with the same text as `status` and `apps list`.
     pub(super) fn cause(&mut self, id: &str) -> Option<String> {
         let view = self.run.view().ok()??;
         view.condition(view.app(id)?).1

@@ -72,7 +72,8 @@ struct RenderArgs {
     /// `SAMPLE.policy`.
     #[arg(long, value_name = "DIR")]
     out: Option<Utf8PathBuf>,
-    /// Print the commands that allow connections between the parts of a sample, instead of its definitions.
+    /// Instead of a sample's definitions, print the commands that set up its network policy, which lets its parts
+    /// connect to each other.
     #[arg(long, conflicts_with = "out")]
     policy: bool,
     /// Print the names and descriptions of the samples, instead of their definitions.
@@ -139,7 +140,7 @@ struct LogsArgs {
     /// Show only the task with this ID. A unique part of the ID is enough.
     #[arg(long)]
     task: Option<String>,
-    /// The number of lines to show from each stream, limited to its last MiB.
+    /// The number of lines to show from each of stdout and stderr. Only the last MiB of each is read.
     #[arg(short = 'n', long, value_name = "N", default_value_t = 20)]
     lines: u32,
     /// Keep printing new lines, including those of new tasks, until Ctrl-C.

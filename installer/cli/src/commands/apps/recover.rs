@@ -127,8 +127,8 @@ fn on_marathon_hosts(
     hosts.filter_map(|host| Some(host.connection.as_mut().ok()?.host.execute(what, command))).collect()
 }
 
-/// Loads the record of an app's unfinished recovery. A run can be killed before it has updated every host, so the most
-/// advanced record wins.
+/// Loads the record of an app's unfinished recovery. Each Marathon host stores a copy. The copies can differ if a run
+/// was killed while updating them, so the copy that shows the most progress is used.
 fn recorded(session: &mut Session<'_, '_>, id: &str) -> Result<Option<Recovery>, Explanation> {
     let texts = on_marathon_hosts(session, "read the recovery record", &Recovery::load(id))
         .map_err(|error| with_causes(&error))?;
@@ -161,7 +161,8 @@ fn execute(
 ) -> Result<Outcome, MarathonError> {
     let id = &recovery.app.clone();
     let is_release = recovery.sources.is_empty();
-    // Releasing volumes takes a single request and leaves nothing to undo, so it needs no record.
+    // A recovery that only releases volumes takes a single request and leaves nothing to undo, so no recovery record is
+    // written for it.
     if !is_release {
         record(session, &recovery)?;
     }
@@ -213,8 +214,8 @@ fn execute(
     Ok(await_tasks(session, &recovery, &asides.unwrap_or_default(), timeout))
 }
 
-/// Waits until the tasks are running on their recovered data. `asides` are the messages that report where the newer
-/// data was moved.
+/// Waits until the tasks are running on their recovered data. The messages in `asides` are appended to the outcome.
+/// They report where each volume's newer data was moved to make room for the recovered data.
 fn await_tasks(
     session: &mut Session<'_, '_>,
     recovery: &Recovery,

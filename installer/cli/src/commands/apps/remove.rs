@@ -37,7 +37,7 @@ pub(super) fn run(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure> {
     })
 }
 
-/// Removes an app, or else a group with all its apps.
+/// Removes the app with this ID. If there is no such app, removes the group with this ID and all its apps.
 fn remove(session: &mut Session<'_, '_>, id: &str) -> Result<Vec<Outcome>, MarathonError> {
     let marathon = &mut session.marathon;
     let mut apps: Vec<(String, Value)> = Vec::from_iter(marathon.app(id)?.map(|app| (id.to_owned(), app)));

@@ -71,7 +71,8 @@ pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// One definition as an object, several as a list. Marathon accepts an object for POST and both for PUT /v2/apps.
+/// Formats a single app definition as a JSON object, and several as a JSON list. Marathon's `POST /v2/apps` accepts
+/// only an object, and `PUT /v2/apps` accepts both forms.
 fn text(apps: &[services::apps::AppDefinition]) -> String {
     match apps {
         [app] => app.to_text(),

@@ -38,7 +38,7 @@ impl Session<'_, '_> {
         self.prepared.interrupts.cancel.is_cancelled()
     }
 
-    /// The view of all applications.
+    /// Fetches the current state of all applications from the cluster.
     pub(super) fn view(&mut self) -> Result<View, Failure> {
         let silent = Explanation::new(
             format!("cannot get the list of applications from Marathon on {}", self.marathon.name()),
@@ -47,8 +47,10 @@ impl Session<'_, '_> {
         self.marathon.run.view()?.ok_or_else(|| Failure::new(Exit::HostFailed, silent))
     }
 
-    /// Returns the failure for a change that `obstacle` prevents. An unfinished drain is reported instead, because it
-    /// makes volumes look orphaned when they are not.
+    /// Returns the failed outcome for an app whose change is prevented by `obstacle`.
+    ///
+    /// If an unfinished agent drain has scaled the app down, the drain is reported instead of `obstacle`. In that
+    /// state, the app's volumes look orphaned although they are not.
     pub(super) fn blocked(&mut self, id: &str, obstacle: Explanation) -> Outcome {
         match self.view().is_ok_and(|view| view.app(id).is_some_and(|app| app.is_drained)) {
             true => Outcome::failed(

@@ -18,7 +18,7 @@ pub(super) struct Outcome {
     pub(super) id: String,
     /// The app's current state, if known.
     pub(super) state: Option<AppState>,
-    /// The state of its tasks, or the error.
+    /// A description of the state of the app's tasks, or the error message.
     pub(super) text: String,
     /// Whether the command succeeded for the app.
     pub(super) ok: bool,
@@ -76,7 +76,7 @@ pub(super) fn changes(json: bool, id: &str, heading: &str, lines: &[String]) {
     }
 }
 
-/// The number of apps with each result, for the last line.
+/// Formats how many apps had each result, for the summary line at the end of the output.
 pub(super) fn count(outcomes: &[Outcome]) -> String {
     if outcomes.is_empty() {
         return "done".to_owned();

@@ -18,8 +18,10 @@ use model::diagnostic::with_causes;
 use services::apps::api::Call;
 use services::apps::tasks::{Access, AccessError, Setup};
 
-/// Prevents two concurrent runs, which would remove each other's tasks. Only one run can hold the locks on a majority
-/// of the Marathon hosts. Locks on other hosts do not matter, because the tasks can run elsewhere.
+/// Fails if another run holds host locks and this run has not locked a majority of the Marathon hosts.
+///
+/// Two concurrent runs would remove each other's test tasks, and only one run can lock a majority. Locks on hosts
+/// without Marathon do not matter, because the test tasks can run on other hosts.
 pub(in crate::commands) fn refuse_second_run(run: &Run<'_>) -> Result<(), Failure> {
     let hosts: Vec<&HostRun<'_>> = run.hosts.iter().filter(|host| host.resolved.has("marathon")).collect();
     let held = hosts.iter().filter_map(|host| match &host.connection {
@@ -34,7 +36,7 @@ pub(in crate::commands) fn refuse_second_run(run: &Run<'_>) -> Result<(), Failur
     }
 }
 
-/// Runs a test with tasks, and passes each stage's findings to `show`.
+/// Runs a test that launches tasks on the cluster, and passes the findings of each stage of the test to `show`.
 pub(in crate::commands) fn run(
     test: fn(&Setup<'_>, &mut dyn Access),
     prepared: &Prepared,
@@ -59,7 +61,7 @@ pub(in crate::commands) fn run(
     test(&setup, &mut access);
 }
 
-/// The hosts of the run, one of which provides access to the framework.
+/// Gives a test access to the connected hosts, and to Marathon through the host `on`.
 struct OnHosts<'x, 'f> {
     hosts: BTreeMap<HostName, &'x mut HostRun<'f>>,
     on: HostName,

@@ -9,8 +9,8 @@ use model::diagnostic::{shortened, with_causes};
 use services::apps::recovery::{CHUNK, Recovery, Transfer};
 use transport::Command;
 
-/// Checks, before any change, that the old data exists and is not in use, and that the known targets have enough free
-/// space.
+/// Checks, before anything is changed, that the data to recover exists and is not in use. If the target volumes are
+/// already known, also checks that they have enough free space.
 pub(super) fn check(session: &mut Session<'_, '_>, recovery: &Recovery) -> Result<(), HostError> {
     for transfer in recovery.transfers() {
         let size = measure(session, &transfer.from.host, &transfer.measure())?;
@@ -24,7 +24,8 @@ pub(super) fn check(session: &mut Session<'_, '_>, recovery: &Recovery) -> Resul
     Ok(())
 }
 
-/// Like [`complete`] if an earlier run has put all data in place, otherwise `None`.
+/// Returns the result of [`complete`] if an earlier run has already moved all recovered data into place. Otherwise
+/// returns `None`.
 pub(super) fn completed(
     session: &mut Session<'_, '_>,
     recovery: &Recovery,
@@ -37,8 +38,8 @@ pub(super) fn completed(
     if recovery.targets.is_empty() { Ok(None) } else { complete(session, recovery).map(Some) }
 }
 
-/// Copies all data first, and then swaps it into place. Returns a line for each volume that reports where its newer
-/// data was moved.
+/// Copies the data of all lost volumes first, and then swaps each copy into its target volume. Returns one line for
+/// each target volume, which reports where the data that it held before was moved.
 pub(super) fn complete(session: &mut Session<'_, '_>, recovery: &Recovery) -> Result<Vec<String>, HostError> {
     for transfer in recovery.transfers() {
         if state(session, &transfer)? == "pending" {

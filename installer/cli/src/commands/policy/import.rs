@@ -17,7 +17,8 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     prepared.desired.retain(|host| host.policy.is_some());
     let (declared, reporter) = (&prepared.cluster.policy, common.reporter()?);
     let mut run = prepared.gather_facts(&reporter)?;
-    // Any agent can read the policy, even if a different agent applies it in the installed cluster.
+    // Use the first selected agent. Any agent can read the policy, including one that is not responsible for applying
+    // it.
     let desired = prepared.desired.first().and_then(|host| host.policy.clone());
     let Some((desired, host)) = desired.zip(run.hosts.first_mut()) else {
         return Err(Failure::usage(match &declared.host {

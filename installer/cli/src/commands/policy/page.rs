@@ -10,7 +10,8 @@ use policy::{Declared, Direction, Group, Matrix, Party, Profile, Reach, Tag, war
 const TEMPLATE: &str = include_str!("page.html");
 const NAME: &str = "page.html";
 
-/// The maximum number of parties in a full matrix. With more, each row lists only the allowed connections.
+/// The maximum number of parties (groups, hosts and addresses) for which the full matrix is shown. With more parties,
+/// each row lists only the allowed connections.
 const COLUMNS: usize = 40;
 
 #[derive(Serialize)]
@@ -47,11 +48,11 @@ struct Table {
 #[derive(Serialize)]
 struct List {
     direction: Direction,
-    /// Each rule with its origin.
+    /// Each rule's text, and the inventory line that declares it or `default`.
     rules: Vec<[String; 2]>,
 }
 
-/// The page of a policy. It needs no network and no scripts.
+/// Renders a policy as an HTML page, which needs no network access and no scripts.
 pub(super) fn page(cluster: &str, declared: &Declared) -> Result<String, tera::Error> {
     let matrix = Matrix::new(&declared.policy, &declared.site);
     let is_grid = matrix.parties.len() <= COLUMNS;

@@ -1,4 +1,5 @@
-//! Lays out the policy diagram: boxes on an ellipse, and an arrow for each party that a group accepts connections from.
+//! Lays out the network policy diagram. Groups and other senders are boxes on an ellipse, and each allowed connection
+//! to a group is an arrow.
 
 use std::f64::consts::{PI, TAU};
 
@@ -101,9 +102,11 @@ impl Picture {
     }
 }
 
-/// Returns the allowed connections to tasks, and whether the last party is drawn as "anyone". The last party represents
-/// all unlisted addresses. If every sender is allowed at least as much as that party, its arrows apply to anyone, and
-/// identical arrows from other senders are omitted.
+/// Returns the allowed connections to tasks, and whether the last party of the matrix is drawn as "anyone".
+///
+/// The last party represents all addresses that the policy does not list. It is drawn as "anyone" if every other sender
+/// is allowed at least the same traffic. In that case, arrows from other senders are omitted where they would repeat an
+/// arrow from "anyone".
 fn links(matrix: &Matrix<'_>) -> (Vec<Link>, bool) {
     let column = |party: &Party| -> Vec<Reach> {
         matrix.parties.iter().filter_map(|(_, from)| matrix.reach(from, party)).collect()
@@ -130,7 +133,7 @@ fn links(matrix: &Matrix<'_>) -> (Vec<Link>, bool) {
     (links, is_anyone)
 }
 
-/// Returns position `place` of `count` on the ellipse, clockwise from the left.
+/// Spreads `count` points around the ellipse, clockwise from the left, and returns the point with index `place`.
 fn on_ellipse(place: usize, count: usize) -> Point {
     let radius = LEAST_RADIUS.max(RADIUS_FOR_EACH_BOX * count as f64);
     let angle = PI + TAU * place as f64 / count as f64;
@@ -177,7 +180,8 @@ impl Arrow {
 }
 
 impl Point {
-    /// Whole pixels keep the page short, and the same on all machines. Adding zero turns -0 into 0.
+    /// Creates a point rounded to whole pixels, which keeps the page short and identical on all machines. Adding zero
+    /// turns -0 into 0.
     fn new(x: f64, y: f64) -> Self {
         Self { x: x.round() + 0.0, y: y.round() + 0.0 }
     }

@@ -116,7 +116,8 @@ pub(super) fn answer(
     Ok(exit)
 }
 
-/// Returns the host that is one endpoint of a connection, if the verdict differs for tasks that run on that host.
+/// For a connection between a host and a task, returns that host if the verdict would be different when the task runs
+/// on the same host.
 fn differs_on_own_host(
     declared: &Declared,
     ends: [Party; 2],
