@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use super::{Facts, FactsQuery};
 use model::HostPath;
 
-/// Interns the paths and unit names in `facts` by replacing them with the equal values from `query`, which hosts share.
-/// Rebuilding the maps with `collect` also packs their B-tree nodes, which insertion leaves half empty.
+/// Saves memory by interning the paths and unit names in `facts`. Each is replaced with the equal value from `query`,
+/// whose allocation all hosts share.
+///
+/// The maps are rebuilt with `collect`, which also packs their B-tree nodes. Inserting entries one by one leaves the
+/// nodes half empty.
 pub(super) fn compact(query: &FactsQuery, facts: &mut Facts) {
     share_paths(query, &mut facts.files);
     let Some(receipt) = &mut facts.receipt else { return };

@@ -6,11 +6,12 @@ use model::HostPath;
 
 const NAME: &str = "found_data";
 
-/// Builds a host fact that lists the non-empty directories known to neither the receipt nor an earlier `reset`. Empty
-/// subdirectories and `lost+found` do not count as content, because a new disk has them.
+/// Builds a script that lists which of `directories` already have content that the tool does not know about. A
+/// directory is known if the host's receipt (the record of what the tool installed) lists it, or an earlier `reset`
+/// recorded it. Empty subdirectories and `lost+found` do not count as content, because a new disk has them.
 ///
-/// A directory is also listed with a `+` prefix if it appears as a value in a file of a format 1 record: that release
-/// used such directories without recording them in the receipt.
+/// The script also prints a directory with a `+` prefix if a configuration file in a format 1 run record refers to it.
+/// The release that wrote format 1 used such directories without recording them in the receipt.
 pub(super) fn fact(directories: &[HostPath]) -> Option<HostFact> {
     let quoted: Option<Vec<_>> =
         directories.iter().map(|directory| shlex::try_quote(directory.as_str()).ok()).collect();
@@ -35,9 +36,11 @@ impl Facts {
         self.values.get(NAME).is_some_and(|found| found.split(':').any(|found| found == directory.as_str()))
     }
 
-    /// Adds to the receipt the data directories that the first release used without recording them, and that the second
-    /// release therefore treated as pre-existing. They belong to the tool unless their service was installed before the
-    /// tool ran.
+    /// Repairs the receipt's list of data directories on hosts that were installed by the tool's first release.
+    ///
+    /// That release used data directories without recording them, so the second release treated them as pre-existing.
+    /// Such a directory is now recorded as belonging to the tool, unless its service was installed before the tool
+    /// first ran.
     pub fn derive_data(&mut self, desired: &DesiredHost) {
         let (Some(receipt), Some(said)) = (&mut self.receipt, self.values.get(NAME)) else { return };
         let used = said.split(':').filter_map(|directory| directory.strip_prefix('+'));

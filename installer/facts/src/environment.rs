@@ -1,5 +1,5 @@
-//! The environment of the services on a host, for the preflight checks: listening ports, networks, kernel modules, and
-//! files in flag directories.
+//! Host facts for the preflight checks: listening ports, networks, kernel modules, and the files in flag directories. A
+//! flag directory is one in which a program reads every file as an option, such as `/etc/mesos-slave`.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -9,12 +9,12 @@ use ipnet::IpNet;
 use super::records::Record;
 use super::{Mounts, ParseFactsError, mounts};
 
-/// The environment of the services on a host.
+/// The host facts that the preflight checks use, such as listening ports and kernel modules.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Environment {
     /// The listening ports.
     pub listeners: Vec<Listener>,
-    /// The files in flag directories.
+    /// The files in flag directories, in which a program reads every file as an option.
     pub flag_files: Vec<String>,
     /// The managed files that root cannot replace, and the directories (with a trailing `/`) that root cannot write to.
     pub read_only: Vec<String>,
@@ -31,7 +31,7 @@ pub struct Environment {
 pub struct Listener {
     /// Whether the socket is UDP rather than TCP.
     pub udp: bool,
-    /// The address, in the host's notation.
+    /// The local IP address that the socket is bound to.
     pub address: String,
     /// The port.
     pub port: u16,
@@ -74,7 +74,7 @@ pub enum ModuleState {
     Unknown,
 }
 
-/// Collects the records of `environment.sh`.
+/// Collects the output records of the host script `environment.sh`.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     environment: Environment,
@@ -142,8 +142,10 @@ impl Reader {
     }
 }
 
-/// The unit of a cgroup: the first path component that is not a slice. Deeper components are ignored, because the
-/// unit's owner chooses their names and could impersonate another service.
+/// Returns the systemd unit that a cgroup belongs to, which is the first path component that is not a slice.
+///
+/// Deeper components are ignored. The unit's owner chooses their names, and could use them to impersonate another
+/// service.
 fn unit_of(group: &str) -> Option<String> {
     let mut parts = group.split('/').filter(|part| !part.is_empty() && !part.ends_with(".slice"));
     parts.next().map(ToOwned::to_owned)

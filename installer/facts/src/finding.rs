@@ -25,7 +25,7 @@ pub struct Finding {
     pub name: String,
     /// The affected host. Null if the finding is about the whole cluster, or if all hosts passed.
     pub host: Option<HostName>,
-    /// Whether the check passed; also true if it was skipped, see `level`.
+    /// Whether the check passed. It is also true for a skipped check; `level` distinguishes the two cases.
     pub ok: bool,
     /// The result's level.
     pub level: Level,
@@ -34,14 +34,16 @@ pub struct Finding {
     /// Help text that explains how to fix the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<String>,
-    /// The affected test task, for `verify --tasks` and `--policy`. For a rule that was not tested, the rule's
-    /// location.
+    /// For `verify --tasks` and `--policy`, the affected test task. If the finding is about a policy rule that was not
+    /// tested, this is the rule's location instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<String>,
-    /// The tested connection between two tasks, for `verify --tasks`; for `--policy`, between two groups on any port.
+    /// The connection that was tested. For `verify --tasks`, it is between two tasks. For `verify --policy`, it is
+    /// between two groups, on any port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<Edge>,
-    /// The time after a change within which this failure may clear by itself, if the check's name does not determine that.
+    /// How long after a change to the cluster this failure may take to clear by itself. It is used only if no such time
+    /// is defined for the check as a whole.
     #[serde(skip)]
     pub settles_within: Option<Duration>,
 }

@@ -15,8 +15,8 @@ pub fn problems<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<(&'a Managed
     with_answers(units, &facts.answers).map(judged).collect()
 }
 
-/// The units that lead their ensembles. `facts` must contain the responses to the health checks of `units`, in the same
-/// order.
+/// Returns the units that are currently the elected leader of their replicated service, such as ZooKeeper. `facts` must
+/// contain the responses to the health checks of `units`, in the same order.
 pub fn leaders<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<&'a ManagedUnit> {
     let leading =
         with_answers(units, &facts.answers).filter(|(unit, answers)| says(answers, unit.leader.as_ref()));
@@ -81,8 +81,9 @@ impl Facts {
         }
     }
 
-    /// Reports a running unit whose certificate has expired. Its existing connections may still work, but new ones
-    /// fail, so a restarted member could not join it.
+    /// Returns an error message if the unit is running with an expired certificate. The unit's existing connections may
+    /// still work, but new connections fail. Another cluster member could therefore not reconnect to it after a
+    /// restart.
     fn expired(&self, unit: &ManagedUnit) -> Option<String> {
         self.units.get(&unit.name).filter(|now| now.is_running())?;
         let (path, end) =
@@ -152,7 +153,8 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Option<String> {
     }
 }
 
-/// Evaluates a health script. If the expected text is missing, the script's output is the description of the problem.
+/// Evaluates the output of a health check script. Returns `None` if the output contains `wanted`. Otherwise the output
+/// is returned as the description of the problem.
 fn of_script(output: Result<String, String>, wanted: &str) -> Option<String> {
     match output {
         Ok(text) if text.contains(wanted) => None,

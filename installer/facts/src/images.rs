@@ -9,7 +9,8 @@ use model::Digest;
 pub struct ImageDigests {
     /// The digest of the image on the host.
     pub current: String,
-    /// The digest pinned in the inventory, or else the one that the host recorded when it first pulled the image.
+    /// The digest that the inventory pins. If the inventory pins none, the digest that the host recorded when it first
+    /// pulled the image.
     pub wanted: String,
 }
 

@@ -3,8 +3,8 @@
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// The maximum number of arrays and objects in a document. Each takes a hundred times as much memory as its text. The
-/// state of a master with ten thousand tasks reaches a tenth of this limit.
+/// The maximum number of arrays and objects in a JSON document. Once parsed, each takes a hundred times as much memory
+/// as its text. The state of a Mesos master with ten thousand tasks reaches a tenth of this limit.
 const MOST: usize = 1 << 20;
 
 /// The maximum document size in bytes, which is also the size limit of a query response.

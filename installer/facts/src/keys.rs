@@ -7,15 +7,17 @@ use model::{KeyFingerprint, Version};
 const NAME: &str = "package_keys";
 const RPM: &str = "package_keys_rpm";
 
-/// Prints the names of the keys: the last eight digits of the fingerprint, or all digits in later versions of rpm,
-/// which also have their own store.
+/// Prints the IDs of the package signing keys that rpm has imported. An ID is the last eight digits of the key's
+/// fingerprint. Later versions of rpm print the whole fingerprint, and also have a separate key store, which `rpmkeys`
+/// lists.
 const SCRIPT: &str = "\
 { rpm -q --qf '%{VERSION}\\n' gpg-pubkey; rpmkeys --list 2>/dev/null | cut -d' ' -f1; } | sort -u | tr '\\n' ' '";
 
-/// Prints rpm's version, which determines the keys that it can use.
+/// Prints rpm's version, which determines the kinds of signing keys that rpm can use.
 const RPM_SCRIPT: &str = "rpm --version | sed 's/.* //'";
 
-/// The key and version lookups, defined like the facts of a role.
+/// Returns the scripts that look up rpm's signing keys and rpm's version. They run in the same way as the fact scripts
+/// in role files.
 pub(super) fn facts() -> impl Iterator<Item = HostFact> {
     [(NAME, SCRIPT), (RPM, RPM_SCRIPT)].into_iter().filter_map(|(name, script)| {
         Some(HostFact { name: name.parse().ok()?, script: script.into(), kind: FactKind::Text })
@@ -23,12 +25,13 @@ pub(super) fn facts() -> impl Iterator<Item = HostFact> {
 }
 
 impl Facts {
-    /// The version of rpm. Only gathered on hosts that have desired keys.
+    /// The version of rpm. It is gathered only on hosts that must have package signing keys installed.
     pub fn rpm_version(&self) -> Option<Version> {
         self.values.get(RPM)?.parse().ok()
     }
 
-    /// Whether rpm's keyring contains the key. Only gathered on hosts that have desired keys.
+    /// Whether rpm's keyring contains this package signing key. The keyring is read only on hosts that must have such
+    /// keys installed.
     pub fn has_key(&self, key: &KeyFingerprint) -> bool {
         let known = self.values.get(NAME).map(String::as_str).unwrap_or_default();
         known.split_whitespace().any(|known| known.len() >= 8 && key.as_str().ends_with(known))

@@ -41,21 +41,22 @@ pub struct LogsQuery {
 pub struct Logs {
     /// The journals and files.
     pub excerpts: Vec<Excerpt>,
-    /// A description of each thing that is missing from the excerpts.
+    /// A message for each log or file that is missing or was cut off.
     pub gaps: Vec<String>,
 }
 
 /// A journal or a file, possibly truncated to its last part.
 #[derive(Debug)]
 pub struct Excerpt {
-    /// The excerpt's path within the host's collection. It is relative and contains no `..`.
+    /// The path under which the excerpt is saved in the host's output directory. It is relative and contains no `..`.
     pub name: Utf8PathBuf,
     /// The content.
     pub text: String,
 }
 
 impl LogsQuery {
-    /// The largest collection size in bytes whose base64 encoding fits within a session's output limit.
+    /// The maximum total size in bytes of the logs from one host. The logs are sent in base64, and this is the most
+    /// that then fits within the output limit of an SSH session.
     pub const LARGEST: u64 = 40 << 20;
 
     /// Builds a query for the journals of the host's units, its log files in `places`, and its managed files that are
@@ -123,8 +124,8 @@ impl LogsQuery {
             };
             let mut text = String::from_utf8_lossy(&bytes).replace(char::REPLACEMENT_CHARACTER, "?");
             if bytes.len() >= limit {
-                // Drop the first line: truncation may have left half a secret there, which redaction would not
-                // recognise.
+                // Drop the first line. Truncation may have left half a secret in that line, and redaction would not
+                // recognise a partial secret.
                 text.drain(..text.find('\n').map_or(text.len(), |end| end + 1));
                 logs.gaps.push(format!("the beginning of {name} was cut off by the size limit"));
             }
@@ -133,7 +134,7 @@ impl LogsQuery {
         Ok(logs)
     }
 
-    /// The path of an excerpt within the collection, or `None` if it was not requested.
+    /// Returns the relative path under which a journal or file is saved, or `None` if the query did not request it.
     fn name_of(&self, kind: &str, source: &str) -> Option<Utf8PathBuf> {
         if kind == "journal" {
             let is_asked = OF_SYSTEM.contains(&source) || self.units.contains(source);

@@ -1,4 +1,4 @@
-//! The repository that a mirror serves.
+//! Identifies the package repository that a mirror host serves to the other hosts.
 
 use crate::{CACHE_DIR, Facts};
 use config::desired::{FactKind, HostFact};

@@ -1,4 +1,5 @@
-//! The mounts that data directories depend on. If one is missing, the directory looks as if its data were lost.
+//! The mounts that data directories depend on. If such a mount is missing, the data directory looks as if its data were
+//! lost.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +13,13 @@ pub type Mounts = BTreeMap<HostPath, BTreeMap<HostPath, MountState>>;
 /// The state of a mount point, relative to a data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MountState {
-    /// A file system or a declared mount contains the directory.
+    /// The directory is on this mount, which is a file system or a mount that is declared in `/etc/fstab` or a mount
+    /// unit.
     Disk,
-    /// An undeclared bind mount contains the directory. Docker and Mesos make these while they run.
+    /// The directory is on this bind mount, which is not declared in `/etc/fstab` or a mount unit. Docker and Mesos
+    /// create such mounts while they run.
     Bind,
-    /// The mount point is below the directory, and is declared and mounted.
+    /// The mount point is inside the directory. It is mounted, and is declared in `/etc/fstab` or a mount unit.
     Below,
     /// The mount point is declared in `/etc/fstab` or a mount unit, but is not mounted.
     Missing,

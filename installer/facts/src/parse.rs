@@ -16,13 +16,15 @@ use model::{Digest, HostPath, Mode, Nevra, UnitName};
 /// The record kinds that carry file contents or responses, and can therefore be long.
 const LONG: [&str; 3] = ["content", "block", questions::ANSWER];
 
-/// The maximum total size in bytes of all records not in [`LONG`]. A host with every role uses a tenth of it.
+/// The maximum total size in bytes of all output records whose kind is not in [`LONG`]. A host with every role uses a
+/// tenth of this limit.
 const SHORT_LIMIT: usize = 2 << 20;
 
 /// The maximum size in bytes of a file whose content `gather.sh` returns.
 const CONTENT_LIMIT: usize = 256 << 10;
 
-/// The maximum number of records of unfinished runs. Drains run one at a time, so a run leaves only a few on each host.
+/// The maximum number of entries about changes that a run has yet to undo, such as an agent drain. Drains run one at a
+/// time, so a run leaves only a few entries on each host.
 const MOST_UNFINISHED: usize = 1000;
 
 /// The kinds of records that may occur only once.
@@ -47,7 +49,8 @@ const SINGULAR: &[&str] = &[
     "uptime",
 ];
 
-/// Parses the response to a query. Packages, files and units listed in neither the query nor the receipt are ignored.
+/// Parses a host's response to a facts query. Packages, files and units are ignored unless the query lists them or the
+/// host's receipt (the record of what earlier runs installed) does.
 ///
 /// # Errors
 /// The response is incomplete, contains an invalid or unrequested record, or contains a receipt that users other than
@@ -92,7 +95,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 *field = record.text()?.trim_matches(['"', '\'']).to_owned();
             }
             "memory" => facts.memory = record.kib()?,
-            // The total comes first.
+            // The total swap size is reported first. The free size follows, and is subtracted from it.
             "swap" => {
                 let is_total = record.text()? == "Total";
                 let bytes = record.kib()?;
@@ -130,7 +133,8 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 let size = record.parsed()?;
                 facts.cache.insert(record.text()?, size);
             }
-            // The receipt determines what is stopped and deleted, so only root may be able to change it.
+            // Check that only root can change the receipt, the record of what earlier runs installed. The receipt
+            // determines which services are stopped and which files are deleted.
             "above" => {
                 let (owner, mode) = (record.text()?, record.text()?);
                 if owner != "0" || u32::from_str_radix(&mode, 8).map_or(true, |mode| mode & 0o022 != 0) {
@@ -170,9 +174,9 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 }
             }
             "uptime" => facts.uptime = Duration::from_secs(record.parsed()?),
-            // systemd's own format: properties, and an empty line after those of a unit.
+            // `systemctl show` prints one property per line, and an empty line after each unit.
             "" => unit(&mut facts.units, &mut properties),
-            // No property is much longer than a unit name.
+            // Limit the length of the line. No requested systemd property is much longer than a unit name.
             property if property.contains('=') && property.len() < 300 => {
                 properties.extend(
                     property.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())),
@@ -239,7 +243,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
     Ok(facts)
 }
 
-/// Removes everything that is listed in neither the query nor the receipt.
+/// Removes all facts about packages, files and units that neither the query nor the host's receipt lists.
 fn retain_requested(query: &FactsQuery, facts: &mut Facts) {
     let Facts { receipt, packages, files, units, blocks, pending, environment, .. } = facts;
     let receipt = receipt.as_ref();
@@ -275,7 +279,8 @@ fn unit(units: &mut BTreeMap<UnitName, UnitFacts>, properties: &mut Vec<(String,
             sub: of("SubState").to_owned(),
             enabled: of("UnitFileState").to_owned(),
             needs_reload: of("NeedDaemonReload") == "yes",
-            // A unit enters its active state only when its start is complete.
+            // Use the later of the two timestamps. A unit becomes active only when its start is complete, so during a
+            // start only the first timestamp is up to date.
             started: since_boot("InactiveExitTimestampMonotonic")
                 .max(since_boot("ActiveEnterTimestampMonotonic")),
         };

@@ -1,17 +1,18 @@
-//! The stored network policy. What to read depends on the receipt, so it is queried separately, after the other facts.
+//! Reads the network policy that is stored in the cluster. The groups to read depend on the host's receipt, so the
+//! policy is queried separately, after the other facts.
 
 use super::{Answer, Facts, Question};
 use config::desired::DesiredHost;
 use policy::{Applied, Stored};
 
 impl Facts {
-    /// The groups that earlier runs have declared.
+    /// The network policy groups that earlier runs declared, according to the host's receipt.
     pub fn earlier_groups(&self) -> &Applied {
         static NONE: Applied = Applied::new();
         self.receipt.as_ref().map_or(&NONE, |receipt| &receipt.policy_groups)
     }
 
-    /// The query for the stored policy, if this host's plan needs it.
+    /// Returns the query that reads the network policy stored in the cluster, if this host's plan needs that policy.
     pub fn policy_question(&self, desired: &DesiredHost) -> Option<Question> {
         desired.policy.as_ref()?.question(self.earlier_groups()).map(Question::Script)
     }

@@ -7,7 +7,7 @@ use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use model::PackageName;
 
-/// The input of the checks.
+/// The input of the cluster checks: the cluster, and the responses of its hosts.
 pub struct Proof<'a> {
     /// The cluster.
     pub cluster: &'a Cluster,

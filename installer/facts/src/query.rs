@@ -27,11 +27,11 @@ static SCRIPT: LazyLock<String> = LazyLock::new(|| {
 /// The operating system's units that the checks need.
 const SYSTEM_UNITS: &[&str] = &["firewalld.service", "NetworkManager.service"];
 
-/// The base timeout for gathering facts. The timeouts of scripts and health checks are added to it. Gathering normally
-/// takes a second, but can take much longer on a loaded host.
+/// The base timeout for gathering facts. The timeouts of scripts and health checks are added to this value. Gathering
+/// normally takes a second, but can take much longer on a loaded host.
 const LIMIT: Duration = Duration::from_secs(3 * 60);
 
-/// The timeout for the script of a setting or a fact.
+/// The timeout for a script that reads a service setting or a host fact.
 pub(super) const SCRIPT_LIMIT: Duration = Duration::from_secs(10);
 
 /// The facts query for one host, which takes a single round trip.
@@ -43,9 +43,10 @@ pub struct FactsQuery {
     pub files: BTreeMap<HostPath, Option<Digest>>,
     /// The units to look up.
     pub units: Vec<UnitName>,
-    /// The files with blocks to look up, and the expected blocks; the content is returned only if it differs.
+    /// The files that contain a managed block (a section that the tool maintains), each with the block's expected
+    /// content. A block's actual content is returned only if it differs.
     pub blocks: BTreeMap<HostPath, Text>,
-    /// The settings of the operating system, and the host's address, which determines its firewall zone.
+    /// The host's address, which determines its firewall zone, and the operating system settings to look up.
     pub system: Option<(std::net::IpAddr, Vec<SystemSetting>)>,
     /// The health checks to run.
     pub probes: Vec<HealthCheck>,
@@ -55,11 +56,12 @@ pub struct FactsQuery {
     pub flag_folders: Vec<HostPath>,
     /// The data directories whose free space and mounts to look up.
     pub data: Vec<HostPath>,
-    /// The facts of roles, with their scripts.
+    /// The host facts that role files define. Each is a named value that a script prints.
     pub facts: Vec<HostFact>,
     /// How long the host sleeps before gathering the facts.
     pub pause: Duration,
-    /// Whether to include the receipt of earlier runs and everything that it lists.
+    /// Whether to read the host's receipt, the record of what earlier runs installed. The state of every package, file
+    /// and unit in the receipt is then gathered too.
     pub with_receipt: bool,
     /// The ports whose listening processes to look up. This lookup is slower than all the others.
     pub ports: Vec<PortRange>,
@@ -107,8 +109,8 @@ impl FactsQuery {
         }
     }
 
-    /// A reduced query that is enough to confirm that the plan for `desired` is empty. It omits the role facts that no
-    /// step depends on.
+    /// Returns a reduced query that is enough to confirm that a host needs no more changes to match `desired`. Of the
+    /// fact scripts that role files define, it runs only those that a plan step depends on.
     pub fn confirming(desired: &DesiredHost) -> Self {
         let images = desired.units.iter().filter_map(|unit| Some(&unit.image.as_ref()?.digest));
         let members = desired.units.iter().filter_map(|unit| Some(&unit.first_start.as_ref()?.fact));
@@ -193,16 +195,18 @@ impl FactsQuery {
     }
 }
 
-/// The records for the functions that several scripts call through `once`.
+/// Returns the input records that name each shell function that several scripts call through the helper `once`, so that
+/// they share its result.
 fn shared_records<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
     let mut calls: BTreeMap<&str, usize> = BTreeMap::new();
     scripts.flat_map(called_once).for_each(|name| *calls.entry(name).or_default() += 1);
     calls.into_iter().filter(|(_, count)| *count > 1).flat_map(|(name, _)| ["shared\t", name, "\n"]).collect()
 }
 
-/// The records for settings of the operating system.
+/// Returns the input records that make `gather.sh` look up operating system settings.
 fn system_records(address: std::net::IpAddr, settings: &[SystemSetting]) -> String {
-    // The firewall is always included, since earlier runs may have opened ports.
+    // Always send the address, which makes the script query the firewall. Earlier runs may have opened ports even if no
+    // current setting does.
     let mut text = format!("address\t{address}\n");
     for setting in settings {
         let _ = match setting {

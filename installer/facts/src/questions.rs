@@ -1,5 +1,5 @@
-//! Queries to services, programs, and the host's resolver and package manager. One script runs them all concurrently on
-//! the host itself, so the session is the only connection needed.
+//! Queries to services, programs, and the host's resolver and package manager. One script runs all queries concurrently
+//! on the host itself, so the tool needs no connection other than its SSH session.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -30,7 +30,8 @@ pub(super) const ANSWER: &str = "answer";
 /// The exit status of a query that timed out and was killed with SIGTERM.
 pub(super) const TIMED_OUT: u8 = 143;
 
-/// The exit status of a script that called `unknown`. Its output is the cause instead of a result.
+/// The exit status of a script that could not determine its result and called the shell function `unknown`. The
+/// script's output then explains why.
 pub(super) const UNKNOWN: u8 = 75;
 
 /// The size in bytes at which the script truncates a response.
@@ -260,7 +261,8 @@ impl Question {
         };
         *answer = match (question.status_takes_precedence(), status) {
             (true, 0) => Answer::Bytes(bytes),
-            // Discard the output of a script that timed out, because it may be an incomplete list.
+            // Discard the output of a script that timed out, because partial output could be mistaken for a complete
+            // list.
             (false, TIMED_OUT) if bytes.is_empty() || matches!(question, Self::Script(_)) => {
                 Answer::Failed { status, said: no_answer_within(question.timeout()) }
             }
@@ -275,8 +277,10 @@ impl Question {
         Ok(())
     }
 
-    /// Whether the exit status takes precedence over the output. For other queries it does not, because a service can
-    /// respond and then keep the connection open until the timeout.
+    /// Whether the query's success is decided by its exit status rather than by its output.
+    ///
+    /// For most queries the output decides, because a service can respond and then keep the connection open until the
+    /// query times out.
     fn status_takes_precedence(&self) -> bool {
         matches!(self, Self::Connect { .. } | Self::Resolve(_))
     }
@@ -294,7 +298,8 @@ pub(super) fn escaped(bytes: &[u8]) -> String {
             other => write!(text, r"\0{other:03o}"),
         };
     }
-    // `\c` prints nothing, and keeps the field from being empty.
+    // An empty field is written as `\c`, which printf expands to nothing. The shell would otherwise merge the tabs
+    // around the field.
     if text.is_empty() { r"\c".to_owned() } else { text }
 }
 
@@ -365,8 +370,8 @@ impl Answer {
         text.split_whitespace().filter_map(|word| word.parse().ok()).take(MOST).collect()
     }
 
-    /// Interprets the response to [`Question::Connect`] from bash's error messages. `address` is removed from them
-    /// first, so that a host name cannot match a keyword.
+    /// Interprets the response to [`Question::Connect`] by searching bash's error message for keywords. `address` is
+    /// first removed from the message, so that a host name cannot match a keyword.
     pub fn reached(&self, address: &str) -> Reached {
         let (status, said) = match self {
             Self::Bytes(_) => return Reached::Answered,

@@ -18,8 +18,8 @@ const ESCAPES: [(&str, &str); 4] = [("%0A", "\n"), ("%0D", "\r"), ("%09", "\t"),
 /// Defines the shell functions `record` and `end`, and starts the output.
 pub(super) const SCRIPT: &str = include_str!("records.sh");
 
-/// A random number for each command. No other process on the host knows it, so it distinguishes the script's output
-/// from other output in the session.
+/// A random number that is generated for each command and marks the start and end of the script's output. No other
+/// process on the host knows the number, so other output in the SSH session cannot be mistaken for the script's.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Nonce(String);
 
@@ -50,7 +50,7 @@ pub enum ParseFactsError {
     /// The script did not start or did not finish.
     #[error("the response is incomplete: its first or last record is missing")]
     Incomplete,
-    /// Users other than root can write the files of earlier runs.
+    /// Users other than root can modify the receipt, the record of what earlier runs installed on the host.
     #[error(
         "{0} is not owned by root or is writable by other users, so the receipt (the record of what \
          earlier runs installed) cannot be trusted"
@@ -118,7 +118,7 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// The next field as text of limited length, in one line.
+    /// Reads the next field as text, replacing line breaks with spaces. Fails if the field exceeds the length limit.
     pub(super) fn text(&mut self) -> Result<String, ParseFactsError> {
         let bytes = self.bytes()?;
         if bytes.len() > TEXT_LIMIT {
@@ -131,7 +131,7 @@ impl<'a> Record<'a> {
         self.text()?.parse().map_err(|error: T::Err| self.wrong(error))
     }
 
-    /// A number of KiB as bytes.
+    /// Reads the next field as a number of KiB, and converts it to bytes.
     pub(super) fn kib(&mut self) -> Result<u64, ParseFactsError> {
         self.parsed::<u64>()?.checked_mul(1024).ok_or_else(|| self.wrong("the size is out of range"))
     }

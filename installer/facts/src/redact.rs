@@ -19,7 +19,8 @@ use data::Data;
 /// The placeholder that replaces a secret.
 const MARK: &str = "[redacted]";
 
-/// The minimum length of a fragment of a secret file that is searched for. Shorter fragments are often common words.
+/// Lines and words from a secret file are searched for in logs only if they have at least this length. Shorter ones are
+/// often common words.
 const MIN_FRAGMENT_LEN: usize = 8;
 
 /// The length of the secrets that the tool generates: 32 bytes in base64.
@@ -27,7 +28,8 @@ const GENERATED: usize = 43;
 
 /// Patterns that match secrets. The `before` and `after` capture groups are preserved.
 const FORMS: [&str; 7] = [
-    // A private key. In a journal, each of its lines is prefixed with a timestamp and a name.
+    // A PEM private key. The pattern allows any text between the BEGIN and END lines, because a journal prefixes each
+    // line with a timestamp and a name.
     r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----.*?-----END [A-Z ]*PRIVATE KEY[A-Z ]*-----",
     // Truncated private keys: one without the END line, and one without the BEGIN line.
     r"(?m)-----BEGIN [A-Z ]*PRIVATE KEY.*(\n.*[A-Za-z0-9+/=]{16}$)*",
@@ -41,8 +43,8 @@ const FORMS: [&str; 7] = [
 static PATTERNS: LazyLock<Vec<Regex>> =
     LazyLock::new(|| FORMS.iter().filter_map(|form| Regex::new(form).ok()).collect());
 
-/// Pattern matches that occur in the tool's own templates, such as `Authorization: Basic $login`. They are public and
-/// are not redacted.
+/// Text in the tool's own templates that matches one of the secret patterns, such as `Authorization: Basic $login`.
+/// This text is public and is not redacted.
 static OWN: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let data = Data::built_in();
     let mut own = BTreeSet::new();
@@ -55,11 +57,12 @@ static OWN: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     own
 });
 
-/// Matches an identifier made of words and numbers. Fewer than one in a million generated secrets match.
+/// Matches an identifier made of words and numbers, which is exempt from redaction. Fewer than one in a million
+/// generated secrets match this pattern.
 static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new("^([A-Z]?[a-z]{3,}|[0-9_-])+$").ok());
 
-/// Matches a word at least as long as a generated secret. A whole certificate line matches as one word, so that no part
-/// of it looks like a generated secret.
+/// Matches a word that is at least as long as a generated secret. A whole base64 line of a certificate is matched as
+/// one word, so that no part of the line is mistaken for a generated secret.
 static LONG_WORD: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(&format!("(?m)^[A-Za-z0-9+/]{{64}}$|[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
 
@@ -81,8 +84,11 @@ impl Redactor {
         Self::of(cluster.secrets.values().flat_map(|secret| spellings(secret.expose_secret())).collect())
     }
 
-    /// Creates a redactor for a host's logs. It also redacts the lines of the host's secret files, and any words found
-    /// only in the host's copies of them. Such words are old secrets that have since been replaced on this machine.
+    /// Creates a redactor for a host's logs.
+    ///
+    /// Besides the cluster's secrets, it redacts every line of the secret files that are rendered for the host. It also
+    /// redacts words that are in the host's copy of such a file but not in the rendered version. Those words are old
+    /// secrets that have since been replaced on this machine.
     pub fn for_host(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> Self {
         let mut known = Self::new(cluster).known;
         for (path, file) in desired.files.iter().filter(|(_, file)| file.secret) {
@@ -91,7 +97,8 @@ impl Redactor {
             let there = without_certificates(&there);
             let words = there.split(|c: char| c.is_whitespace() || "\"':=@".contains(c));
             let others = words.filter(|word| !file.content.contains(word)).take(1000);
-            // Keep the BEGIN and END lines of a key, so that the patterns can still recognise other keys.
+            // Do not treat the BEGIN and END lines of a key as secrets. They must stay in the log, so that the patterns
+            // can still recognise other keys.
             let content = without_certificates(&file.content);
             let lines = content.lines().map(str::trim).filter(|line| !line.starts_with('#'));
             let telling =
@@ -137,7 +144,8 @@ fn without_certificates(text: &str) -> String {
     parts.filter_map(|part| part.split("-----BEGIN CERTIFICATE-----").next()).collect()
 }
 
-/// Whether a word looks like a generated secret. IDs of the same length are almost entirely upper case or lower case.
+/// Whether a word looks like a secret that the tool generated. It must mix upper and lower case, because harmless IDs
+/// of the same length are almost entirely in one case.
 fn looks_generated(word: &str) -> bool {
     let count = |is_it: fn(&u8) -> bool| word.bytes().filter(is_it).count();
     word.len() == GENERATED
@@ -153,7 +161,8 @@ fn spellings(secret: &str) -> Vec<String> {
         true => char::from(byte).to_string(),
         false => format!("%{byte:02X}"),
     });
-    // base64 encodes groups of three bytes, and a user name before the secret can shift their alignment.
+    // base64 encodes groups of three bytes, and a user name before the secret can shift the group boundaries. Encode
+    // the secret for all three possible alignments.
     let in_base64 = (0..3).filter_map(|shift| {
         let rest = secret.as_bytes().get(shift..)?;
         Some(BASE64_STANDARD_NO_PAD.encode(&rest[..rest.len() / 3 * 3]))

@@ -46,7 +46,7 @@ pub struct Facts {
     pub pending: BTreeSet<UnitName>,
     /// Whether a restore stopped the host's services and did not finish.
     pub is_restoring: bool,
-    /// The texts of the records of changes that a run has yet to undo.
+    /// The raw text of each entry about a temporary change that a run has yet to undo, such as an agent drain.
     pub unfinished: Vec<String>,
     /// Whether a run holds the host's lock. Only gathered if `unfinished` is not empty.
     pub is_locked: bool,
@@ -54,8 +54,8 @@ pub struct Facts {
     pub clock: Timestamp,
     /// The host's clock when the script finished.
     pub clock_end: Timestamp,
-    /// The offset of the host's clock from the installer's, corrected for the duration
-    /// of the query; `None` if unknown.
+    /// The offset of the host's clock from the clock of the machine that runs this tool, corrected for the duration of
+    /// the query. `None` if unknown.
     pub offset: Option<SignedDuration>,
     /// The time since the host booted. Only gathered if the query includes units.
     pub uptime: Duration,
@@ -71,50 +71,54 @@ pub struct Facts {
     pub data_space: Vec<(HostPath, Space)>,
     /// The requested packages that are installed.
     pub packages: BTreeMap<PackageName, InstalledPackage>,
-    /// The versions of packages that are installed more than once for one architecture,
-    /// after an interrupted transaction.
+    /// The installed versions of each package that is installed more than once for the same architecture. An
+    /// interrupted RPM transaction can leave such duplicates.
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
     /// The digest of the files of each installed package, as in [`repository::BuiltPackage::contents`].
     pub package_contents: BTreeMap<PackageName, Digest>,
     /// The space-separated names of the packages that earlier runs installed as dependencies. Only `reset` needs them,
     /// so they are left unparsed.
     pub requirements: Box<str>,
-    /// The packages that the tool's hold protects; `None` if the package manager's configuration has no hold.
+    /// The packages that the tool has excluded from system updates. `None` if the package manager's configuration
+    /// contains no such exclusion.
     pub held: Option<BTreeSet<PackageName>>,
-    /// The existing files among those requested and those in the receipt.
+    /// The state of the files that the query requested or that the host's receipt lists. Files that do not exist are
+    /// left out.
     pub files: BTreeMap<HostPath, FileFacts>,
     /// The expiry times of the certificates in `files`.
     pub ends: BTreeMap<HostPath, Timestamp>,
-    /// The units known to systemd among those requested and those in the receipt.
+    /// The state of the units that the query requested or that the host's receipt lists, as far as systemd knows them.
     pub units: BTreeMap<UnitName, UnitFacts>,
     /// The current values of the requested settings.
     pub settings: BTreeMap<SettingName, SettingFacts>,
     /// The stored network policy, or why it is unknown; `None` if it was not queried.
     pub policy: Option<Arc<Result<Stored, String>>>,
-    /// The sizes in bytes of the files in the upload directory.
+    /// The size in bytes of each file in the directory to which packages are uploaded.
     pub cache: BTreeMap<String, u64>,
-    /// The contents of the tool's managed blocks, in the requested files and those in the receipt. Blocks with the
-    /// expected content share one allocation across hosts.
+    /// The content of the managed block (the section that the tool maintains) in each file that the query or the host's
+    /// receipt lists. Blocks with the expected content share one allocation across hosts.
     pub blocks: BTreeMap<HostPath, Arc<[u8]>>,
     /// The state of the operating system.
     pub system: System,
-    /// The receipt of earlier runs, if it is valid.
+    /// The host's receipt, which records what earlier runs installed. `None` if it is missing or invalid.
     pub receipt: Option<Receipt>,
     /// Whether the receipt exists and cannot be parsed.
     pub damaged_receipt: bool,
-    /// The format of the receipt, if a later version wrote it.
+    /// Set if the host's receipt was written by a newer version of the tool, in a format that this version cannot read.
     pub later_receipt: Option<model::LaterFormat>,
-    /// The environment of the services.
+    /// The facts for the preflight checks, such as listening ports and kernel modules.
     pub environment: Environment,
-    /// The values of the roles' facts; invalid values are left out.
+    /// The values that the fact scripts printed, by fact name. Role files define such scripts to query the host.
+    /// Invalid values are left out.
     pub values: BTreeMap<FactName, String>,
-    /// The facts whose scripts timed out.
+    /// The facts whose scripts timed out, or reported that they could not determine a value.
     pub unanswered: BTreeSet<FactName>,
     /// The cause for each fact whose script failed for a reason other than a timeout.
     pub failed_facts: BTreeMap<FactName, String>,
-    /// The cause that the script of each unreadable setting reported.
+    /// For each setting that could not be read, the reason that its script reported.
     pub failed_settings: BTreeMap<SettingName, String>,
-    /// The exact versions that installed packages require of other requested packages.
+    /// For each installed package, the exact versions of other packages that it depends on. Only packages that the
+    /// query requested are included.
     pub exact_requires: BTreeMap<PackageName, BTreeMap<PackageName, String>>,
     /// The responses to the health checks, in the order of `FactsQuery::probes`.
     pub answers: Vec<Answer>,
@@ -130,7 +134,8 @@ impl Facts {
         all.filter(move |(_, now)| **now == state).map(|(point, _)| point)
     }
 
-    /// The mount points of a data directory that are not mounted, although they are declared or were mounted at the last run.
+    /// Returns the mount points of a data directory that should be mounted but are not. A mount is expected if
+    /// `/etc/fstab` or a mount unit declares it, or if it was mounted during the last run.
     pub fn missing_mounts(&self, directory: &HostPath) -> BTreeSet<&HostPath> {
         let now = self.environment.mounts.get(directory);
         let before = self.receipt.iter().filter_map(|receipt| receipt.mounts.get(directory)).flatten();
@@ -148,19 +153,20 @@ impl Facts {
         self.units.get(unit).is_some_and(|now| now.load != "not-found")
     }
 
-    /// Whether the unit is in the host's receipt.
+    /// Whether the tool manages the unit, according to the host's receipt (the record of what earlier runs installed).
     pub fn is_ours(&self, unit: &UnitName) -> bool {
         self.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(unit))
     }
 
-    /// Adds an installed package; `packages` has the latest of several versions.
+    /// Adds an installed package. If several versions of it are installed, `packages` keeps the latest.
     pub(super) fn add_package(&mut self, package: InstalledPackage) {
         let name = package.nevra.name.clone();
         let Some(other) = self.packages.get(&name).cloned() else {
             self.packages.insert(name, package);
             return;
         };
-        // A package listed in both the inventory and the receipt is printed twice.
+        // An identical version is not a duplicate installation. The script prints a package twice if both the inventory
+        // and the host's receipt list it.
         if other.nevra.arch == package.nevra.arch && other.nevra != package.nevra {
             let versions = self.duplicates.entry(name.clone()).or_insert_with(|| vec![other.nevra.clone()]);
             if versions.len() < MOST_VERSIONS && !versions.contains(&package.nevra) {
@@ -178,14 +184,16 @@ impl Facts {
         Self { init, manager: Some(PackageManager::Dnf), rpm: true, ..Self::default() }
     }
 
-    /// Computes [`Facts::offset`] from the local times of the request and the response. The differences at the start
-    /// and at the finish include the network delay with opposite signs, so their mean is used.
+    /// Computes [`Facts::offset`] from the local times at which the request was sent and the response arrived.
+    ///
+    /// The two clocks are compared at the start and at the finish of the query. Network delay affects these two
+    /// differences in opposite directions, so their mean is used.
     pub fn measure_clock(&mut self, asked: Timestamp, answered: Timestamp) {
         let (start, end) = (self.clock.duration_since(asked), self.clock_end.duration_since(answered));
         self.offset = Some((start + end) / 2);
     }
 
-    /// The file system that holds `path`, by its mount point, with its free bytes.
+    /// Returns the mount point and the free bytes of the file system that holds `path`.
     pub fn file_system_of(&self, path: &str) -> Option<(&str, u64)> {
         self.free
             .iter()
@@ -253,8 +261,8 @@ pub struct UnitFacts {
     pub enabled: String,
     /// Whether the unit's file changed since systemd read it.
     pub needs_reload: bool,
-    /// The time since boot at which the unit's last start completed, or began if it has not completed. Zero if the unit
-    /// was never started.
+    /// When the unit was last started, as the time since boot. This is when the start completed, or when it began if it
+    /// has not completed. Zero if the unit was never started.
     pub started: Duration,
 }
 

@@ -19,10 +19,10 @@ pub struct System {
     pub modules: BTreeSet<String>,
     /// The requested kernel parameters that exist.
     pub sysctls: BTreeMap<String, Sysctl>,
-    /// The SELinux types of the requested paths. A path that does not exist yet is included if it can be assigned a
+    /// The SELinux types of the requested paths. A path that does not exist yet is included if SELinux can assign it a
     /// type in advance.
     pub labels: BTreeMap<HostPath, String>,
-    /// The primary names of the requested SELinux types, which may be aliases.
+    /// Maps each requested SELinux type, which may be an alias, to the primary name of that type.
     pub primary_types: BTreeMap<String, String>,
     /// The requested SELinux types that are missing from the policy.
     pub unknown_types: BTreeSet<String>,
@@ -163,8 +163,8 @@ impl System {
         }
     }
 
-    /// Whether any part of a setting is present and could be reverted. A port does not count as present merely because
-    /// it lies in a range that was opened by hand.
+    /// Whether any part of a setting is present on the host and could be reverted. A firewall port counts only if it
+    /// has its own entry, not if it merely lies in a range that was opened by hand.
     pub fn has(&self, setting: &SystemSetting) -> bool {
         let mut open = self.firewall.iter().flat_map(|wall| [&wall.now, &wall.permanent]);
         match setting {
@@ -180,7 +180,7 @@ impl System {
         }
     }
 
-    /// Applies a setting, for hosts in memory.
+    /// Simulates applying a setting, for the in-memory hosts that tests use.
     #[cfg(feature = "test-support")]
     pub fn set(&mut self, setting: &SystemSetting) {
         match setting {
@@ -208,7 +208,8 @@ impl System {
         }
     }
 
-    /// Reverts a setting, for hosts in memory. Modules, parameters and SELinux's mode stay until the next boot.
+    /// Simulates reverting a setting, for the in-memory hosts that tests use. Kernel modules, kernel parameters and the
+    /// SELinux mode are not reverted, because they stay in effect until the next boot.
     #[cfg(feature = "test-support")]
     pub fn unset(&mut self, setting: &SystemSetting) {
         let walls = self.firewall.iter_mut().flat_map(|wall| [&mut wall.now, &mut wall.permanent]);
@@ -260,15 +261,15 @@ impl System {
     }
 }
 
-/// All spellings of an opening as a [`Firewall`] entry. firewalld also accepts and prints the protocol names from
-/// `/etc/protocols`.
+/// Returns every way in which a [`Firewall`] entry can express that `what` is open to `from`. There can be several,
+/// because firewalld also accepts and prints the protocol names from `/etc/protocols`.
 fn entries(what: &Opening, from: Caller) -> Vec<String> {
     let is_named = *what == Opening::Protocol { number: 4 } && from == Caller::Everyone;
     let names = if is_named { &["ipencap", "ipip", "ipv4"][..] } else { &[] };
     names.iter().map(ToString::to_string).chain([entry(what, from)]).collect()
 }
 
-/// The entry of [`Firewall`] for these connections.
+/// Returns the [`Firewall`] entry that opens the port or protocol `what` to `from`.
 fn entry(what: &Opening, from: Caller) -> String {
     match from {
         Caller::Everyone => what.to_string(),

@@ -38,9 +38,10 @@ pub struct Trial {
     pub refused: Vec<Refusal>,
     /// Whether the host only installs signed packages.
     pub wants_signatures: bool,
-    /// The trailing digits of the fingerprints of the keys that the host knows.
+    /// The IDs of the package signing keys that rpm has imported on the host. An ID is the trailing digits of the key's
+    /// fingerprint.
     pub keys: Vec<String>,
-    /// The last lines of the output, if it indicates neither success nor a known problem.
+    /// The last lines of the package manager's output, if that output indicates neither success nor a known problem.
     pub unclear: Option<String>,
 }
 
@@ -66,18 +67,19 @@ pub enum RefusalKind {
     Conflict,
     /// A file system is too small.
     Space,
-    /// Repositories need signatures, and the host has no key.
+    /// The host's repositories require signed packages, but no GPG key is installed.
     NoKeys,
 }
 
-/// Encodes the fields of an installation query: the packages with the lengths of their headers, and the concatenated
-/// headers.
+/// Encodes the two fields of a trial installation query. The first lists each package with the length of its RPM
+/// header. The second contains all headers, concatenated and base64-encoded.
 pub(super) fn fields(packages: &[NewPackage]) -> (String, String) {
     let (mut list, mut bytes) = (String::new(), Vec::new());
     for NewPackage { name, header } in packages {
         let separator = if list.is_empty() { "" } else { "," };
         let _ = match header {
-            // The file is not an RPM, which is reported before it is uploaded.
+            // An empty header means that the file is not an RPM. Skip it here, because that error is reported before
+            // the file is uploaded.
             Some(header) if header.is_empty() => Ok(()),
             Some(header) => write!(list, "{separator}{name}:{}", header.len()),
             None => write!(list, "{separator}{name}:-"),
@@ -156,7 +158,8 @@ pub(super) fn read(text: &str) -> Trial {
         agreed |=
             ["Operation aborted", "Exiting on user command", "Nothing to do"].iter().any(|words| has(words));
     }
-    // yum reports a verdict for each file that it examines, except for excluded ones.
+    // yum prints a result for each RPM file that it examines, unless the package is excluded. A file without a result
+    // is therefore excluded.
     let examined = text.lines().filter_map(|line| line.strip_prefix("Examining ")?.split_once(": "));
     for (file, package) in examined.take(MOST) {
         let verdicts =

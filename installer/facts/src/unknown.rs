@@ -23,8 +23,10 @@ impl Facts {
         }
     }
 
-    /// Records why a fact's script printed nothing. A script may exit with an error simply because the fact does not
-    /// apply, so only a timeout or a call to `unknown` can block a run. Other failures are only displayed.
+    /// Records why the script for a host fact printed no value.
+    ///
+    /// A script may exit with an error simply because the fact does not apply to the host, so such a failure is only
+    /// displayed. A run can be blocked only if the script timed out or called the shell function `unknown`.
     pub(super) fn note_unanswered(&mut self, fact: FactName, status: u8, said: &[u8]) {
         if status != TIMED_OUT {
             self.failed_facts.insert(fact.clone(), cause(status.into(), said));
@@ -48,13 +50,16 @@ impl Facts {
         })
     }
 
-    /// A message that explains why a fact is unknown. `None` unless its script timed out or called `unknown`.
+    /// Returns a message that explains why a host fact is unknown. Returns `None` unless the fact's script timed out or
+    /// called the shell function `unknown`.
     pub fn unknown(&self, fact: &FactName) -> Option<String> {
         self.unanswered.contains(fact).then(|| self.describe(fact))
     }
 
-    /// A message for each unknown fact. Facts whose scripts failed in other ways are included too, except before the
-    /// first run, when such failures are expected.
+    /// Returns a message for each host fact whose script timed out or called the shell function `unknown`.
+    ///
+    /// Scripts that failed in other ways are included too, but only if the tool has already run on the host. Before the
+    /// first run, such failures are expected.
     pub fn all_unknown(&self) -> impl Iterator<Item = String> {
         let is_shown = |fact: &&FactName| self.receipt.is_some() && !self.unanswered.contains(*fact);
         self.unanswered
@@ -68,8 +73,9 @@ impl Facts {
         format!("the fact `{fact}` is unknown: {cause}")
     }
 
-    /// Like [`Self::unknown`], for the tool's built-in facts. A plan would misread their absence as empty data
-    /// directories or missing keys.
+    /// Like [`Self::unknown`], but for the first unknown fact that is built into the tool rather than defined by a role
+    /// file. If such a fact were ignored, the plan would wrongly assume that data directories are empty or that package
+    /// signing keys are missing.
     pub fn unknown_of_tool(&self, desired: &DesiredHost) -> Option<String> {
         self.unknown(
             self.unanswered.iter().find(|name| desired.facts.iter().all(|fact| fact.name != **name))?,

@@ -25,14 +25,14 @@ pub enum RecordError {
         /// The address in the record.
         address: IpAddr,
     },
-    /// The host would regain a role that other hosts depend on.
+    /// The rollback would give the host back a role that other hosts depend on.
     Member {
         /// The unit.
         unit: UnitName,
-        /// Its role.
+        /// The unit's role.
         role: RoleName,
     },
-    /// An ensemble had other members.
+    /// A replicated service, such as ZooKeeper, had different members at the time of the record.
     Ensemble {
         /// The role.
         role: RoleName,
@@ -41,12 +41,13 @@ pub enum RecordError {
         /// The role's members in the inventory.
         now: String,
     },
-    /// The record has no member addresses, and one of its files was rendered for a different set of members.
+    /// One of the recorded files was rendered for a different set of members of a replicated service. This is checked
+    /// only for old records, which do not store the members' addresses.
     OtherMembers {
         /// The file.
         path: HostPath,
     },
-    /// An ensemble member used different data directories.
+    /// The host's member of a replicated service used different data directories at the time of the record.
     Data {
         /// The role.
         role: RoleName,

@@ -1,5 +1,5 @@
-//! Migrates records from earlier formats to the current one. The result is as untrusted as the input, and is validated
-//! like any other record.
+//! Migrates run records from earlier formats to the current one. A migrated record is still untrusted input, and is
+//! validated like any other record.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddrV4};
@@ -11,19 +11,21 @@ pub(super) fn to_next(format: u32, record: Json, address: IpAddr) -> Json {
     let Json::Object(mut fields) = record else { return record };
     match format {
         1 => return without_scripts(&fields.into(), address),
-        // Format 2 has no members, and format 3 has their names without addresses.
+        // Format 2 does not record the members of replicated services. Format 3 records only their names, which later
+        // formats keep under `member_names`.
         3 => {
             let names = fields.remove("members");
             fields.extend(names.map(|names| ("member_names".to_owned(), names)));
         }
-        // Format 4 has no version field; it defaults to that of the first releases.
+        // Format 4 does not record the tool's version. No migration is needed, because the missing field defaults to
+        // the version of the first releases.
         _ => {}
     }
     fields.into()
 }
 
-/// Converts a format 1 record, which contains the whole desired state and the receipt. Its scripts are dropped in
-/// favour of those in the roles.
+/// Converts a format 1 record to format 2. Format 1 contains the host's whole desired state and its receipt. The
+/// recorded scripts are dropped, because a rollback uses the scripts in the current role files.
 fn without_scripts(record: &Json, address: IpAddr) -> Json {
     let desired = &record["desired"];
     let only = |list: &Json, keys: &[&str]| {
@@ -55,8 +57,10 @@ fn items(list: &Json) -> impl Iterator<Item = &Json> {
     list.as_array().into_iter().flatten()
 }
 
-/// Whether a recorded file (`then`) lists different servers from its current version (`now`): either it lists a server
-/// that is no longer a member, or it omits a member that `now` lists. Used for records that do not store the members.
+/// Whether the recorded content of a file (`then`) lists different servers from its current content (`now`).
+///
+/// That is the case if `then` lists a server that is no longer in `members`, or omits a member that `now` lists. This
+/// is used for old run records, which do not store the members of replicated services.
 pub(super) fn lists_other_members(then: &str, now: &str, members: &BTreeSet<IpAddr>) -> bool {
     let (then, now) = (servers(then), servers(now));
     let is_list = !now.is_disjoint(members);
@@ -68,7 +72,7 @@ pub(super) fn lists_other_members(then: &str, now: &str, members: &BTreeSet<IpAd
 /// Extracts the IP address of every `ADDRESS:PORT` in a text, except loopback and unspecified addresses.
 fn servers(text: &str) -> BTreeSet<IpAddr> {
     let words = text.split(|c: char| !c.is_ascii_digit() && c != '.' && c != ':');
-    // A server can have a second port.
+    // Ignore a second port, as in `ADDRESS:PORT:PORT`.
     let servers = words.filter_map(|word| {
         word.split(':').take(2).collect::<Vec<_>>().join(":").parse::<SocketAddrV4>().ok()
     });

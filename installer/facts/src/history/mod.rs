@@ -1,9 +1,12 @@
 //! The records of earlier runs, which allow a rollback.
 //!
-//! Each run that changes a host stores a record there, with contents, names and digests, but no scripts. A record is
-//! untrusted input: every field is validated, and the record must belong to the host that returned it. Scripts,
-//! ordering and timeouts come from the inventory and the roles, and packages come from the repository. A forged record
-//! can therefore harm only its own host, and the network policy if that host can write the policy anyway.
+//! Each run that changes a host stores a record on that host. The record has file contents, names and digests, but no
+//! scripts.
+//!
+//! A record is untrusted input: every field is validated, and the record must belong to the host that returned it.
+//! Scripts, ordering and timeouts come from the inventory and the roles, and packages come from the repository. A
+//! forged record can therefore harm only its own host. It can also change the network policy, but only if that host is
+//! allowed to write the policy anyway.
 
 mod error;
 mod migrate;
@@ -26,7 +29,7 @@ pub use record::digest_of_members;
 /// A record as stored on a host, not yet validated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredRecord {
-    /// The name of the run and of the file.
+    /// The name of the run, which is also the name of the record's file.
     pub run: String,
     /// The content of the file.
     pub text: String,
@@ -42,8 +45,8 @@ pub struct RunRecord {
 }
 
 impl RunRecord {
-    /// Returns a record for the `apply` that started changing the host but was never confirmed, if any. Such a run can
-    /// be rolled back, but cannot be a rollback target.
+    /// Returns a placeholder record if the host's receipt shows an `apply` that started changing the host but was never
+    /// confirmed as complete. The changes of such a run can be rolled back, but the run cannot be a rollback target.
     pub fn unfinished(receipt: &Receipt) -> Option<Self> {
         Some(Self { run: receipt.begun_by.clone()?, state: Err(RecordError::Unfinished) })
     }
@@ -56,10 +59,12 @@ pub struct EarlierState {
     pub origin: Origin,
     /// The desired state to return to.
     pub desired: DesiredHost,
-    /// The packages from a repository, without paths and sizes of their files on this machine.
+    /// The packages that were installed from the tool's repository. The fields for the local RPM file's path and size
+    /// are left empty.
     pub packages: Vec<BuiltPackage>,
-    /// Whether the host's quorum members with a `rejoined` script used the same ports as in the current inventory.
-    /// `None` if the host has no such member.
+    /// Whether the host's quorum services used the same ports in this state as in the current inventory. Only services
+    /// with a `rejoined` script count; that script tests whether a restarted service has rejoined its cluster. `None`
+    /// if the host has no such service.
     pub has_same_ports: Option<bool>,
     /// The network policy of the cluster; `None` if another host applied it.
     pub policy: Option<Policy>,
@@ -80,8 +85,8 @@ impl StoredRecord {
         Self { run: run.to_owned(), text }
     }
 
-    /// Validates a record of the host with the desired state `inventory`; `None` if the file name is not a run's
-    /// name. `units` are the units of all hosts.
+    /// Parses and validates this record. `inventory` is the host's desired state according to the current inventory,
+    /// and `units` are the units of all hosts. Returns `None` if the record's file name is not a valid run name.
     pub fn read(&self, inventory: &DesiredHost, units: &Units, cluster: &Cluster) -> Option<RunRecord> {
         let state = Record::parse(&self.text, inventory.address)
             .and_then(|record| record.state(inventory, units, cluster));
@@ -92,7 +97,8 @@ impl StoredRecord {
 /// Units by their names.
 pub type Units = BTreeMap<UnitName, ManagedUnit>;
 
-/// The record that describes a host at the time of `run`: the latest finished one that is not later.
+/// Returns the record that describes a host's state at the time of `run`. This is the latest record of a finished run
+/// that is not later than `run`.
 pub fn as_of<'a>(records: &'a [RunRecord], run: &RunName) -> Option<&'a RunRecord> {
     let finished = records.iter().filter(|record| !matches!(record.state, Err(RecordError::Unfinished)));
     finished.filter(|record| record.run.order() <= run.order()).max_by_key(|record| record.run.order())

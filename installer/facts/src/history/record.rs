@@ -25,7 +25,7 @@ use repository::{BuiltPackage, PackageSet};
 /// The current record format. Earlier formats are handled in `migrate`.
 const FORMAT: Format = Format(5);
 
-/// The maximum length in bytes; `history.sh` sends no more.
+/// The maximum size of a run record in bytes. The host script `history.sh` does not send more than this.
 const LONGEST: usize = 4 << 20;
 
 /// The health timeout for a unit that the inventory no longer contains.
@@ -61,16 +61,17 @@ pub(super) struct Record {
     /// policy.
     #[serde(default = "no_policy", skip_serializing_if = "is_no_policy")]
     policy: Option<Policy>,
-    /// The uploads that this host serves to others as a mirror. Uploads that no record lists are deleted.
+    /// The digests of the uploaded packages that this host serves to other hosts as a mirror. An uploaded package is
+    /// deleted if no run record lists it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     mirrored: Vec<Digest>,
-    /// The members of the cluster's ensembles, which appear in the configuration of many hosts. Not recorded before
-    /// format 4.
+    /// The members of the cluster's replicated services, such as ZooKeeper. They are recorded because they appear in
+    /// the configuration of many hosts. Records before format 4 do not have this field.
     members: Option<Members>,
-    /// The members' names without addresses, as recorded by format 3.
+    /// The names of the members of replicated services, without addresses. Only format 3 recorded members in this way.
     #[serde(default, skip_serializing)]
     member_names: Option<BTreeMap<RoleName, BTreeSet<HostName>>>,
-    /// The data directories of the ensembles that the host is a member of.
+    /// The data directories of the replicated services that the host is a member of, by role.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     data: BTreeMap<RoleName, Vec<String>>,
 }
@@ -83,7 +84,7 @@ fn is_no_policy(policy: &Option<Policy>) -> bool {
     *policy == no_policy()
 }
 
-/// The data directories of the ensembles that a host is a member of.
+/// Returns the data directories of the replicated services that a host is a member of, by role.
 fn data(cluster: &Cluster, host: &HostName) -> BTreeMap<RoleName, Vec<String>> {
     let Some(host) = cluster.host(host.as_str()) else { return BTreeMap::new() };
     let path = |directory: &Spanned<PathRef>| match &directory.value {
@@ -94,10 +95,11 @@ fn data(cluster: &Cluster, host: &HostName) -> BTreeMap<RoleName, Vec<String>> {
     roles.map(|role| (role.name.clone(), role.data.iter().filter_map(path).collect())).collect()
 }
 
-/// The members of each ensemble with their addresses.
+/// The members of each replicated service, such as ZooKeeper, with their addresses.
 type Members = BTreeMap<RoleName, BTreeMap<HostName, IpAddr>>;
 
-/// The members of the ensembles that the cluster runs itself.
+/// Returns the members of the cluster's replicated services. External services, which run outside the cluster, are left
+/// out.
 fn members(cluster: &Cluster) -> Members {
     let own = cluster.ensembles.iter().filter(|(_, ensemble)| !ensemble.external);
     let with_address = |member: &Member| Some((member.name.clone(), member.address.parse().ok()?));
@@ -116,7 +118,7 @@ struct RecordedPackage {
     header_sha1: String,
 }
 
-/// The part of a unit that depends on the other contents of the record.
+/// The fields of a systemd unit that must be recorded because they depend on the recorded packages and files.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RecordedUnit {
@@ -174,7 +176,7 @@ impl Record {
         }
     }
 
-    /// Parses a record of this or an earlier format, for the host with this address in the inventory.
+    /// Parses a record in the current format or an earlier one. `address` is the host's address in the inventory.
     pub(super) fn parse(text: &str, address: IpAddr) -> Result<Self, RecordError> {
         let damaged = |error: serde_json::Error| RecordError::Damaged(error.to_string());
         if text.len() > LONGEST {
@@ -195,7 +197,7 @@ impl Record {
         }
     }
 
-    /// Validates the fields that their types do not validate, and describes the first invalid one.
+    /// Checks the constraints that the fields' types do not enforce, and describes the first violation.
     fn fault(&self) -> Option<String> {
         let Self { packages, provided, mirrored, files, blocks, settings, system, units, .. } = self;
         let names: Vec<&UnitName> = units.iter().map(|unit| &unit.name).collect();
@@ -249,8 +251,8 @@ impl Record {
         inventory.units.iter().filter(|now| now.quorum && now.rejoined.is_some()).map(is_same).min()
     }
 
-    /// Rejects a record from a time when an ensemble had different members. If the record has no member addresses, its
-    /// files are compared instead.
+    /// Rejects the record if a replicated service, such as ZooKeeper, had different members when it was written. Old
+    /// records do not store member addresses, so their files are compared with the current files instead.
     fn refuse_other_members(&self, inventory: &DesiredHost, cluster: &Cluster) -> Result<(), RecordError> {
         let now = members(cluster);
         if let Some(then) = &self.members {
@@ -276,7 +278,8 @@ impl Record {
         other.map_or(Ok(()), |(path, _)| Err(RecordError::OtherMembers { path: path.clone() }))
     }
 
-    /// Converts the record to a desired state. Everything except data is taken from the inventory and the roles.
+    /// Converts the record to a desired state to roll back to. The record supplies only data, such as file contents and
+    /// package versions. Everything else, such as scripts and timeouts, is taken from the inventory and the roles.
     pub(super) fn state(
         self,
         inventory: &DesiredHost,
@@ -333,7 +336,8 @@ impl Record {
             blocks: self.blocks,
             system: self.system,
             units: units?,
-            // Mirrors have the packages of the inventory, not those of earlier runs.
+            // Do not use package mirrors for a rollback. They serve the packages of the current inventory, not those of
+            // earlier runs.
             mirrors: None,
             mirrored: BTreeSet::new(),
             data: Vec::new(),
@@ -360,7 +364,8 @@ impl Record {
     }
 }
 
-/// Returns an error for the first ensemble whose members differ.
+/// Returns an error for the first replicated service whose recorded members (`then`) differ from its current members
+/// (`now`).
 fn refuse_others<T: PartialEq>(
     then: &BTreeMap<RoleName, T>,
     now: &BTreeMap<RoleName, T>,
@@ -375,7 +380,7 @@ fn refuse_others<T: PartialEq>(
     Err(RecordError::Ensemble { role: role.clone(), then: names(then), now: names(now) })
 }
 
-/// The digest of the ensemble members, as a record of this cluster would store them.
+/// Returns a digest of the members of all replicated services, in the form in which a run record would store them.
 pub fn digest_of_members(cluster: &Cluster) -> Digest {
     Digest::of(serde_json::to_string(&members(cluster)).unwrap_or_default())
 }
@@ -390,13 +395,14 @@ impl RecordedUnit {
     ) -> Result<ManagedUnit, RecordError> {
         let Self { name, role, packages, reads, mut health } = self;
         if let Some(now) = inventory.units.iter().find(|unit| unit.name == name) {
-            // Scripts are not recorded. The current scripts fit the recorded unit only if its other health checks are
-            // unchanged.
+            // Health checks that are scripts are not recorded. Use the current ones, but only if the unit's other
+            // health checks are unchanged, because otherwise the scripts may not fit the recorded unit.
             if now.health.iter().filter(|check| !check.is_script()).eq(&health) {
                 health.clone_from(&now.health);
             }
             let mut unit = ManagedUnit { packages, reads, health, image: None, ..now.clone() };
-            // Leave a setting unchanged if it has no recorded value or is stored by the whole ensemble.
+            // Roll each setting back to its recorded value. Skip a setting if it has no recorded value, or if the
+            // service itself stores it for all its members.
             unit.settings.retain_mut(|setting| match settings.get(&setting.name) {
                 Some(wanted) if !setting.stored_by_unit => {
                     setting.wanted.clone_from(wanted);
@@ -406,7 +412,8 @@ impl RecordedUnit {
             });
             return Ok(unit);
         }
-        // The order across hosts identifies units by name, so the definition must be that of the other hosts.
+        // The current inventory no longer puts this unit on this host. Reuse its definition from the other hosts if
+        // they have it, because the ordering of steps across hosts identifies units by name.
         let unit = known.get(&name).cloned().unwrap_or_else(|| ManagedUnit {
             name,
             role,
@@ -431,7 +438,8 @@ impl RecordedUnit {
             ends_tasks: None,
             image: None,
         });
-        // Other hosts would depend on this one, and it would join an ensemble with old data.
+        // Do not bring back a role that other hosts depend on. They would rely on this host again, and it would rejoin
+        // a replicated service with outdated data.
         if is_depended_on(&unit.role, cluster) && !inventory.roles.contains(&unit.role) {
             return Err(RecordError::Member { unit: unit.name, role: unit.role });
         }
