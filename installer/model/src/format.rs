@@ -1,7 +1,7 @@
 //! The format versions of the files that the tool stores.
 //!
-//! Every such file has the key `format`. Changing a file's structure requires the next number, a migration next to its
-//! type, and a row in `docs/contributing/design.md`.
+//! Every such file has the key `format`. To change a file's structure, increment its format version, add a migration
+//! next to the file's Rust type, and add a row in `docs/contributing/design.md`.
 
 use std::num::NonZeroU64;
 
@@ -9,7 +9,8 @@ use serde::Deserialize;
 
 use crate::diagnostic::Explanation;
 
-/// The format that this version writes for one kind of file. It reads this one and all earlier ones.
+/// The format version that the tool writes for one kind of file. The tool can read this format version and all earlier
+/// ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Format(pub u32);
 
@@ -46,7 +47,7 @@ impl Format {
     /// Returns the format version of a JSON object. Call this before parsing, because a newer format can have any
     /// structure.
     ///
-    /// Text without a version has format 1. That includes damaged text, which is left for its own parser to report.
+    /// Text without a version counts as format 1. So does damaged text, which the file's own parser reports later.
     ///
     /// # Errors
     /// The format is newer than this one.

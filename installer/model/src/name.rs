@@ -32,7 +32,7 @@ impl fmt::Display for NameError {
 impl std::error::Error for NameError {}
 
 impl NameError {
-    /// The allowed characters, as a clause without its subject.
+    /// A description of the allowed characters, phrased as an instruction such as "use letters, digits and `-`".
     pub fn allowed(&self) -> &'static str {
         self.allowed
     }
@@ -101,8 +101,8 @@ name!(
 );
 
 impl RunName {
-    /// Returns a key that sorts runs chronologically. The first release used local time, without `Z`, so those names
-    /// sort first.
+    /// Returns a key that sorts runs chronologically. The tool's first release named runs by local time, without the
+    /// `Z` that marks UTC, so names without `Z` sort first.
     pub fn order(&self) -> (bool, &str) {
         (self.as_str().contains('Z'), self.as_str())
     }
@@ -143,7 +143,8 @@ name!(
 );
 
 name!(
-    /// The SSH login user. It is only validated by the host's own user database.
+    /// The SSH login user. The name is barely restricted here, because only the host's user database can tell whether
+    /// it is valid.
     UserName,
     "user name",
     "set `user` to the SSH login name, or omit it",
@@ -171,8 +172,8 @@ name!(
 );
 
 name!(
-    /// A pattern for keys in a service: a single key, or a prefix followed by `*`. `{host}` is replaced by a host's
-    /// name.
+    /// A pattern for the keys in a service's key-value store: a single key, or a prefix followed by `*`. `{host}` is
+    /// replaced by a host's name.
     #[schemars(extend("pattern" = r"^/([A-Za-z0-9._/-]|\{host\})*\*?$"))]
     KeyPattern,
     "key pattern",
@@ -229,7 +230,7 @@ name!(
 );
 
 name!(
-    /// The name of a role's fact: a value printed by a script.
+    /// The name of a fact that a role file defines. A fact is a value that a script prints on the host.
     FactName,
     "fact name",
     "use lower-case letters, digits and `_`, starting with a letter",

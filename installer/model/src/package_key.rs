@@ -9,11 +9,11 @@ use crate::{KeyFingerprint, KeyKind};
 pub struct PackageKey {
     /// The fingerprint of the primary key.
     pub fingerprint: KeyFingerprint,
-    /// The owner according to the key.
+    /// The key's owner, as stated in the key itself.
     pub owner: String,
-    /// The content of its file.
+    /// The content of the key file.
     pub text: Arc<str>,
-    /// The kind of the keys in its file, which determines the minimum rpm version. It is checked before the import, so
-    /// stored records omit it.
+    /// The kind of the keys in the key file, which determines the minimum rpm version. The kind is needed only for a
+    /// check before the key is imported, so it is not saved in stored records.
     pub kind: KeyKind,
 }

@@ -28,7 +28,7 @@ impl PortRange {
         (self.first == self.last).then_some(self.first)
     }
 
-    /// All its ports.
+    /// All ports in the range.
     pub fn all(self) -> std::ops::RangeInclusive<u16> {
         self.first..=self.last
     }

@@ -19,7 +19,8 @@ pub fn decode(bytes: &[u8]) -> String {
     text.trim_start_matches('\u{feff}').replace(end, "\n").replace("\n\u{feff}", "\n")
 }
 
-/// The bytes of a key or certificate: decoded if they are text between `-----BEGIN` and `-----END`, else unchanged.
+/// Normalizes the content of a key or certificate file. ASCII-armoured text, which has a `-----BEGIN` line, is decoded
+/// like any text file. Binary content is returned unchanged.
 pub fn decode_armoured(bytes: Vec<u8>) -> Vec<u8> {
     let text = decode(&bytes);
     if text.contains("-----BEGIN ") { text.into_bytes() } else { bytes }

@@ -10,7 +10,8 @@ use crate::diagnostic::InvalidValue;
 
 /// An upstream version such as `0.28.2` or `20.10.24+dfsg1`, without epoch and release.
 ///
-/// Ordered like rpm: numbers by value, letters alphabetically, `~` before the end, `1.0` before `1.0.0`.
+/// Versions are ordered as in rpm. Numbers compare by value, and letters alphabetically. `1.0~rc1` comes before `1.0`,
+/// and `1.0` before `1.0.0`.
 #[derive(Debug, Clone, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(extend("pattern" = "^[0-9]", "examples" = ["1.9"]))]

@@ -1,5 +1,5 @@
-//! Checks that serde's types cannot express: numeric and list bounds, uniqueness, missing keys, and keys that belong to
-//! other tools.
+//! Validates the constraints in a JSON schema that serde's types cannot express. It finds numbers and lists outside
+//! their bounds, duplicate items, missing keys, and key names that belong to other tools.
 
 use serde_json::Value as Json;
 
@@ -21,8 +21,8 @@ pub(super) fn check(root: &Value, schema: &Json, name: &str) -> Vec<Violation> {
     walk.found
 }
 
-/// Whether a missing `key` is probably present but misspelt, or misplaced in a nested table. That case is reported
-/// separately as an unknown key.
+/// Whether a missing `key` is probably in the file after all, either misspelt or misplaced in a nested table. Such a
+/// key is reported separately as an unknown key.
 fn is_misspelt(table: &Table, schema: &Json, key: &str) -> bool {
     let names =
         || schema["properties"].as_object().into_iter().flat_map(|keys| keys.keys().map(String::as_str));
@@ -100,7 +100,8 @@ impl Walk<'_> {
                     self.push(missing(value, schema::below(schema, Step::Key(key)), key, &title), None);
                 }
                 for (index, entry) in table.entries.iter().enumerate() {
-                    // `x-known-as` maps other tools' key names to ours. It also applies to maps, which accept any key.
+                    // The schema extension `x-known-as` maps key names that other tools use to this tool's names. Check
+                    // it here, because it must also apply to maps, in which serde accepts any key.
                     let other = schema["x-known-as"][entry.key.as_str()].as_str().map(|written| {
                         let help = format!("use `{written}` instead");
                         unknown_key(&entry.key.place, &entry.key, &self.spot().title(), help)

@@ -13,13 +13,13 @@ use super::{Diagnostic, Diagnostics, Entry, Kind, Place, Source, Table, Value, b
 #[derive(Debug)]
 pub struct Document {
     root: Value,
-    /// The files that its values come from, in merge order.
+    /// The files that the document's values come from, in merge order.
     files: Vec<Source>,
     diagnostics: Diagnostics,
     /// The lines with a syntax error, as (file index, line). Further errors on these lines are follow-on errors and are
     /// not reported.
     broken_lines: BTreeSet<(usize, usize)>,
-    /// The locations of all other errors, as (file index, byte offset).
+    /// The locations of the errors other than syntax errors, as (file index, byte offset).
     refused: HashSet<(usize, usize)>,
     incomplete: bool,
 }
@@ -31,14 +31,14 @@ impl Document {
         Self::of_files(vec![source.clone()], root, diagnostics)
     }
 
-    /// Creates an empty document for a file in another format, with `diagnostic` as its only error.
+    /// Creates an empty document for a file that is not in TOML format, with `diagnostic` as its only error.
     pub fn foreign(source: &Source, diagnostic: Diagnostic) -> Self {
         let root = Table { place: source.place(0..0), entries: Vec::new() };
         Self::of_files(vec![source.clone()], root, diagnostic.into())
     }
 
     /// Creates a document from a table that was merged from `files`, in that order. `diagnostics` are the errors that
-    /// prevented parts of them from being read.
+    /// prevented parts of those files from being read.
     pub fn of_files(files: Vec<Source>, root: Table, diagnostics: Diagnostics) -> Self {
         let line = |diagnostic: &Diagnostic| (number_of(&files, &diagnostic.place), diagnostic.place.line());
         let broken_lines = diagnostics.iter().map(line).collect();
@@ -64,9 +64,9 @@ impl Document {
         (number_of(&self.files, place), place.span().start)
     }
 
-    /// Deserializes the file as a `T`. An invalid value is recorded as a diagnostic and removed, together with the
-    /// smallest removable unit around it: a list item, a map entry or an optional key. Returns `None` if nothing usable
-    /// is left.
+    /// Deserializes the file as a `T`. Each invalid value is recorded as a diagnostic. To continue past it, the
+    /// smallest list item, map entry or optional key that contains the value is removed. Returns `None` if nothing
+    /// usable is left.
     pub fn read<T: DeserializeOwned + JsonSchema + 'static>(&mut self) -> Option<T> {
         let mut found = read(self.root.clone(), "");
         found.diagnostics.drain(..).for_each(|diagnostic| self.push(diagnostic));
@@ -109,7 +109,8 @@ impl Document {
         }
     }
 
-    /// Records a missing value, unless a syntax error may have hidden it.
+    /// Records a diagnostic about a missing value. It is dropped if the file has syntax errors, because the value may
+    /// be on a line that could not be parsed.
     pub fn push_missing(&mut self, diagnostic: Diagnostic) {
         self.incomplete = true;
         if self.broken_lines.is_empty() {
@@ -117,13 +118,14 @@ impl Document {
         }
     }
 
-    /// Whether values may have been dropped because of errors. If so, an absent value may still be in the file.
+    /// Whether values may have been dropped because of errors. If so, a value that is absent from the result may still
+    /// be written in the file.
     pub fn is_incomplete(&self) -> bool {
         self.incomplete
     }
 
-    /// Returns the location of a value, following keys through tables and item texts through lists. If the path does
-    /// not exist, returns the location of its last existing part.
+    /// Returns the location of the value at `path`. In a table, a path element selects a key. In a list, it selects the
+    /// string item with that text. If the path does not exist, returns the location of its last existing part.
     pub fn place(&self, path: &[&str]) -> &Place {
         let mut at = &self.root;
         for word in path {
@@ -140,8 +142,10 @@ impl Document {
         &at.place
     }
 
-    /// Whether the table at `place` in the top-level `list` has `key`. A key also counts if its value is invalid, or if
-    /// it was misplaced in a nested table and rejected there.
+    /// Whether a table has `key`. The table is the item at `place` in the top-level list named `list`.
+    ///
+    /// The key counts as present even if its value is invalid, or if it was misplaced in a nested table and rejected
+    /// there.
     pub fn has_key(&self, list: &str, place: &Place, key: &str) -> bool {
         let Kind::Table(root) = &self.root.kind else { return false };
         let Some(Kind::List(items)) = root.get(list).map(|entry| &entry.value.kind) else { return false };
@@ -190,13 +194,14 @@ pub(super) fn read<T: DeserializeOwned + JsonSchema + 'static>(mut root: Value, 
     unusable.sort();
     unusable.iter().rev().for_each(|path| root.remove(path));
     let mut record = |refusal: &Refusal, root: &Value| {
-        // Missing keys were reported above, or were removed as invalid.
+        // Report a missing key only if nothing else has been reported. Otherwise the key was already reported as
+        // missing above, or was removed because its value is invalid.
         if !matches!(refusal.cause, Cause::MissingKey(_)) || diagnostics.is_empty() && missing.is_empty() {
             diagnostics.push(spot::diagnostic(refusal, root, &schema, name));
         }
     };
-    // Every error restarts deserialization from the beginning, so first read the members of long lists and tables one
-    // by one.
+    // Every error restarts deserialization from the beginning, which is slow for long lists and tables. To avoid that,
+    // first deserialize each of their members separately.
     let is_long = |entry: &Entry| entry.value.length() > LONG;
     let place = root.place.clone();
     if let Kind::Table(table) = &mut root.kind {
@@ -224,8 +229,8 @@ const LONG: usize = 100;
 /// The maximum number of errors after which deserialization of a value is abandoned.
 const MOST_REFUSALS: usize = 200;
 
-/// Deserializes `root`, removing each rejected value and retrying. Stops at an error whose path is shorter than
-/// `depth`.
+/// Deserializes `root`. After each error, removes the rejected value and tries again. Gives up if the rejected value is
+/// nested fewer than `depth` levels deep.
 fn deserialize_pruning<T: DeserializeOwned>(
     root: &mut Value,
     depth: usize,

@@ -67,7 +67,7 @@ pub fn write_duration(duration: Duration) -> String {
     let printer = SpanPrinter::new().designator(Designator::Compact).spacing(Spacing::BetweenUnits);
     match Span::try_from(duration).and_then(|span| span.round(days)) {
         Ok(span) => printer.span_to_string(&span),
-        // Beyond jiff's largest span, about ten thousand years.
+        // The duration exceeds jiff's largest span, which is about ten thousand years.
         Err(_) => printer.unsigned_duration_to_string(&duration),
     }
 }

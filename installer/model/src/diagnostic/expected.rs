@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::schema::is_tagged;
 
-/// The beginning of the `expecting` text of a visitor that accepts a string and one other type.
+/// The prefix of a serde visitor's `expecting` text if the visitor accepts either a string or one other type.
 pub const STRING_OR: &str = "a string or";
 
 /// An expected type. It is displayed as a noun phrase: "a list of strings".
@@ -24,12 +24,13 @@ pub(super) enum Expected {
     ListOfNumbers,
     ListOfStrings,
     AnyOf(Vec<Expected>),
-    /// A type that only its visitor describes.
+    /// Any other type, described by the `expecting` text of its serde visitor.
     Other(String),
 }
 
 impl Expected {
-    /// The type for a visitor's `expecting` text. For serde's own visitors, the schema is more precise and takes precedence.
+    /// Determines the expected type from a serde visitor's `expecting` text. For serde's built-in visitors, `schema`
+    /// takes precedence, because it is more precise than their text.
     pub(super) fn new(expecting: &str, schema: &Json) -> Self {
         let builtin = match expecting.split([' ', ',']).next().unwrap_or_default() {
             "struct" | "internally" | "adjacently" => Self::Table,

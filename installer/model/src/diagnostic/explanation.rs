@@ -19,7 +19,7 @@ impl Explanation {
         Self { cause: cause.into(), help: Some(help.into()) }
     }
 
-    /// The cause for a one-line display, without the details that some causes list on further lines.
+    /// Returns the first line of the cause, for a one-line display. Some causes list details on further lines.
     pub fn headline(&self) -> &str {
         self.cause.lines().next().unwrap_or_default()
     }

@@ -1,16 +1,18 @@
-//! The error for a value that cannot be parsed, and its passage through serde.
+//! The error for a value that cannot be parsed, and the encoding that carries its fields through serde.
 
 use std::fmt;
 
 use super::Explanation;
 
-/// Delimits the length of the cause in the encoded form.
+/// In the encoded form of an `InvalidValue`, this character comes before and after the number that gives the length of
+/// the cause.
 const MARK: char = '\u{1f}';
 
 /// Why a value cannot be parsed, and what to write instead. It is displayed on one line, as `cause: help`.
 ///
-/// Serde passes a conversion error to the deserializer only as `impl Display`. To keep the two fields apart, the alternate
-/// format (`{:#}`) is an encoding, which `decode` reads. Other deserializers use the plain format.
+/// Serde passes a conversion error to the deserializer only as `impl Display`, which would merge the two fields. The
+/// alternate format (`{:#}`) therefore encodes both fields, and this crate's deserializer recovers them with `decode`.
+/// Other deserializers use the plain format.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InvalidValue {
     /// What is wrong with the value.
@@ -40,7 +42,8 @@ impl InvalidValue {
 impl fmt::Display for InvalidValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { cause, help } = self;
-        // A length instead of a separator, because both fields can quote arbitrary input.
+        // The encoding stores the length of the cause instead of putting a separator between the fields, because both
+        // fields can quote arbitrary input.
         match f.alternate() {
             true => write!(f, "{MARK}{}{MARK}{cause}{help}", cause.len()),
             false => write!(f, "{cause}: {help}"),

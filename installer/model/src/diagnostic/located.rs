@@ -69,7 +69,8 @@ impl Diagnostic {
     /// Adds a related location.
     #[must_use]
     pub fn also(mut self, place: &Place, label: impl Into<String>) -> Self {
-        // Two hosts from the same range share a location, which should not be shown twice.
+        // Skip a related location that equals the main one. This happens when two hosts come from the same range in the
+        // inventory.
         if *place != self.place {
             self.related.push(Related { place: place.clone(), label: label.into() });
         }

@@ -11,10 +11,10 @@ pub(super) const TAG: &str = "kind";
 #[derive(Debug)]
 pub(super) struct Refusal {
     pub(super) cause: Cause,
-    /// Indices of entries and items, innermost first.
+    /// The path to the rejected value, as indices of table entries and list items, innermost first.
     path: Vec<usize>,
     pub(super) of_key: bool,
-    /// Whether the enclosing table is unusable without this value.
+    /// Whether the rejected value is the `kind` tag, without which the enclosing table is unusable.
     of_tag: bool,
 }
 
@@ -56,7 +56,7 @@ impl Refusal {
         self.within(index)
     }
 
-    /// Adds the tag to the known keys in an unknown-key error, because it is also a valid key of the table.
+    /// If this is an unknown-key error in a tagged table, adds the tag key `kind` to the error's list of valid keys.
     pub(super) fn beside_tag(mut self) -> Self {
         if let (Cause::UnknownKey(_, known), 1) = (&mut self.cause, self.path.len()) {
             known.push(TAG);
@@ -69,7 +69,8 @@ impl Refusal {
         self.path.iter().rev().copied().collect()
     }
 
-    /// The path of the smallest unit to remove together with the value.
+    /// Returns the path of what must be removed before deserialization is retried. This is the rejected value itself,
+    /// or the enclosing table if the value is that table's tag.
     pub(super) fn unusable(&self) -> Vec<usize> {
         let mut path = self.path();
         if self.of_tag {
@@ -105,7 +106,7 @@ impl serde::de::Error for Refusal {
     }
 }
 
-/// Used only for values that are read outside of a file.
+/// This format is used only for values that do not come from a file. Errors in files become diagnostics instead.
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.cause {

@@ -72,7 +72,7 @@ fn tidy(schema: &mut Json) {
     }
 }
 
-/// The schema of an unknown value.
+/// The placeholder for a value whose schema is unknown.
 pub(super) static NOTHING: Json = Json::Null;
 
 /// One step down a tree.
@@ -125,13 +125,14 @@ pub(super) fn is_tagged(schema: &Json) -> bool {
     schema["oneOf"][0]["properties"][TAG].is_object()
 }
 
-/// Returns help for a misplaced key, listing the tables of the format `T` that have it. Returns `None` if no table
-/// does.
+/// Returns help for a misplaced key, which lists the tables of the file format `T` in which the key is valid. Returns
+/// `None` if there is no such table.
 pub fn belongs_to<T: JsonSchema + 'static>(key: &str) -> Option<String> {
     other_tables(&known::<T>(), key)
 }
 
-/// Returns help for a misplaced key, listing the least deeply nested tables below `schema` that have it.
+/// Returns help for a misplaced key, which lists the tables below `schema` in which the key is valid. Only the least
+/// deeply nested of those tables are listed.
 pub(super) fn other_tables(schema: &Json, key: &str) -> Option<String> {
     let mut level = tables(&[], schema);
     while !level.is_empty() {
@@ -146,7 +147,8 @@ pub(super) fn other_tables(schema: &Json, key: &str) -> Option<String> {
     None
 }
 
-/// Returns the direct child tables of `schema`, each as its key path, whether it is in a list, and its schema.
+/// Returns the direct child tables of `schema`. Each tuple contains the table's key path, whether the table is a list
+/// item, and the table's schema.
 fn tables<'a>(above: &[&'a str], schema: &'a Json) -> Vec<(Vec<&'a str>, bool, &'a Json)> {
     let properties = schema["properties"].as_object().into_iter().flatten();
     let below = properties.flat_map(|(key, schema)| {

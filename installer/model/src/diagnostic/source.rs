@@ -15,8 +15,8 @@ struct Inner {
     name: String,
     directory: Option<Utf8PathBuf>,
     text: String,
-    /// The start offsets of all lines but the first. They are precomputed, because a file can have an error on every
-    /// line.
+    /// The start offsets of all lines but the first. They are precomputed to make position lookups fast, because a file
+    /// can have an error on every line.
     line_starts: Vec<usize>,
 }
 
@@ -113,8 +113,9 @@ impl Place {
         self.source.position(self.span.start)
     }
 
-    /// Returns the location of the bytes `range` within the string `value` that is written here. If the string has
-    /// escapes, the offsets do not correspond, so the location of the whole string is returned.
+    /// Given that this location holds a string literal whose content is `value`, returns the location of the bytes
+    /// `range` of `value`. If the literal contains escapes, offsets in `value` do not match the file, so the location
+    /// of the whole literal is returned.
     pub fn part_of_string(&self, value: &str, range: Range<usize>) -> Place {
         let written = &self.source.text()[self.span.clone()];
         match written.find(value).filter(|_| !value.is_empty()) {

@@ -132,9 +132,9 @@ pub(super) struct Spot<'a> {
     table_schema: &'a Json,
     /// The enclosing table in TOML notation.
     table: String,
-    /// The tables around that one, outermost first, with their schemas.
+    /// The tables that enclose `table`, outermost first, with their schemas.
     around: Vec<(String, &'a Json)>,
-    /// The keys from the root.
+    /// The keys on the path from the root to the value.
     names: Vec<&'a str>,
 }
 
@@ -259,7 +259,7 @@ impl<'a> Spot<'a> {
 }
 
 impl Spot<'_> {
-    /// An example in TOML notation.
+    /// Formats a help text that suggests writing `example`, together with its key if it has one.
     fn write(&self, example: &str) -> String {
         match self.key {
             Some(key) if !self.in_list => format!("for example, write `{} = {example}`", key.value),

@@ -1,7 +1,9 @@
-//! A serde deserializer over [`Value`] that passes locations to the types that request them.
+//! A serde deserializer over [`Value`] that passes source locations to the types that request them.
 //!
-//! An error collects its path on the way up: every enclosing table and list adds the index of its entry or item. Two
-//! reserved newtype names request what serde's data model cannot carry: the location of a value, and the value itself.
+//! An error collects its path as it propagates: every enclosing table and list adds the index of its entry or item.
+//!
+//! Serde's data model cannot carry a location or a raw `Value`. A type requests either of them by deserializing a
+//! newtype struct with one of two reserved names.
 //!
 //! Enums with fields are read from a table whose `kind` key selects the variant. Serde's own `tag` attribute would
 //! buffer the table and lose the locations.
@@ -18,8 +20,8 @@ const PLACED: &str = "$placed";
 const WHOLE: &str = "$whole";
 
 thread_local! {
-    /// A side channel that bypasses serde's data model. It is set just before a visitor is called, and the visitor
-    /// takes it immediately.
+    /// Passes a `Value` to a visitor outside serde's data model. The deserializer sets it just before calling the
+    /// visitor, which takes it immediately.
     static PENDING_VALUE: RefCell<Option<Value>> = const { RefCell::new(None) };
     static PLACE: RefCell<Option<Place>> = const { RefCell::new(None) };
 }
@@ -109,7 +111,8 @@ impl<'de> de::Deserializer<'de> for Node<'de> {
         }
     }
 
-    /// Rejects lists, because derived code would read their items as the struct's fields.
+    /// Like `deserialize_any`, but rejects lists. A derived `Deserialize` implementation would read the list's items as
+    /// the struct's fields.
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _name: &'static str,

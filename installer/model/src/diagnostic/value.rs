@@ -38,9 +38,9 @@ pub enum Kind {
 /// A table's entries in the order of the file.
 #[derive(Debug, Clone)]
 pub struct Table {
-    /// The start of the table; for the whole document its first byte.
+    /// The location where the table starts. For the top-level table, this is the first byte of the document.
     pub place: Place,
-    /// Its entries.
+    /// The table's entries.
     pub entries: Vec<Entry>,
 }
 
@@ -111,8 +111,8 @@ impl Table {
         let mut text = source.text().to_owned();
         // Keep one error per line, because further errors on a line usually follow from the first.
         let mut diagnostics: BTreeMap<usize, Diagnostic> = BTreeMap::new();
-        // Each line that stops the parser costs another pass. For a large file, those passes run on one table at a
-        // time.
+        // Each line that stops the parser is blanked out, and the text is then parsed again. To keep this fast for a
+        // large file, the repeated passes parse one table at a time.
         let mut by_table = text.len() > LARGE;
         let mut budget = 16 * LARGE + 6 * text.len();
         loop {
@@ -131,7 +131,8 @@ impl Table {
             let headers: Vec<usize> =
                 if std::mem::take(&mut by_table) { headers.collect() } else { Vec::new() };
             for table in headers.windows(2) {
-                // Include the next header, which reveals an unterminated list.
+                // Include the next table's header line, because the parser only notices an unterminated list when it
+                // reaches that line.
                 let part = table[0]..line_of(&text, table[1]).end;
                 while budget > part.len() {
                     budget -= part.len();
@@ -167,8 +168,11 @@ impl Table {
 /// The size in bytes above which a file counts as large.
 const LARGE: usize = 64 << 10;
 
-/// Returns the lines that stopped the parser or that it misread, given its `errors` for `text` starting at offset
-/// `from`. Records diagnostics for those lines and, if `all` is set, for all other lines too.
+/// Returns the lines that stopped the parser or that the parser misread. `errors` are the parser's errors for the part
+/// of `text` that starts at offset `from`.
+///
+/// Diagnostics are recorded for the returned lines. If `all` is set, they are recorded for all other lines with errors
+/// too.
 fn blocking_lines(
     source: &Source,
     text: &str,
@@ -188,8 +192,8 @@ fn blocking_lines(
         if let Some(list) = is_new.then(|| open_list(text, at)).flatten() {
             let place = source.place(list.clone());
             if all && !is_in_list {
-                // Drop the errors that follow from the unterminated list, but keep those on lines already blanked,
-                // which would not be found again.
+                // Drop the later errors, which follow from the unterminated list. Keep the errors on lines that were
+                // already blanked out, because the next pass would not find them again.
                 let later = diagnostics.split_off(&place.line()).into_iter();
                 diagnostics.extend(later.filter(|(_, diagnostic)| {
                     text[line_of(text, diagnostic.place.span().start)].trim().is_empty()
@@ -202,7 +206,7 @@ fn blocking_lines(
             ends.push(list);
             is_in_list = true;
         }
-        // The parser read everything after an unterminated list as part of it.
+        // Skip errors after an unterminated list, because the parser read all the following text as part of that list.
         if is_in_list {
             continue;
         }
@@ -256,7 +260,8 @@ fn is_escape(message: &str) -> bool {
     message.contains("escaped") || message.contains("unicode")
 }
 
-/// Characters that word processors and web pages substitute for TOML's, each with its ASCII equivalent and its name.
+/// Characters that word processors and web pages put in place of ASCII spaces and quotes, each with its ASCII
+/// equivalent and its name.
 const LOOKALIKES: [(char, char, &str); 8] = [
     ('\u{a0}', ' ', "a no-break space"),
     ('\u{202f}', ' ', "a narrow no-break space"),

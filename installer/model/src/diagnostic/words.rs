@@ -34,8 +34,8 @@ pub(super) enum Suggestion {
 impl Suggestion {
     pub(super) fn new<'a>(word: &str, what: &str, candidates: impl IntoIterator<Item = &'a str>) -> Self {
         thread_local! {
-            /// A cache, because thousands of hosts can have the same error, and comparing words is slower than reading
-            /// a host.
+            /// Caches suggestions, because thousands of hosts in an inventory can have the same error. Computing a
+            /// suggestion takes longer than parsing a host's entry.
             static KNOWN: RefCell<HashMap<u64, Suggestion>> = RefCell::default();
         }
         let candidates: Vec<&str> = candidates.into_iter().collect();
@@ -52,11 +52,11 @@ fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> Suggestion {
     if candidates.is_empty() {
         return Suggestion::Choices(format!("there are no {what}"));
     }
-    // Prefer candidates with the same first word: they belong to the same component, and usually include the intended
-    // name.
+    // Prefer candidates that start with the same word as the unknown name. They belong to the same component, so the
+    // intended name is usually among them.
     let own: Vec<&str> = candidates.iter().copied().filter(|other| begins_like(word, other)).collect();
-    // Handle added or missing words separately. They are not typos, and the closest name by edit distance could mean
-    // something else.
+    // First look for candidates that differ only by added or missing words. Such a difference is not a typo, and the
+    // closest name by edit distance could mean something else.
     let count = |name: &str| parts(name).count();
     let within =
         |one: &str, other: &str| count(one) > 1 && parts(one).all(|part| parts(other).any(|it| it == part));
@@ -68,8 +68,9 @@ fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> Suggestion {
     if (1..=3).contains(&related.len()) {
         return Suggestion::Guess(format!("did you mean {}?", alternatives(related)));
     }
-    // As a fallback, match the last word, which identifies the kind of thing: `host_name` is a `name`, but
-    // `name_resolution` is not.
+    // Try the closest name by edit distance. As a fallback, use a candidate that equals the last word of the unknown
+    // name, because that word identifies the kind of thing. For example, `host_name` suggests `name`, but
+    // `name_resolution` does not.
     let near = closest(word, own.iter().copied())
         .or_else(|| closest(word, candidates.iter().copied()))
         .or_else(|| candidates.iter().copied().find(|other| parts(word).last() == Some(other)));
@@ -101,12 +102,12 @@ fn begins_like(one: &str, other: &str) -> bool {
     parts(one).next() == parts(other).next()
 }
 
-/// `a`, `b` and `c`, each in backquotes.
+/// Formats words as a list in prose, each in backquotes: `a`, `b` and `c`.
 pub fn list<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
     joined(words, "and")
 }
 
-/// `a`, `b` or `c`, each in backquotes.
+/// Formats words as alternatives in prose, each in backquotes: `a`, `b` or `c`.
 pub fn alternatives<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
     joined(words, "or")
 }
@@ -150,7 +151,7 @@ pub fn commas(items: impl IntoIterator<Item = impl ToString>) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// `1 host`, `2 hosts`.
+/// Formats a count with its noun in the singular or plural: `1 host`, `2 hosts`.
 pub fn quantity(count: usize, one: &str) -> String {
     if count == 1 { format!("1 {one}") } else { format!("{count} {one}s") }
 }
