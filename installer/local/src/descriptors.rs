@@ -10,8 +10,8 @@ pub fn raise_descriptor_limit() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }
 
-/// Whether the process or the machine has run out of file descriptors. The errors of file functions do not carry this
-/// cause, so callers check it after a failed open.
+/// Whether the process or the machine has run out of file descriptors. The errors that file functions return do not
+/// reveal this cause, so callers use this function after opening a file has failed.
 pub fn is_out_of_descriptors() -> bool {
     matches!(rustix::io::dup(std::io::stderr()), Err(Errno::MFILE | Errno::NFILE))
 }

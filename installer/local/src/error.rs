@@ -4,7 +4,7 @@
 #[derive(Debug, thiserror::Error)]
 #[error("{doing} failed")]
 pub struct IoError {
-    /// The operation, as a gerund.
+    /// A description of the operation that starts with an -ing verb, such as "reading FILE".
     pub doing: String,
     /// The cause.
     pub source: std::io::Error,

@@ -55,8 +55,8 @@ fn open(path: &Utf8Path) -> io::Result<fs_err::File> {
     options.read(true).append(true).create(true).open(path)
 }
 
-/// Whether `file` is still the file at `path`. A lock has no effect if its file was
-/// removed or replaced during the wait.
+/// Whether `file` is still the file at the path from which it was opened. A lock has no effect if its file was removed
+/// or replaced while this process waited for it.
 fn is_in_place(file: &fs_err::File) -> bool {
     let identity = |found: io::Result<std::fs::Metadata>| found.map(|found| (found.dev(), found.ino())).ok();
     identity(file.metadata()) == identity(fs_err::metadata(file.path()))

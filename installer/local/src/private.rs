@@ -16,7 +16,7 @@ pub enum Exposed {
     Open {
         /// The file, or its directory.
         path: Utf8PathBuf,
-        /// Its current permissions.
+        /// The current permissions of `path`.
         mode: u32,
         /// The required permissions, in chmod's notation.
         remedy: &'static str,
@@ -39,7 +39,8 @@ fn mode(about: &std::fs::Metadata) -> u32 {
     about.permissions().mode() & 0o7777
 }
 
-/// Reads a file that holds a secret. Only the owner may have access to the file, or write access to its directory.
+/// Reads a file that holds a secret. The file must be accessible only to its owner, and other users must not be able to
+/// replace it in its directory.
 ///
 /// # Errors
 /// Other users have access to the file, or it cannot be read.
@@ -56,8 +57,8 @@ pub fn read_private(path: &Utf8Path) -> Result<Vec<u8>, Exposed> {
 /// # Errors
 /// Other users have access to the file or created it, or it cannot be written.
 pub fn append_private(path: &Utf8Path) -> Result<fs_err::File, Exposed> {
-    // With `fs.protected_regular` the kernel also denies access to a planted file, but only reports "permission
-    // denied".
+    // Check the owner before opening the file, to give a clear error if another user created it. With
+    // `fs.protected_regular`, the kernel would deny access to such a file, but report only "permission denied".
     if let Ok(about) = fs_err::metadata(path) {
         check_owner(path, &about, directory_of(path))?;
     }
@@ -96,8 +97,8 @@ pub fn check_directory(directory: &Utf8Path) -> Result<(), Exposed> {
     check_owner(directory, &about, &directory.join(".."))
 }
 
-/// Whether a file or directory is owned by the current user and is not write-protected. Root could also replace other
-/// users' files, but that would change their owner.
+/// Whether a file or directory is owned by the current user and is not write-protected. Ownership is required even for
+/// root, because replacing another user's file would change its owner.
 pub fn is_own_and_writable(path: &Utf8Path) -> bool {
     let is_own = |about: std::fs::Metadata| {
         about.uid() == rustix::process::geteuid().as_raw() && mode(&about) & 0o200 != 0
@@ -105,7 +106,8 @@ pub fn is_own_and_writable(path: &Utf8Path) -> bool {
     fs_err::metadata(path).is_ok_and(is_own)
 }
 
-/// Checks that no other user created a file or directory, as anyone can in a world-writable directory such as /tmp.
+/// Fails if `path` belongs to another user (other than root) and its parent directory `above` is world-writable. In
+/// such a directory, for example /tmp, anyone could have created the file.
 fn check_owner(path: &Utf8Path, about: &std::fs::Metadata, above: &Utf8Path) -> Result<(), Exposed> {
     let is_shared = mode(&fs_err::metadata(above)?) & 0o002 != 0;
     match is_shared && ![0, rustix::process::geteuid().as_raw()].contains(&about.uid()) {

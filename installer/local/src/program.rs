@@ -19,7 +19,7 @@ pub enum ProgramError {
     Start {
         /// The program.
         program: String,
-        /// The purpose, as a gerund.
+        /// Why the program was run, as a phrase that completes "while …".
         doing: String,
         /// The cause.
         #[source]
@@ -30,11 +30,11 @@ pub enum ProgramError {
     Failed {
         /// The program.
         program: String,
-        /// The purpose, as a gerund.
+        /// Why the program was run, as a phrase that completes "failed while …".
         doing: String,
         /// The exit status.
         status: String,
-        /// Its standard error.
+        /// The program's standard error output.
         stderr: String,
     },
 }
@@ -106,15 +106,15 @@ pub fn watched(
     let start = |command: &mut Command| -> std::io::Result<_> {
         let (reader, writer) = std::io::pipe()?;
         let child = command.stdout(writer.try_clone()?).stderr(writer).spawn();
-        // The `Command` also holds the write end of the pipe, and the reader sees EOF only once that is dropped.
+        // Drop the `Command`'s copies of the pipe's write end. The reader does not see EOF while they are open.
         command.stdout(Stdio::null()).stderr(Stdio::null());
         Ok((reader, child?))
     };
     let (reader, mut child) = start(command).map_err(|source| failed(command, source))?;
     let copied = copy_lines(reader, file, &mut child, cancel, line);
     if copied.is_err() {
-        // Without a reader the program would block on its output. If it has already exited, the error from `kill` is
-        // ignored.
+        // Kill the program, which would otherwise block on writing output that is no longer read. The error from `kill`
+        // is ignored, because the program may already have exited.
         let _ = child.kill();
     }
     let status = child.wait().map_err(|source| failed(command, source))?;

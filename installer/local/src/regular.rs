@@ -9,7 +9,8 @@ use rustix::fs::OFlags;
 /// Opens a regular file for reading.
 ///
 /// # Errors
-/// The file cannot be opened, or is a directory, a pipe or a device. Reading from the last two might never finish.
+/// The file cannot be opened, or is a directory, a pipe or a device. Reading from a pipe or a device might never
+/// finish.
 pub fn open_regular(path: &Utf8Path) -> io::Result<fs_err::File> {
     let mut options = fs_err::OpenOptions::new();
     // Without `O_NONBLOCK`, opening a named pipe blocks until it has a writer.
