@@ -24,18 +24,19 @@ use facts::{Answer, Facts, Question, STATE_DIR};
 pub enum Source {
     /// The running services.
     Services,
-    /// The newest on-host copies that membership changes made before this time.
+    /// The newest data copies from before this time. Ensemble members make such copies on their own disks before a
+    /// membership change.
     Copies(Timestamp),
 }
 
-/// A host of the run.
+/// A host that takes part in the run, and so may be chosen to save data.
 #[derive(Debug)]
 pub struct Candidate<'a> {
     /// The host in the resolved cluster.
     pub host: &'a ClusterHost,
-    /// Its desired state, which has the scripts.
+    /// The host's desired state, which contains the rendered backup scripts.
     pub desired: &'a DesiredHost,
-    /// Its facts, or why there are none.
+    /// The facts gathered from the host, or the reason why they could not be gathered.
     pub facts: Result<&'a Facts, String>,
     /// The host's responses to [`copies::questions`], if the backup is made from copies.
     pub answers: &'a [(Question, Answer)],
@@ -44,9 +45,9 @@ pub struct Candidate<'a> {
 /// The plan of a backup.
 #[derive(Debug)]
 pub struct BackupPlan {
-    /// The description of the file.
+    /// The manifest of the backup file.
     pub manifest: Manifest,
-    /// The steps that save the manifest's parts, in their order.
+    /// One step for each part of the backup, in the order of `manifest.parts`. Each step saves its part.
     pub steps: Vec<Step>,
     /// Warnings, and reasons to refuse the backup.
     pub findings: Vec<Finding>,
@@ -93,14 +94,14 @@ impl BackupPlan {
             let seen = "no host in this run has a role that defines `[backup]`";
             self.note(None, Level::Failed, seen, "There is nothing to back up.");
         }
-        // Only the operator knows which side of a split ensemble has the right data.
+        // Refuse to back up a split ensemble: only the operator knows which side has the right data.
         for conflict in Roster::all(cluster, facts).iter().flat_map(Roster::conflicts) {
             self.note(Some(&conflict.host), Level::Failed, &conflict.seen, &conflict.remedy);
         }
     }
 
-    /// Plans a backup from on-host copies. It is meant for a cluster that has lost its data, so no service has to be
-    /// healthy.
+    /// Plans a backup from the data copies that are stored on the hosts. Such a backup is meant for a cluster that has
+    /// lost its data, so no service has to be healthy.
     fn of_copies(&mut self, cluster: &Cluster, hosts: &[Candidate<'_>], before: Timestamp, writer: &Writer) {
         let in_use = cluster.roles.iter().filter(|role| cluster.has(role.name.as_str()));
         let saved: Vec<(&Role, &RoleBackup)> =
@@ -111,7 +112,8 @@ impl BackupPlan {
             let Some((source, copy)) = self.newest_copy(cluster, role, declared, hosts, before) else {
                 continue;
             };
-            // Date the backup by its oldest copy: a restore assumes that the backup knows nothing newer.
+            // Use the time of the oldest copy as the backup's time. A restore assumes that the backup may be missing
+            // any change made after that time.
             self.manifest.created = self.manifest.created.min(copy.made);
             self.add(cluster, role, source, Some((declared, &copy)), writer);
             copied.insert(&role.name);
@@ -126,7 +128,8 @@ impl BackupPlan {
             );
         }
         for (role, backup) in saved.iter().filter(|(role, _)| !copied.contains(&role.name)) {
-            // Also save a role that depends on a copied one, because it holds the passwords for the copied data.
+            // If this role depends on a role whose data comes from a copy, save this role's current data too: it holds
+            // the passwords for the copied data.
             if backup.copies.is_none() && role.needs.iter().any(|need| copied.contains(&need.role.value)) {
                 for source in self.sources(cluster, role, backup, hosts, false) {
                     self.add(cluster, role, source, None, writer);
@@ -176,7 +179,8 @@ impl BackupPlan {
         None
     }
 
-    /// The hosts that save a role's data. Adds a finding for each host that cannot.
+    /// Selects the hosts that save a role's data. Adds a finding for each host that has the role but cannot save the
+    /// data.
     fn sources<'h, 'a>(
         &mut self,
         cluster: &Cluster,
@@ -279,14 +283,15 @@ impl BackupPlan {
 }
 
 impl Candidate<'_> {
-    /// Its facts, or why the host cannot take part.
+    /// The host's facts, or an error if they are unavailable or the host was installed for another cluster or under
+    /// another name.
     fn own_facts(&self, cluster: &Cluster) -> Result<&Facts, String> {
         let facts = self.facts.clone()?;
         plan::check_ownership(self.desired, facts, &cluster.name).map_err(|foreign| foreign.to_string())?;
         Ok(facts)
     }
 
-    /// Its copies of a role's data, or why they are unknown.
+    /// The host's copies of a role's data, or the reason why they could not be listed.
     fn copies(&self, cluster: &Cluster, declared: &RoleCopies) -> Result<Vec<DataCopy>, String> {
         self.own_facts(cluster)?;
         let question = copies::question(self.desired, declared);
@@ -311,14 +316,14 @@ impl Candidate<'_> {
     }
 }
 
-/// A role's `save` or `load` script on a host: empty if the role just copies its directories, `None` if the host takes
-/// no part.
+/// A role's `save` or `load` script, as rendered for a host. The script is empty if the role has no such script and
+/// just copies its directories. Returns `None` if the host does not save or load data for the role.
 pub(crate) fn script<'a>(desired: &'a DesiredHost, template: Option<&Spanned<String>>) -> Option<&'a str> {
     template.map_or(Some(""), |template| desired.scripts.get(&template.value).map(|script| &**script))
 }
 
-/// Digests that distinguish a cluster from others with the same name. Hosts and CAs are replaced over time, but rarely
-/// all at once.
+/// Digests of the cluster's machine IDs and CAs, which distinguish it from other clusters with the same name. Hosts and
+/// CAs are replaced over time, but rarely all at once, so some digests usually stay the same.
 pub(crate) fn fingerprints<'a>(
     cluster: &Cluster,
     facts: impl Iterator<Item = &'a Facts>,

@@ -25,7 +25,8 @@ pub struct Explanation<'a> {
 }
 
 impl<'a> Explanation<'a> {
-    /// Takes each host's desired state, with the plan that it would get as a bare host.
+    /// `hosts` contains each host's desired state, and the plan that the host would get if nothing were installed on
+    /// it.
     pub fn new(cluster: &'a str, hosts: &'a [(DesiredHost, HostPlan)], rollout: Rollout) -> Self {
         let members = hosts.iter().map(|(desired, plan)| PlannedHost { desired, plan: Some(plan) });
         Self { cluster, hosts, graph: graph(&members.collect::<Vec<_>>(), rollout) }
@@ -94,7 +95,7 @@ impl<'a> Explanation<'a> {
         )
     }
 
-    /// The hosts of these nodes.
+    /// The names of the hosts that these graph nodes run on, separated by commas.
     fn hosts(&self, nodes: &[usize]) -> String {
         let host = |node: &usize| Some(self.hosts.get(self.graph.nodes.get(*node)?.host)?.0.host.as_str());
         commas(nodes.iter().filter_map(host))
@@ -170,7 +171,8 @@ impl Page<'_> {
                          the service is started on each of these hosts: {names}."
                     ));
                 }
-                // A bare host restarts and stops nothing, so these gates need no step.
+                // These conditions only order restarts and stops. A fresh installation has neither, so no waiting step
+                // is written.
                 Opens::Over | Opens::AllButOne | Opens::Done(_) | Opens::Never(_) => {}
             }
         }

@@ -1,9 +1,12 @@
 //! Recovers the cluster as it was installed: its host order, and its signed certificate revocation list.
 //!
-//! The host order determines server lists, member numbers and which host runs each singleton task, but reordering the
-//! inventory should not restart anything. No release has recorded the order, so it is inferred from its effects. Each
-//! host list in a file, and each singleton task in a receipt, suggests a change to the inventory's order. The hosts are
-//! rendered with that change, which is kept if more hosts move closer to their current state than away from it. An
+//! The host order determines server lists, member numbers, and which host runs each singleton task (work that only a
+//! role's first host does). But reordering the inventory should not restart anything, so the order at installation time
+//! is needed.
+//!
+//! No release has recorded that order, so it is inferred from its effects. Each host list in an installed file, and
+//! each singleton task in a receipt, suggests a change to the inventory's order. The hosts are rendered with that
+//! change. The change is kept if it brings more hosts closer to their current state than it moves away from it. An
 //! outdated or lying host is therefore outvoted, and an inventory that matches its hosts is left as it is.
 
 use std::cmp::Reverse;
@@ -21,8 +24,9 @@ use model::{HostName, HostPath, RoleName, SettingName};
 /// reading every one would take quadratic time.
 const WITNESSES: usize = 15;
 
-/// The maximum number of changes to try, since each attempt renders all hosts. A shuffled cluster usually needs one per
-/// ensemble and singleton task.
+/// The maximum number of host orders to try. The limit exists because each attempt renders all hosts. A shuffled
+/// inventory usually needs one attempt per ensemble, and one per singleton task (work that only a role's first host
+/// does).
 const TRIES: usize = 24;
 
 /// Renders the hosts of the run; `None` if that fails.
@@ -79,7 +83,8 @@ fn in_their_order(
             best_fits = fits(&new);
             best = Some(cluster);
         }
-        // A tie is not an improvement, but it may be a step towards a better order.
+        // An order that fits equally well is not recorded as the best. But continue from it, since it may lead to a
+        // better order.
         if votes >= 0 {
             order = changed;
             verdicts = new;
@@ -88,8 +93,8 @@ fn in_their_order(
     best
 }
 
-/// The changes that the hosts suggest, most frequent first. On a tie the longest comes first, since it may make the
-/// others unnecessary.
+/// The changes to the host order that the hosts suggest, most frequent first. Among equally frequent changes, the one
+/// that reorders the most hosts comes first, since it may make the others unnecessary.
 fn ranked_changes(verdicts: &[Verdict]) -> Vec<&Change> {
     let mut votes: BTreeMap<&Change, usize> = BTreeMap::new();
     for change in verdicts.iter().flat_map(|verdict| &verdict.changes) {
@@ -109,7 +114,7 @@ fn ranked_changes(verdicts: &[Verdict]) -> Vec<&Change> {
 enum Change {
     /// These hosts swap positions so that they appear in this sequence.
     Sequence(Vec<usize>),
-    /// The other hosts with the role move behind this one.
+    /// Makes this host the first one with the role, by moving the role's other hosts behind it.
     First(usize, RoleName),
 }
 
@@ -160,7 +165,8 @@ struct Witness<'a> {
     lists: Vec<(&'a HostPath, [Vec<usize>; 2])>,
 }
 
-/// How well a host order matches one witness, and the changes that would improve it.
+/// How well a host order matches the state of one installed host, and the changes to the order that would improve the
+/// match.
 #[derive(Default)]
 struct Verdict {
     /// Higher means that more of the host's current state would be kept.
@@ -170,7 +176,8 @@ struct Verdict {
     hints: Vec<Change>,
 }
 
-/// A sample of the installed hosts for each set of roles, plus all hosts that run a singleton task.
+/// Selects the installed hosts from which the host order is inferred: a sample for each combination of roles, plus
+/// every host that has applied cluster-wide settings as the first host of a role.
 fn witnesses<'a>(
     written: &'a Cluster,
     hosts: &[(&'a Arc<DesiredHost>, &'a Facts)],
@@ -211,7 +218,8 @@ fn texts<'a>(
     files.chain(desired.blocks.keys().filter_map(|path| Some((path, &**facts.blocks.get(path)?))))
 }
 
-/// The roles whose singleton task this host ran: as the role's first host, it applied the cluster-wide settings.
+/// The roles for which this host has applied the cluster-wide settings. Only a role's first host does that, so this
+/// host must have been the first.
 fn singleton_roles<'a>(cluster: &'a Cluster, host: &'a ClusterHost, receipt: &Receipt) -> Vec<&'a RoleName> {
     let has_applied = |role: &&Role| {
         let mut settings = role.units.iter().flat_map(|unit| &unit.settings);
@@ -242,8 +250,8 @@ impl Witness<'_> {
                 verdict.changes.insert(Change::First(self.position, role.clone()));
             }
         }
-        // A member that would lose a setting may have been the first host. Lists that start with a preferred server do
-        // not reveal that.
+        // If this order would take a setting away from a member, that member may have been the role's first host. The
+        // host lists in files do not show this if they start with a preferred server.
         let is_lost = |name: &SettingName| {
             let mut settings = desired.units.iter().flat_map(|unit| &unit.settings);
             self.receipt.settings.contains_key(name) && settings.all(|setting| setting.name != *name)
@@ -253,7 +261,8 @@ impl Witness<'_> {
                 verdict.hints.push(Change::First(self.position, role.name.clone()));
             }
         }
-        // A setting can contain the name of the host that runs a singleton task, as a service's ACLs do.
+        // Settings also depend on the order: a value such as a service's ACLs can contain the name of a role's first
+        // host. So count each setting that would stay the same.
         for setting in desired.units.iter().flat_map(|unit| &unit.settings) {
             verdict.fit += isize::from(self.receipt.settings.get(&setting.name) == Some(&setting.wanted));
         }
@@ -261,8 +270,9 @@ impl Witness<'_> {
     }
 }
 
-/// The hosts common to both lists in the order of `there`, if the orders differ. A common prefix is dropped, because a
-/// file can start with its own host or that host's preferred server whatever the order.
+/// If `there` and `wanted` order their common hosts differently, returns those hosts in the order of `there`. Leading
+/// hosts on which both lists agree are dropped. They say nothing about the order, because a file may always list its
+/// own host, or that host's preferred server, first.
 fn other_sequence(there: &[usize], wanted: &[usize]) -> Option<Vec<usize>> {
     let common = |list: &[usize], other: &[usize]| -> Vec<usize> {
         let other: BTreeSet<&usize> = other.iter().collect();

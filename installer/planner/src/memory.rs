@@ -39,7 +39,7 @@ pub struct MemoryHost {
     pub hostname: String,
     /// The number of its reboots.
     pub boots: u32,
-    /// Its facts for the checks.
+    /// The details about the host that the pre-flight checks examine.
     pub environment: Environment,
     /// The names that it resolves, as from /etc/hosts or DNS.
     pub names: BTreeMap<HostName, IpAddr>,
@@ -49,7 +49,7 @@ pub struct MemoryHost {
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
     /// The digests of the files of installed packages, where a test needs them.
     pub package_contents: BTreeMap<PackageName, Digest>,
-    /// The held packages.
+    /// The packages that are excluded from `dnf upgrade` and `yum update`.
     pub held: Option<BTreeSet<PackageName>>,
     /// Files with their content.
     pub files: BTreeMap<HostPath, MemoryFile>,
@@ -69,11 +69,11 @@ pub struct MemoryHost {
     pub data: MemoryData,
     /// The network policy, if this host applies it for the cluster.
     pub profiles: MemoryProfiles,
-    /// The values of the facts that roles define.
+    /// The outputs of the fact scripts that role files declare, by fact name.
     pub values: BTreeMap<FactName, String>,
     /// The facts whose scripts time out.
     pub unanswered: BTreeSet<FactName>,
-    /// Canned responses, other than for health checks, keyed by the line sent, the HTTP path or the script.
+    /// Canned responses to queries other than health checks. The key is the line sent, the HTTP path or the script.
     pub lines: BTreeMap<String, String>,
     /// The receipt.
     pub receipt: Option<Receipt>,
@@ -85,7 +85,7 @@ pub struct MemoryHost {
     pub unfinished: Vec<String>,
     /// Units that are marked for a restart.
     pub pending: BTreeSet<UnitName>,
-    /// The files and packages at the time when each running unit was started.
+    /// For each running unit, the files and packages that the host had when the unit was started.
     pub started_with: BTreeMap<UnitName, Inputs>,
     /// The records of runs.
     pub records: Vec<StoredRecord>,
@@ -93,15 +93,16 @@ pub struct MemoryHost {
     pub keys: BTreeSet<KeyFingerprint>,
     /// The tasks that run on it.
     pub tasks: Vec<String>,
-    /// The unit that runs the tasks, and the unit whose restart kills them.
+    /// Two units: the one that runs the tasks, and another one whose restart kills them.
     pub task_units: Option<[UnitName; 2]>,
     /// Tasks that a restart has killed.
     pub lost: Vec<String>,
     /// The cleanups that it has run, each with its unit.
     pub cleaned: Vec<(UnitName, String)>,
-    /// Stored identities that were deleted, until their service starts again.
+    /// The paths of deleted files in which a service stored its identity. They are cleared when that service starts
+    /// again.
     pub forgotten: BTreeSet<HostPath>,
-    /// A snapshot from before the changes that are not confirmed yet.
+    /// A snapshot of the host, which is restored if the changes made since then are not confirmed.
     pub before: Option<Box<MemoryHost>>,
     /// The host becomes unreachable while any of its files contains this text.
     pub cut_off_by: Option<Arc<str>>,
@@ -136,7 +137,7 @@ pub struct Inputs {
 }
 
 impl Inputs {
-    /// The part that `unit` reads.
+    /// Keeps only the files and packages that `unit` uses.
     #[must_use]
     pub fn of(mut self, unit: &ManagedUnit) -> Self {
         self.files.retain(|path, _| unit.reads.contains(path));
@@ -151,7 +152,8 @@ impl MemoryHost {
         Self { hostname: hostname.into(), ..Self::default() }
     }
 
-    /// A container in the state that a successful run leaves, with all packages from its own repositories.
+    /// A host, running as a container, in the state that a successful run leaves. All its packages come from its own
+    /// repositories.
     pub fn settled(desired: &DesiredHost, cluster: &str, address: IpAddr) -> Self {
         let mut host = Self::new(desired.host.as_str());
         host.system.container = true;
@@ -207,7 +209,8 @@ impl MemoryHost {
             };
             (path.clone(), facts)
         });
-        // Files without an expected content are identities that services store.
+        // If the query has no expected digest for a file, a service stores its identity there. Report such files as
+        // present unless they were deleted.
         let stored =
             query.files.iter().filter(|(path, digest)| digest.is_none() && !self.forgotten.contains(*path));
         let stored = stored.map(|(path, _)| {

@@ -22,7 +22,8 @@ pub struct Manifest {
     pub format: u32,
     /// The version of the tool that wrote the backup.
     pub version: String,
-    /// When the backup was started. For a backup made from copies, the time of the oldest copy.
+    /// When the backup was started. If the backup was made from the data copies on the hosts, the time of the oldest
+    /// copy.
     #[schemars(with = "String")]
     pub created: Timestamp,
     /// The cluster's name.
@@ -41,7 +42,8 @@ pub struct Manifest {
 }
 
 impl Manifest {
-    /// The backup format version. It also covers the layout of the built-in roles' parts.
+    /// The version of the backup format. It also covers the layout of the data that the built-in roles save in a
+    /// backup.
     pub const FORMAT: Format = Format(1);
 }
 
@@ -69,7 +71,7 @@ impl Part {
     }
 }
 
-/// The line of an entry in the list of digests.
+/// Formats the `SHA256SUMS` line for one archive entry.
 pub(super) fn digest_line(digest: Digest, name: &str) -> String {
     format!("{digest}  {name}\n")
 }

@@ -1,5 +1,5 @@
-//! Checks that root can safely unpack a backup part. Digests do not prove that: anyone who modifies the file can
-//! recompute them, and the part was produced by a remote host.
+//! Checks that root can safely unpack a backup part. Valid digests do not prove that a part is safe, for two reasons:
+//! anyone who modifies the backup file can recompute the digests, and the part was produced by a remote host.
 
 use std::io::{self, BufRead, Read as _};
 
@@ -20,13 +20,15 @@ const SET_ID: u32 = 0o6000;
 pub(super) fn check(part: impl BufRead) -> io::Result<()> {
     let mut archive = tar::Archive::new(MultiGzDecoder::new(part));
     archive.set_ignore_zeros(true);
-    // Raw mode exposes every header, so extensions that a host's tar might interpret differently can be rejected.
+    // Raw mode exposes every header, including extension headers. This lets us reject extensions that the `tar` on a
+    // host might interpret differently.
     for entry in archive.entries()?.raw(true) {
         let mut entry = entry?;
         let (header, size) = (entry.header().clone(), entry.size());
         let path = header.path_bytes();
         stays_inside(&path)?;
-        // Python treats these bytes as a path prefix, as in the ustar format.
+        // Python's tar reader treats this header field as a prefix of the path, as in the ustar format, so check it
+        // too.
         stays_inside(&header.as_bytes()[PREFIX])?;
         match header.entry_type() {
             _ if header.as_gnu().is_none() => return Err(refusal(&path, "is not in GNU tar format")),

@@ -16,7 +16,7 @@ use super::section::{BLOCK, Section};
 /// The size limit for anything that is read into memory. The manifest for 10,000 hosts with one part each is 3 MB.
 const SMALL: u64 = 16 << 20;
 
-/// A verified backup. Its file stays open, so it cannot be replaced by another one.
+/// A verified backup. The file is kept open, so replacing the file at its path after verification has no effect.
 #[derive(Debug)]
 pub struct Archive {
     /// The backup's manifest.
@@ -25,7 +25,7 @@ pub struct Archive {
     pub size: u64,
     /// The entire file.
     pub whole: Section,
-    /// The contents of the manifest's parts, in their order.
+    /// The content and digest of each part, in the order of `manifest.parts`.
     contents: Vec<(Section, Digest)>,
 }
 

@@ -9,7 +9,7 @@ use model::Digest;
 /// The size of a tar header. Contents are padded to a multiple of it, and two empty blocks terminate an archive.
 pub(super) const BLOCK: u64 = 512;
 
-/// A range of an open file. Reading consumes it, and clones are read independently.
+/// A byte range of an open file. Reading advances the start of the range. Each clone has its own read position.
 #[derive(Debug, Clone)]
 pub struct Section {
     file: Arc<fs_err::File>,
@@ -28,7 +28,7 @@ impl Section {
         self.end - self.start
     }
 
-    /// Splits off its first `size` bytes.
+    /// Removes the first `size` bytes from this range, and returns them as a new range.
     pub(super) fn split(&mut self, size: u64) -> io::Result<Self> {
         if size > self.size() {
             return Err(io::ErrorKind::UnexpectedEof.into());

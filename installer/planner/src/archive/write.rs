@@ -14,10 +14,10 @@ use super::manifest::{DIGESTS, MANIFEST, Manifest, Part, digest_line};
 use super::read::Archive;
 use super::section::{BLOCK, Section};
 
-/// A backup that is being written. No file appears unless it is finished.
+/// A backup that is being written. The destination file appears only when the backup is finished.
 ///
-/// The size of an entry is only known once it is complete. So an empty block is reserved before the open entry, and is
-/// then overwritten with its header.
+/// A tar header contains the size of its entry, which is known only once the entry is complete. So an empty block is
+/// reserved before each entry, and is later overwritten with the header.
 #[derive(Debug)]
 pub struct Writer {
     /// When the backup was started.
@@ -30,7 +30,7 @@ pub struct Writer {
     digests: String,
 }
 
-/// Receives the content of a [`Writer`]'s open entry.
+/// Receives the content of the archive entry that a [`Writer`] is currently writing.
 #[derive(Debug, Clone)]
 pub struct Sink(Arc<fs_err::File>);
 

@@ -8,17 +8,17 @@ use config::roles::RoleCopies;
 use facts::{Answer, Question};
 use model::diagnostic::shortened;
 
-/// The most copies of a role that are read from a host's list.
+/// The maximum number of lines that are read from a host's list of one role's data copies.
 const MOST: usize = 1000;
 
-/// A copy on a host.
+/// A copy of a role's data that is stored on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DataCopy {
     /// The time at which it was made.
     pub(super) made: Timestamp,
     /// The name of the copy's subdirectory in the host's backup directory.
     pub(super) name: String,
-    /// Why it must not be used.
+    /// The reason why the copy must not be used; `None` if it is usable.
     pub(super) flaw: Option<String>,
 }
 

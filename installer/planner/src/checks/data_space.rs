@@ -5,10 +5,11 @@ use bytesize::ByteSize;
 use super::{Input, Problem};
 use facts::{Space, Supply};
 
-/// A tenth of a file system should be free, within these bounds. Services allocate their transaction logs 64 MiB at a time.
+/// The lower and upper bound for the required free bytes, which are otherwise a tenth of the file system. For scale:
+/// services allocate their transaction logs 64 MiB at a time.
 const BYTES: (u64, u64) = (128 << 20, 5 << 30);
 
-/// The corresponding bounds for free inodes.
+/// The lower and upper bound for the required number of free inodes.
 const INODES: (u64, u64) = (1000, 100_000);
 
 const REMEDY: &str =

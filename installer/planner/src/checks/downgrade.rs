@@ -9,11 +9,13 @@ pub(super) fn downgrade(input: &Input<'_>) -> Vec<Problem> {
         let ours = subject.facts.receipt.as_ref().map(|receipt| &receipt.packages);
         for change in subject.changes() {
             let PackageChange::Downgrade { from, to, .. } = change else { continue };
-            // A package installed by an earlier run may be downgraded: the inventory has selected an earlier release.
+            // Allow the downgrade if an earlier run installed the package: it means that the inventory now selects an
+            // earlier release.
             if ours.and_then(|packages| packages.get(&from.name)) == Some(from) {
                 continue;
             }
-            // Release numbers of different vendors are unrelated, and the same version reads the same data.
+            // Allow a downgrade of only the RPM release number. Different vendors' release numbers are unrelated, and
+            // builds of the same version can read the same data.
             if from.version == to.version {
                 continue;
             }

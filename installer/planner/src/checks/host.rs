@@ -18,7 +18,8 @@ const LEAST: u64 = 16 << 20;
 /// The maximum ratio of a package's installed size to the size of its RPM.
 const UNPACKED: u64 = 3;
 
-/// The memory in bytes below which the host is excluded, and below which the check warns.
+/// Two memory thresholds in bytes. Below the first, the host is excluded from the run. Below the second, the check
+/// warns.
 const MEMORY: (u64, u64) = (256 << 20, 1 << 30);
 
 /// Reports each host whose planning failed with an error that `concerns` selects.
@@ -175,7 +176,8 @@ pub(super) fn memory(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Checks the kernel modules that the run loads. It loads none on a host that is a container.
+/// Checks that the kernel modules which the run loads are available. The run loads no modules on a host that is a
+/// container.
 pub(super) fn kernel_modules(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {

@@ -19,11 +19,12 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
         |subject| &subject.facts.hostname,
         |subject, name, others| {
             let own = subject.host.name.as_str();
-            // The host that has this name in the inventory keeps it.
+            // Do not report the host whose inventory name is the shared name: that host is the one to keep it.
             (own != name).then(|| {
                 let remedy = format!("Run `hostnamectl set-hostname {own}` on the host.");
                 let seen = format!("the host name `{name}` is also used by {others}");
-                // Any host can claim another's name, so exclude only hosts whose data would be mixed up.
+                // Any host can report another host's name. So exclude this host only if a shared name would mix up its
+                // data, and otherwise just warn.
                 subject.problem(level(input.cluster.needs_unique_name(subject.host)), seen, remedy)
             })
         },
@@ -40,7 +41,8 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
                 "Run `hostnamectl set-hostname {name}` on the host, or rename it to `{is}` in the \
                      inventory."
             );
-            // Some of the host's programs would store data under one name while others look for it under the other.
+            // If the two names differ, some programs on the host may store data under the kernel's name while others
+            // look for it under the inventory name.
             let level = level(input.cluster.needs_unique_name(subject.host));
             problems.push(subject.problem(level, seen, remedy));
         }
@@ -57,7 +59,8 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Compares UTC offsets rather than zone names, since one time zone can have several names.
+/// Warns about hosts whose time zone differs from the most common one. Compares UTC offsets rather than zone names,
+/// since one time zone can have several names.
 pub(super) fn time_zone(input: &Input<'_>) -> Vec<Problem> {
     let mut hosts: BTreeMap<&str, usize> = BTreeMap::new();
     for subject in input.hosts.iter().filter(|subject| !subject.facts.zone.is_empty()) {
@@ -80,7 +83,8 @@ pub(super) fn address(input: &Input<'_>) -> Vec<Problem> {
         let own = subject.host.interface();
         let networks = &subject.facts.environment.networks;
         if let Some(network) = networks.iter().find(|network| network.address.addr() == own) {
-            // This cannot be checked in the inventory, because only the host knows the prefix length of its network.
+            // Reject a network or broadcast address. Inventory validation cannot detect these, because only the host
+            // knows the prefix length of its network.
             let net = network.address.trunc();
             let is_reserved = net.prefix_len() + 1 < net.max_prefix_len()
                 && [net.network(), net.broadcast()].contains(&own);
@@ -107,8 +111,8 @@ pub(super) fn address(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().filter_map(elsewhere).collect()
 }
 
-/// Reports duplicate machine IDs. A host is excluded only if its ID differs from the one in its own receipt; otherwise
-/// any host could exclude another by copying its ID.
+/// Reports duplicate machine IDs. A host is excluded only if its ID has changed since the last run recorded it in the
+/// host's receipt. If every duplicate were excluded, any host could get another one excluded by copying that host's ID.
 pub(super) fn machine_id(input: &Input<'_>) -> Vec<Problem> {
     shared(
         input,

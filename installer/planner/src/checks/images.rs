@@ -6,8 +6,8 @@ use super::{Input, Problem, Subject};
 use facts::ImageDigests;
 use model::diagnostic::few;
 
-/// If a tag was moved, hosts that pulled at different times have different images. This is only a warning, since the
-/// digests are reported by the hosts and cannot be verified.
+/// Warns if an image name has different digests on different hosts, which happens if its tag was moved between their
+/// pulls. This is only a warning, since the digests are reported by the hosts and cannot be verified.
 pub(super) fn images(input: &Input<'_>) -> Vec<Problem> {
     let mut by_name: BTreeMap<&str, BTreeMap<String, Vec<&Subject<'_>>>> = BTreeMap::new();
     for subject in &input.hosts {

@@ -24,7 +24,7 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
             let absent: Vec<&str> =
                 members().filter(|host| !serves(host)).map(|host| host.name.as_str()).collect();
             let count = members().count();
-            // Without a majority there is nothing to preserve.
+            // Report only if exactly a majority is serving. With fewer members, the quorum is already lost.
             if !absent.is_empty() && count - absent.len() == majority(count) {
                 let (unit, absent) = (&unit.name, few(&absent));
                 let seen = format!(
@@ -39,7 +39,7 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The healthy quorum units that the host's plan restarts.
+/// The host's ensemble members (units with `quorum`) that are healthy and that its plan restarts.
 fn restarted<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a ManagedUnit> {
     let plan = subject.plan.ok();
     let is_restarted = move |unit: &&ManagedUnit| {

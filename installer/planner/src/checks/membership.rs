@@ -48,12 +48,13 @@ pub(super) fn has_peers(input: &Input<'_>, role: &Role) -> bool {
     input.rosters().iter().all(|roster| roster.role.name != role.name || roster.old().len() != 1)
 }
 
-/// Reports an ensemble that would start empty although its data may still exist: on a host that was not queried, on a
-/// host that has lost the role, or in a backup. Losing data that backups do not cover is only a warning.
+/// Reports an ensemble that would start empty although its data may still exist. The data may be on a host that was not
+/// queried, on a host that no longer has the role, or in a backup. If all members have lost data that backups do not
+/// cover, the check only warns.
 fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let (role, unasked) = (&ensemble.role.name, ensemble.unreachable());
     let unasked: Vec<&str> = unasked.iter().map(|member| member.name.as_str()).collect();
-    // The run starts none of the members.
+    // No member was queried, so the run starts none of them and there is nothing to report.
     if unasked.len() == ensemble.wanted.members.len() {
         return Vec::new();
     }
@@ -102,8 +103,9 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     former.chain(emptied).collect()
 }
 
-/// Reports running members that have no data in the inventory's data directory: they would restart without their data.
-/// An unhealthy member that the tool installed is exempt, since it may be waiting for data from the others.
+/// Reports running members that have no data in the directory that the inventory configures, because they would restart
+/// without their data. An unhealthy member that the tool installed is not reported, since it may be waiting to receive
+/// the data from other members.
 fn wrong_data_directory(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let role = ensemble.role;
     let has_data = |subject: &Subject<'_>| {
@@ -136,8 +138,9 @@ fn still_needed(input: &Input<'_>, roster: &Roster<'_>) -> Vec<Problem> {
     let names: Vec<&HostName> = leaving().map(|subject| &subject.host.name).collect();
     let planned: Vec<&HostName> = plans().map(|plan| &plan.host).collect();
     let Some(refusal) = roster.still_needs(&names, &planned) else { return Vec::new() };
-    // If the remaining members are not changed, they keep their member lists, so excluding the leaving hosts is enough.
-    // Any host can claim to be leaving, and that alone must not block the run.
+    // If the run does not change the remaining members, they keep their member lists. It is then enough to exclude the
+    // leaving hosts instead of refusing the run. Any host can claim to be leaving, and such a claim alone must not
+    // block the run.
     match plans().any(|plan| plan.changes() > 0) {
         true => vec![failed(refusal)],
         false => leaving().map(|subject| subject.exclude(&refusal.seen, &refusal.remedy)).collect(),
@@ -150,7 +153,8 @@ fn question(roster: &Roster<'_>, known: &ListedMember) -> Question {
     Question::Connect { address: known.address.clone(), port }
 }
 
-/// The queries about removed members. They are sent to the first remaining member of each ensemble.
+/// The queries that test whether removed members are still running, grouped by the host that runs them. That host is
+/// the first remaining member of each ensemble.
 pub(super) fn questions(
     cluster: &Cluster,
     facts: &BTreeMap<&HostName, &Facts>,

@@ -4,9 +4,9 @@
 //! checks, from which the reference page is generated. Checks that apply to every host are implemented in this module;
 //! role-specific requirements are data in the role files (`[[requires]]`).
 //!
-//! A problem's level determines whether it refuses the run or only excludes its host. Almost everything known about a
-//! host is reported by that host and cannot be verified, so it must not block changes to other hosts. Only cluster-wide
-//! problems refuse the run.
+//! A problem's level determines whether the whole run is refused, or only the affected host is excluded from it. Almost
+//! everything known about a host is reported by that host and cannot be verified. So one host's problem must not block
+//! changes to other hosts, and only cluster-wide problems refuse the run.
 
 mod built_in;
 mod data_space;
@@ -59,9 +59,9 @@ pub struct Check {
     pub name: String,
     /// What it checks, in a line.
     pub about: String,
-    /// The data that it uses.
+    /// A description of the data that the check examines.
     pub looks_at: String,
-    /// The reason, in a line.
+    /// Why the check is needed, in a line.
     pub why: String,
     /// How to fix a problem, in a line or two.
     pub remedy: String,
@@ -109,7 +109,8 @@ impl Problem {
     }
 }
 
-/// All checks with these roles, in the order of their output; those defined by requirements follow `versions`.
+/// All built-in checks and all checks that `roles` define, in the order of their output. The checks that roles define
+/// come directly after the `versions` check.
 pub fn all(roles: &Catalogue) -> Vec<Check> {
     let mut checks: Vec<Check> = BUILT_IN.iter().map(Check::from).collect();
     let mut behind = checks.iter().position(|check| check.name == "versions").map_or(0, |at| at + 1);
@@ -117,7 +118,8 @@ pub fn all(roles: &Catalogue) -> Vec<Check> {
         let known = checks.iter_mut().find(|check| check.name == requirement.check());
         let built_in = BUILT_IN.iter().any(|check| check.name == requirement.check());
         match known {
-            // A requirement that joins a built-in check has that check's description.
+            // A role's requirement that extends a built-in check can raise the check's level, but does not change its
+            // description.
             Some(check) if built_in => check.level = check.level.max(requirement.level.into()),
             Some(check) => {
                 append_unique(&mut check.about, &requirement.about);
@@ -157,12 +159,13 @@ pub fn asks(skip: &BTreeSet<&str>) -> bool {
     BUILT_IN.iter().any(|check| matches!(check.judge, Judge::Answers(_)) && !skip.contains(check.name))
 }
 
-/// Runs all checks that are not in `skip`, in the order of [`all`]. Each yields its problems, or a single passed
-/// finding. Checks that need query responses cover only the hosts that were queried.
+/// Runs all checks that are not in `skip`, in the order of [`all`]. Each check yields one finding per problem, or a
+/// single finding that it passed. Checks that need query responses cover only the hosts that were queried.
 pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
     for check in all(&input.cluster.roles).into_iter().filter(|check| !skip.contains(check.name.as_str())) {
-        // The membership check would take an unmounted directory for lost data, and advise a restore.
+        // Skip the `membership` check if a data disk is not mounted: it would mistake the empty directory for lost
+        // data, and advise a restore.
         let is_unmounted = |finding: &Finding| finding.name == MOUNTS && finding.level == Level::Failed;
         if check.name == "membership" && findings.iter().any(is_unmounted) {
             continue;
@@ -187,8 +190,8 @@ pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
 /// The maximum number of problems that one check reports for one host.
 const MOST: usize = 20;
 
-/// Keeps the most severe problems of each host and only counts the rest, since a host's facts can produce any number of
-/// them.
+/// Keeps the `MOST` most severe problems of each host, and replaces the rest with a count. Without this limit, the
+/// facts that a host reports could produce any number of problems.
 fn cap_per_host(mut problems: Vec<Problem>) -> Vec<Problem> {
     if problems.len() <= MOST {
         return problems;
@@ -208,14 +211,17 @@ fn cap_per_host(mut problems: Vec<Problem>) -> Vec<Problem> {
     problems
 }
 
-/// Runs the checks for files that must not be added or removed while a service is running (such as those for TLS
-/// between members), for network policy groups that are in use, and for an unfinished restore.
+/// Runs only the checks that detect:
+/// - files that must not be added or removed while a service is running, such as those for TLS between members
+/// - the removal of network policy groups that are in use
+/// - an unfinished restore
 pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
     run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy", "unfinished-restore"])
 }
 
-/// Runs the checks that apply to every run that changes hosts, whatever other checks it has. `with_update` adds the
-/// test for a newer tool version from the `update` check, which the operator can skip.
+/// Runs the checks that every command which changes hosts needs, in addition to its own. If `with_update` is set, also
+/// reports hosts that a newer version of the tool has installed. That test belongs to the `update` check, which the
+/// operator can skip.
 pub fn run_always(input: &Input<'_>, with_update: bool) -> Vec<Finding> {
     let later = if with_update { update::later_tool(input) } else { Vec::new() };
     let later = later.into_iter().map(|problem| problem.finding("update"));
@@ -231,7 +237,8 @@ pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
         |requirement| requirement.verified,
         &[MOUNTS, "tls-authority", "tls-expiry", "unfinished-restore"],
     );
-    // The rest of the `disk-space` check concerns what a run would install.
+    // Run only this part of the `disk-space` check. Its other part compares the free space with what a plan would
+    // install.
     findings.extend(data_space::nearly_full(input).into_iter().map(|problem| problem.finding("disk-space")));
     findings
 }

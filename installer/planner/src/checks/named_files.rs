@@ -7,8 +7,8 @@ use serde_json::Value as Json;
 use super::{Subject, at};
 use config::roles::requires::NamedFiles;
 
-/// The referenced paths that are missing on the host. The flag is true if that is certain, because the file lists of
-/// all the host's packages are known.
+/// The paths that the JSON file refers to but that are missing on the host. Each has a flag that is true if the path is
+/// certainly missing, which requires the file lists of all the host's packages.
 pub(super) fn missing(subject: &Subject<'_>, named: &NamedFiles) -> Vec<(String, bool)> {
     let file = subject.desired.files.get(&named.file);
     let json = file.and_then(|file| serde_json::from_str::<Json>(&file.content).ok());

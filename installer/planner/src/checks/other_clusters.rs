@@ -5,8 +5,8 @@ use config::owners::{Kept, Shared};
 use config::tls;
 use facts::finding::Level;
 
-/// Refuses the run if the files belong to another cluster, unless the hosts were installed with them: earlier releases
-/// let clusters share these files, and a cluster can be renamed.
+/// Refuses the run if the secrets file or the certificates belong to another cluster. Only warns if the hosts were
+/// installed with these files, because earlier releases let clusters share them, and because a cluster can be renamed.
 pub(super) fn files(input: &Input<'_>) -> Vec<Problem> {
     let problem = |shared: &Shared| {
         // Ignore hosts without a plan: they may belong to the other cluster, which also uses these files.

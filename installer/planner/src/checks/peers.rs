@@ -1,5 +1,5 @@
 //! Checks name resolution and port reachability between hosts, as seen from each host. The queries are derived from the
-//! roles' needs and the plans.
+//! dependencies between roles and from the hosts' plans.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -14,8 +14,9 @@ use facts::{Facts, Question, Reached};
 use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 
-/// The maximum number of same-role peers that a host probes, except in ensembles. It probes those that follow it in the
-/// inventory, wrapping around, so in a large mesh every host is still probed by that many others.
+/// The maximum number of hosts with the same role that one host probes. The limit does not apply to ensembles. Each
+/// host probes the hosts that follow it in the inventory, wrapping around at the end. So even in a large cluster, every
+/// host is probed by this many others.
 const PEERS: usize = 32;
 
 /// An index of the cluster's hosts by role and inventory position, used to derive each host's connectivity queries.
@@ -68,7 +69,7 @@ impl<'a> Surroundings<'a> {
     }
 }
 
-/// The roles that a role connects to: those that it relies on, and those that it calls.
+/// The roles that `role` connects to: the roles that it cannot work without, and those in its `calls` list.
 fn needed<'a>(roles: &'a Catalogue, host: &'a ClusterHost, role: &'a Role) -> Vec<&'a Role> {
     let called = role.calls.iter().filter_map(|name| roles.get(name.as_str()));
     let mut all: Vec<&Role> = relied_on(roles, host, role).chain(called).collect();
@@ -76,7 +77,8 @@ fn needed<'a>(roles: &'a Catalogue, host: &'a ClusterHost, role: &'a Role) -> Ve
     all
 }
 
-/// The roles without which a role does not work: those that it needs in the cluster, and its own on other members of a quorum.
+/// The roles that `role` cannot work without: the roles that it needs somewhere in the cluster and, if it forms a
+/// quorum, `role` itself on the other members.
 fn relied_on<'a>(
     roles: &'a Catalogue,
     host: &'a ClusterHost,
@@ -89,8 +91,8 @@ fn relied_on<'a>(
     of_cluster.filter_map(|need| roles.get(need.role.value.as_str())).chain(by_majority.then_some(role))
 }
 
-/// The TCP ports to probe for a role: all of them from a peer, otherwise only those with health checks, which are the
-/// client ports.
+/// The TCP ports of `role` to probe. A host with the same role (`to_peer`) probes all of them. Other hosts probe only
+/// the client ports, which are the ports with health checks.
 fn tcp_ports<'a>(host: &'a ClusterHost, role: &'a Role, to_peer: bool) -> impl Iterator<Item = u16> + 'a {
     let for_clients = |port: &PortRef| {
         let checks = role.units.iter().flat_map(|unit| &unit.health);
@@ -99,7 +101,7 @@ fn tcp_ports<'a>(host: &'a ClusterHost, role: &'a Role, to_peer: bool) -> impl I
     };
     let tcp = role.ports.iter().filter(|port| port.protocol == Protocol::Tcp);
     let tcp = tcp.filter(move |port| to_peer || for_clients(&port.port.value));
-    // It is unknown which ports of a range will be in use.
+    // Skip port ranges, because it is unknown which of their ports will be in use.
     tcp.filter_map(|port| host.ports(&port.port)?.only())
 }
 
@@ -107,7 +109,8 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (subject, asked) in input.asked() {
         let mut unknown = Vec::new();
-        // If the plan writes /etc/hosts, it does so before anything needs the names.
+        // Names that do not resolve yet are no problem if the plan writes /etc/hosts, because it does so before any
+        // service needs them.
         let writes_names = |step: &Step| match &step.action {
             Action::WriteFile(file) => file.path.as_str() == "/etc/hosts",
             Action::WriteBlock(block) => block.path.as_str() == "/etc/hosts",
@@ -118,7 +121,8 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
             let Question::Resolve(name) = question else { continue };
             let Some(host) = input.cluster.host(name) else { continue };
             let addresses = answer.addresses();
-            // The named host may have moved, so the address may come from the /etc/hosts block that the plan replaces.
+            // The looked-up host may have a new address. Its old address is no problem if it comes from the tool's
+            // block in /etc/hosts, which the plan replaces.
             let is_replaced = || brought && addresses.is_subset(&in_block(subject, name));
             if addresses.is_empty() {
                 unknown.push(name.as_str());
@@ -154,8 +158,8 @@ struct Unreached<'a> {
 }
 
 impl Unreached<'_> {
-    /// Whether the fault lies with this host rather than with those that could not reach it. A single host's report is
-    /// not enough.
+    /// Whether the fault lies with the target host rather than with the hosts that could not reach it. This requires
+    /// failures from at least two hosts, and from most of those that tried.
     fn is_at_fault(&self) -> bool {
         self.failed.len() > 1 && self.failed.len() * 2 > self.asked.len()
     }
@@ -168,7 +172,7 @@ impl Unreached<'_> {
     }
 }
 
-/// The addresses for `name` in the tool's own blocks on the host.
+/// The addresses for `name` in the blocks that the tool manages in the host's files, such as /etc/hosts.
 fn in_block(subject: &Subject<'_>, name: &str) -> BTreeSet<IpAddr> {
     let texts = subject.facts.blocks.values().map(|text| String::from_utf8_lossy(text));
     let of_line = |line: &str| {
@@ -179,7 +183,7 @@ fn in_block(subject: &Subject<'_>, name: &str) -> BTreeSet<IpAddr> {
     texts.flat_map(|text| text.lines().filter_map(of_line).collect::<Vec<_>>()).collect()
 }
 
-/// An address for `name` that comes from a line outside the tool's block.
+/// An additional address that `name` resolves to, and that does not come from the tool's block in /etc/hosts.
 fn shadowing(subject: &Subject<'_>, name: &str, addresses: &BTreeSet<IpAddr>) -> Option<IpAddr> {
     let ours = Some(addresses).filter(|all| all.len() > 1).map(|_| in_block(subject, name))?;
     let is_like = |other: &&IpAddr| ours.iter().any(|own| own.is_ipv4() == other.is_ipv4());
@@ -195,7 +199,8 @@ pub(super) fn reachability(input: &Input<'_>) -> Vec<Problem> {
         let mut unknown = BTreeSet::new();
         for (question, answer) in asked {
             let Question::Connect { address, port } = question else { continue };
-            // A target that the installer could not reach either is reported elsewhere, and must not block other hosts.
+            // Ignore failed connections to a host that the installer could not reach either. That host is reported
+            // elsewhere, and must not block the hosts that tried to connect to it.
             let target = by_address.get(address);
             if let Some(target) = target {
                 targets.entry(&target.host.name).or_default().asked.insert(&subject.host.name);
@@ -256,7 +261,8 @@ fn unreached(
         let has = |role: &Role| target.is_some_and(|host| host.has(role.name.as_str()));
         cluster.roles_of(subject.host).any(|role| relied_on(&cluster.roles, subject.host, role).any(has))
     };
-    // Require several failures, or a single unreachable host could exclude every host that calls it.
+    // Treat this host as cut off only if it cannot reach several hosts. Otherwise one unreachable host could get every
+    // host that connects to it excluded.
     let asked = || targets.values().filter(|target| target.asked.contains(own)).count();
     let is_cut_off = unreached.len() > 1 && unreached.len() * 2 > asked();
     let mut alike: BTreeMap<(Level, String), Vec<&str>> = BTreeMap::new();

@@ -23,8 +23,8 @@ pub(super) fn policy(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Warns if no host of the run applies the declared policy, or if only an absent host's receipt can show whether a
-/// group should be removed.
+/// Warns in two cases. Either no host in the run can apply the declared network policy, or the tool cannot determine
+/// whether to remove a group, because the only receipt that may record the group is on a host outside the run.
 pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
     let declared = &input.cluster.policy;
     let Some(first) = declared.host.as_ref().filter(|host| input.subject(host).is_none()) else {

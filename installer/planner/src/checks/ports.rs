@@ -30,7 +30,8 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
     found
 }
 
-/// Whether the unit itself uses the port, as a process or as a container that an earlier run started.
+/// Whether `listener` belongs to `unit`: it is either one of the unit's processes, or a container of a unit that an
+/// earlier run started.
 fn is_ours(subject: &Subject<'_>, unit: &ManagedUnit, listener: &Listener) -> bool {
     let Some(process) = &listener.process else {
         // A process that started listening during the query may have no name. If the unit is running, assume that the

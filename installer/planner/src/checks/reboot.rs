@@ -59,8 +59,8 @@ fn lost_quorum(input: &Input<'_>, subject: &Subject<'_>, unit: &ManagedUnit) -> 
     })
 }
 
-/// Reports a host whose services would not start at boot, or that still runs members or agents that the inventory has
-/// removed from it.
+/// Reports a host that needs an `apply` before it reboots: its services would not start at boot, or it still runs
+/// ensemble members or agents that the inventory no longer assigns to it.
 fn unapplied(subject: &Subject<'_>) -> Option<Problem> {
     let Subject { desired, facts, .. } = subject;
     let is_disabled = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(|now| !now.is_enabled());

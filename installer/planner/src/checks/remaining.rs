@@ -8,9 +8,9 @@ use facts::finding::{Finding, Level};
 use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 
-/// Refuses a run that excludes most hosts, or hosts that the remaining ones depend on.
+/// Refuses a run if the other checks exclude most of its hosts, or exclude hosts that the remaining ones depend on.
 ///
-/// Unreachable hosts alone never refuse a run; they count only together with excluded ones. `max_failures` does not
+/// Unreachable hosts alone never cause a refusal; they count only together with excluded hosts. `max_failures` does not
 /// apply here: it limits the failures that a change causes, and excluded hosts are not changed.
 pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem> {
     let excluded = findings.iter().filter(|finding| finding.level == Level::Excluded);

@@ -13,7 +13,7 @@ use facts::Network;
 use ipnet::IpNet;
 use model::{Nevra, PackageName, UnitName, Version};
 
-/// The violated requirements of a check.
+/// The problems with all role requirements that belong to the check named `check`.
 pub(super) fn of_check(input: &Input<'_>, check: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {
@@ -86,8 +86,9 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
     problems
 }
 
-/// Reports a requirement whose fact is unknown. If the requirement protects other hosts, this refuses changes, unless
-/// the host has unhealthy services: those may be why the fact is unknown, and the run may repair them.
+/// Reports a requirement that cannot be evaluated because a fact about the host is unknown. If the requirement's level
+/// is `refuse` (it protects other hosts), a run that changes this host is refused. But if the host has unhealthy
+/// services, this only warns: they may be why the fact is unknown, and the run may repair them.
 fn unanswered(subject: &Subject<'_>, requirement: &Requirement) -> Option<Problem> {
     let unknown = requirement.facts().find_map(|fact| subject.facts.unknown(&fact.value))?;
     let refuses = requirement.level == Severity::Refuse
@@ -139,7 +140,7 @@ fn number(host: &ClusterHost, name: &str) -> Option<u64> {
     let (name, key) = name.split_once('.').map_or((name, None), |(name, key)| (name, Some(key)));
     let value = host.vars.get(name)?;
     let Some(key) = key else { return value.as_u64().or_else(|| value.as_str()?.parse().ok()) };
-    // `mem`, `mem(prod)` and `mem(*)` are parts of one amount.
+    // Add up all entries for the same resource, such as `mem`, `mem(prod)` and `mem(*)`.
     let of_key =
         |name: &str| name.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('('));
     let parts = value.as_object()?.iter().filter(|(name, _)| of_key(name));
@@ -148,8 +149,9 @@ fn number(host: &ClusterHost, name: &str) -> Option<u64> {
         .try_fold(0_u64, |sum, part| sum.checked_add(part?))
 }
 
-/// Reports a package that was built for a different exact version of another package. Both the new and the installed
-/// package are checked, because a service that restarts before the transaction would load the installed one.
+/// Reports if `package` was built against a version of the package `with` that differs from the host's version. Both
+/// the new and the installed build of `package` are checked, because a service that restarts before the package
+/// transaction would load the installed build.
 fn built_for(subject: &Subject<'_>, BuiltFor { package, with }: &BuiltFor) -> Vec<String> {
     let mut wrong = Vec::new();
     let to_be = subject.nevra(with).map(|nevra| nevra.version.as_str());
@@ -225,16 +227,16 @@ fn overlap(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNetwork) -> Op
             network.var.value
         ));
     }
-    // The few `access` networks contain the addresses of all hosts, so the hosts need to be scanned only if one of
-    // these networks overlaps.
+    // Every host's address is in one of the few `access` networks. So scan the hosts only if one of those networks
+    // overlaps with `own`.
     let mut known = input.cluster.access.iter().map(|known| IpNet::from(*known));
     known.find(|known| own.contains(known) || known.contains(&own))?;
     let other = input.cluster.hosts.iter().find(|host| own.contains(&host.address))?;
     Some(format!("the address {} of {} is in `{}` {own}", other.address, other.name, network.var.value))
 }
 
-/// Reports a file that must not change while the service is running. Restarts are rolling, so members with and without
-/// the change would have to communicate.
+/// Reports a change to a file that must stay the same while the service is running. Members restart one at a time, so
+/// those that already have the change would have to communicate with those that do not.
 fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &LastingFile) -> Option<String> {
     let LastingFile { path, unit, means, only_with_peers, value } = file;
     let is_alone = input.cluster.with_role(role.name.as_str()).nth(1).is_none()
@@ -268,8 +270,8 @@ impl Subject<'_> {
         self.plan.iter().flat_map(|plan| plan.package_changes())
     }
 
-    /// Whether the host was an ensemble member and has lost `role`. Its plan stops the member, unless it is already
-    /// stopped.
+    /// Whether the host was an ensemble member but no longer has `role` in the inventory. The host's plan stops the
+    /// member, unless it is already stopped.
     pub(super) fn leaves(&self, role: &str) -> bool {
         let mut left = self.desired.left.iter().filter(|unit| unit.role.as_str() == role);
         self.plan.is_ok() && left.any(|unit| self.facts.is_ours(&unit.name))
@@ -302,7 +304,8 @@ impl Subject<'_> {
         })
     }
 
-    /// The value of a role-defined fact, or of the built-in facts `kernel` and `memory`.
+    /// The value of the fact `name` on this host. `kernel` and `memory` are built in; all other facts come from scripts
+    /// that role files declare.
     fn fact(&self, name: &str) -> Option<String> {
         match name {
             "kernel" => Some(self.facts.kernel.clone()),

@@ -11,8 +11,9 @@ use facts::finding::Level;
 use model::diagnostic::few;
 use model::{HostPath, RoleName, VarName};
 
-/// A secrets file that shares no secret with the hosts belongs to another cluster. If it shares some, the run replaces
-/// the rest.
+/// Compares the secrets file with the secrets on the hosts. If the hosts have none of the file's secrets, the file is
+/// taken to belong to another cluster. If they have some, the check warns that the run replaces the secrets that
+/// differ.
 pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = unasked(input);
     problems.extend(placeholders(input));
@@ -57,8 +58,8 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Returns whether the host already has one of the secrets, and the names of those for which earlier runs wrote a
-/// different value.
+/// Compares the secrets file with one host. Returns whether the host already has at least one of the secrets, and the
+/// names of the secrets for which earlier runs wrote a different value.
 fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&'a str>) {
     let (mut shares, mut others) = (false, BTreeSet::new());
     let receipt = subject.facts.receipt.as_ref().filter(|receipt| receipt.cluster == cluster.name);
@@ -66,9 +67,10 @@ fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&
         let Some(written) = receipt.and_then(|receipt| receipt.files.get(path)) else { continue };
         let now = subject.facts.files.get(path);
         let is_same = *written == file.digest() || now.is_some_and(|now| now.digest == Some(file.digest()));
-        // A file that was edited by hand is no evidence.
+        // Ignore a file that was edited by hand, because it does not show which secrets earlier runs wrote.
         let there = now.filter(|now| now.digest == Some(*written)).and_then(|now| now.content.as_deref());
-        // Several clusters can share a registry password, so only the roles' secrets distinguish them.
+        // Compare only the secrets that roles declare. A registry password does not identify a cluster, since several
+        // clusters can share it.
         for (name, secret) in
             cluster.secrets.iter().filter(|(name, _)| cluster.roles.variable(name.as_str()).is_some())
         {
@@ -112,8 +114,8 @@ pub(super) fn has_one(cluster: &Cluster, subject: &Subject<'_>) -> bool {
     of_roles.any(|(_, secret)| has(subject, secret.expose_secret()))
 }
 
-/// Reports placeholder secrets, which anyone could guess. It is only a warning if hosts already have one from an
-/// earlier release.
+/// Reports secrets whose value is a placeholder, which anyone could guess. If hosts already have the placeholder from
+/// an earlier release, this only warns.
 fn placeholders(input: &Input<'_>) -> Vec<Problem> {
     let cluster = input.cluster;
     let problem = |name: &VarName| {
@@ -130,8 +132,8 @@ fn placeholders(input: &Input<'_>) -> Vec<Problem> {
     cluster.placeholders.iter().filter_map(problem).collect()
 }
 
-/// Reports a missing secrets file when only new hosts can be compared with it. If they need hosts that `--limit` leaves
-/// out, the cluster already exists and has secrets.
+/// Reports a missing secrets file even if the run includes only new hosts, which have no secrets to compare. If the new
+/// hosts depend on hosts that `--limit` excludes, then the cluster already exists and has secrets.
 fn unasked(input: &Input<'_>) -> Vec<Problem> {
     let Some(begun) = input.cluster.drafts.begun.first() else { return Vec::new() };
     let asked: BTreeSet<&RoleName> = input.desired().flat_map(|host| &host.roles).collect();

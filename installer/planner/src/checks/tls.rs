@@ -8,8 +8,9 @@ use facts::finding::Level;
 use model::HostPath;
 use model::diagnostic::few;
 
-/// Hosts are changed one at a time, so old and new certificates must trust each other. A mismatch arises when the CA's
-/// directory is missing on the operator's machine, because a second CA is then created.
+/// Checks that the old and the new CA files each trust the other's certificates. Both are in use during a run, because
+/// hosts are changed one at a time. The check fails, for example, if the CA directory is missing on the operator's
+/// machine, because the tool then creates a second CA.
 pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
         let Some(own) = subject.host.credentials.as_ref() else {
@@ -43,8 +44,8 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().filter_map(problem).collect()
 }
 
-/// Warns if a host has TLS but its certificate is missing locally. `status` and `verify` issue no certificates, so they
-/// would query its services without TLS.
+/// Warns if a host uses TLS but its certificate is missing on the operator's machine. `status` and `verify` issue no
+/// certificates, so they would query the host's services without TLS.
 fn missing_local_certificate(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
     let path = subject.facts.receipt.as_ref()?.authority()?;
     input.cluster.issues_certificates.then(|| {
@@ -59,7 +60,7 @@ fn missing_local_certificate(input: &Input<'_>, subject: &Subject<'_>) -> Option
     })
 }
 
-/// Certificates must be replaced before they expire: services make no new connections afterwards.
+/// Warns about certificates that expire soon. Once its certificate has expired, a service cannot make new connections.
 pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
         let (now, own) = (subject.facts.clock, subject.host.credentials.as_ref().map(|own| &own.certificate));
@@ -109,8 +110,8 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
     for subject in &input.hosts {
         let change = replaced(subject, list).find_map(|(_, there)| Revocation::since(there, input.cluster));
         let Some(change) = change else { continue };
-        // A restored certificate needs the new revocation list before the restarts, but a replaced one needs it after
-        // them.
+        // These two changes conflict. A certificate that becomes valid again needs the new revocation list before
+        // services restart. A certificate that is being replaced must not be revoked until after they restart.
         if !change.restored.is_empty() && !change.replaced.is_empty() {
             let (restored, replaced) = (few(&change.restored), few(&change.replaced));
             problems.push(subject.problem(
@@ -154,8 +155,8 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Whether a host whose certificate becomes valid again is back in the inventory. If the host has a different
-/// certificate, the real cause is an outdated TLS directory on the operator's machine.
+/// Whether a revoked certificate becomes valid again because its host is back in the inventory. Returns false if the
+/// host now has a different certificate: the real cause is then an outdated TLS directory on the operator's machine.
 fn returns(input: &Input<'_>, host: &str) -> bool {
     input.hosts.iter().filter(|subject| subject.host.name.as_str() == host).any(|subject| {
         let own = subject.host.credentials.as_ref();

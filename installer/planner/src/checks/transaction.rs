@@ -145,8 +145,8 @@ fn remedy(kind: RefusalKind) -> &'static str {
     }
 }
 
-/// Checks signatures separately, because the package manager verifies them only after the transaction is confirmed,
-/// which a dry run never does.
+/// Checks that the host would accept the packages' signatures. The dry run does not show this, because the package
+/// manager verifies signatures only after the transaction is confirmed.
 fn signatures(subject: &Subject<'_>, trial: &Trial) -> Option<Problem> {
     let set = subject.packages.filter(|_| trial.wants_signatures && subject.desired.keys.is_empty())?;
     subject.changes().find_map(PackageChange::built)?;

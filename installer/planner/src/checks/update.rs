@@ -37,8 +37,8 @@ pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Reports hosts whose files were written by a newer version of the tool. Even a run without steps would overwrite the
-/// version in their receipts.
+/// Reports hosts whose files were written by a newer version of the tool. This includes hosts with an empty plan,
+/// because the run would still overwrite the tool version in their receipts.
 pub(super) fn later_tool(input: &Input<'_>) -> Vec<Problem> {
     let own = &input.cluster.origin;
     let problem = |subject: &Subject<'_>| {
@@ -53,8 +53,8 @@ pub(super) fn later_tool(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().filter_map(problem).collect()
 }
 
-/// Reports a role that would lose a key or a password although the inventory does not request that. A default may have
-/// changed between versions.
+/// Reports a role that would lose a key or password file although the inventory does not request that. This can happen
+/// if a variable's default changed between versions of the tool.
 fn lost_protection(
     cluster: &Cluster,
     subject: &Subject<'_>,

@@ -1,9 +1,9 @@
 //! The fixed-quorum protocol: each member is started with the quorum size and has no member list, like Mesos masters
 //! (docs/operational-guide.md at 0.28.2).
 //!
-//! More than 2q − 1 members could form two quorums of q. So the running members get the larger quorum before new ones
-//! start, and leaving members stop before the quorum is lowered. Growing from a single master is possible, because
-//! three masters start a new log.
+//! With a quorum size of q, more than 2q − 1 members could form two separate quorums. So the running members get the
+//! larger quorum size before new members start, and leaving members stop before the quorum size is lowered. Growing
+//! from a single master is possible, because three masters start a new replicated log.
 
 use std::ops::RangeInclusive;
 
@@ -15,21 +15,23 @@ use config::roles::requires::Majority;
 use model::HostPath;
 
 pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {
-    // Unless the existing member is prepared first, it (with data) and the new members (without) would wait for each
-    // other forever.
+    // Prepare the existing member before any new member starts. Otherwise the existing member, which has data, and the
+    // new members, which have none, would wait for each other forever.
     let unprepared = "the existing member could not be prepared for new members, so no new member is started";
     let outdated = "a running member still uses the old, smaller quorum size, so no new member is started";
     let mut stages = vec![
         Stage(Move::STARTS, After::Done(&[Prepare], unprepared)),
         Stage(&[Join], After::Done(&[Start, RestartAtOnce, Heal, Restart], outdated)),
     ];
-    // A single master is stopped to get its new registry only once the new hosts are ready to start their masters.
+    // When growing from one master, that master must stop to get a new registry. Delay this until the new hosts are
+    // ready to start their masters.
     let unready = "a new member is not ready to start, so the existing one keeps running";
     stages.extend(voters.is_single().then_some(Stage(&[Prepare], After::Reached(&[Start], unready))));
     stages
 }
 
-/// Returns help if a running member cannot get the larger quorum.
+/// Returns the help text for a refusal if a running member cannot switch to the larger quorum size; `None` if the
+/// change is safe.
 pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     let (with_log, quorum) = (roster.reports().count(), roster.wanted.quorum);
     // An empty master can only recover its log from a quorum of other masters.
@@ -40,7 +42,8 @@ pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
         return Some(remedy.to_owned());
     }
     let unhealthy = Some(names(&roster.with(State::Unhealthy))).filter(|names| !names.is_empty())?;
-    // The run starts a stopped master first, and restarts the others only if that one comes back.
+    // A stopped master need not block the change: the run starts it first, and restarts the other masters only if it
+    // becomes healthy.
     let serves = roster.with(State::Serving).len() >= majority(with_log);
     let is_repairable = with_log >= quorum && serves && roster.unreachable().is_empty();
     (with_log > 1 && majority(with_log) < quorum && !is_repairable).then(|| {
@@ -51,7 +54,8 @@ pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     })
 }
 
-/// The quorum sizes that members may have during a membership change. Refusals are pairs of an observation and help.
+/// The quorum sizes that members may have during a membership change. The `refuses_*` methods return a description of
+/// the problem and a help text.
 #[derive(Debug)]
 pub struct Quorums<'a> {
     declared: &'a Majority,
@@ -62,7 +66,8 @@ pub struct Quorums<'a> {
 impl<'a> Quorums<'a> {
     /// `leaving` is the number of members that this run stops, or that an interrupted run has stopped.
     pub fn new(declared: &'a Majority, members: usize, leaving: usize) -> Self {
-        // Ensembles have an odd size. With an even count one member is unaccounted for, and may come back with its vote.
+        // Ensembles have an odd size. If `members + leaving` is even, assume that there was one more member, which may
+        // come back and vote.
         let before = majority(members).max((members + leaving).div_ceil(2));
         Self { declared, members, expected: majority(members)..=before }
     }
@@ -78,9 +83,11 @@ impl<'a> Quorums<'a> {
         Some((seen, format!("Correct the template for {path}.")))
     }
 
-    /// Refuses to raise the quorum of a running member by more than one: new members could outvote the old ones before
-    /// they have the data. `keeps` describes the data that a single member would lose, and `too_large` is the help for
-    /// a running quorum that is too large.
+    /// Refuses to raise the quorum size of a running member by more than one, because new members could outvote the old
+    /// ones before they have the data.
+    ///
+    /// `now` is the member's current quorum size. `keeps` describes the data that the member would lose if it is the
+    /// only one. `too_large` is the help text to use if `now` is too large.
     pub fn refuses_running(
         &self,
         now: &str,

@@ -31,9 +31,11 @@ pub use stage::{After, Move, Stage, Voters};
 use config::desired::{ManagedUnit, Protocol};
 
 impl Voters<'_> {
-    /// The order of a unit's moves across its hosts. `count` returns the number of hosts that make a move.
+    /// The stages that order the actions ([`Move`]s) on one unit across its hosts. `count` returns the number of hosts
+    /// that make a given move.
     pub fn stages(&self, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
-        // Repair unhealthy members first, because the quorum may need every healthy one.
+        // Repair unhealthy members before restarting healthy ones, because the quorum may need every member that is
+        // healthy now.
         let otherwise = "another member is unhealthy and did not recover, so this one is left running";
         let healed = Stage(&[Move::Restart], After::Done(&[Move::Heal], otherwise));
         let is_fixed = matches!(self.unit.protocol, Protocol::FixedQuorum { .. });
@@ -45,7 +47,8 @@ impl Voters<'_> {
     }
 }
 
-/// Whether a leaving member is removed from the ensemble while it is still running. Otherwise it stops first.
+/// Whether a leaving member is removed from the ensemble while it is still running. If not, the member is stopped first
+/// and removed afterwards.
 pub fn is_removed_first(unit: &ManagedUnit) -> bool {
     !unit.protocol.leaves_stopped()
 }

@@ -3,13 +3,13 @@
 //! Two lists can be in use at the same time only if every majority of one shares a server with every majority of the
 //! other.
 //!
-//! **Three to five** takes two rounds with one new server each. The new server starts first; then the others restart
-//! with the longer list. From one server to three, `db.autocreate=false` gives only one of the new servers a vote, so
-//! there is no majority without the old one.
+//! **Growing from three servers to five** takes two rounds (successive plans), each of which adds one server. The new
+//! server starts first; then the others restart with the longer list. When growing from one server to three,
+//! `db.autocreate=false` gives only one of the new servers a vote, so there is no majority without the old server.
 //!
-//! **Five to three** takes one round, see [`stages`]. Three of five servers have no majority while one of them
-//! restarts. So one of the leaving servers, the tie-breaker, keeps its vote until the end. Only four servers are
-//! running then, so any two majorities share one.
+//! **Shrinking from five servers to three** takes one round, see [`stages`]. While one of the three remaining servers
+//! restarts, the other two are not a majority of five. So one of the leaving servers, the tie-breaker, keeps its vote
+//! until the end. Only four servers are running then, so any two majorities share a server.
 
 use super::report::Report;
 use super::roster::{Former, Roster, State, names};
@@ -20,13 +20,14 @@ use config::resolve::{ListedMember, Member, majority};
 use model::HostName;
 use model::diagnostic::commas;
 
-/// The order for shrinking the ensemble. Without a tie-breaker, all leaving servers stop in the first stage.
+/// The order of steps for shrinking the ensemble. The tie-breaker is a leaving server that keeps its vote until the
+/// end. If there is none, all leaving servers stop in the first stage.
 pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
     let still_runs =
         "a member that is being removed could not be stopped, so this member keeps its old member list";
     let others_have_left = || match voters.last {
-        // An unreachable leaving server could form a second majority with the tie-breaker and a server that has not
-        // restarted.
+        // Do not continue if one of the leaving servers is unreachable and so cannot be stopped. It could form a second
+        // majority with the tie-breaker and a server that still has the old list.
         Some(tie_breaker) if count(Leave) < tie_breaker.stopped_before => After::Never(still_runs.to_owned()),
         _ => After::Done(&[Leave], still_runs),
     };
@@ -47,8 +48,8 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
     ]
 }
 
-/// The moves of a member whose host has lost the role, each with its reason. The member is stopped while it is healthy,
-/// which ensures that the others have all its data.
+/// The actions, each with its reason, that retire a member whose host no longer has the role. The member must be
+/// healthy when it is stopped, which ensures that the other members have all its data.
 pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Move, &'static str)] {
     const STOP: (Move, &str) = (Leave, "no role of this host requires it any more");
     const VOTE: (Move, &str) = (AwaitHealthy, "its vote is needed while the remaining members restart");
@@ -72,29 +73,32 @@ pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Mov
     }
 }
 
-/// The tie-breaker and its host; `None` if all leaving servers stop before the others restart.
+/// Selects the tie-breaker, the leaving server that keeps its vote while the remaining servers restart. Returns it with
+/// its host, or `None` if all leaving servers stop before those restarts.
 pub(super) fn leaves_last(roster: &Roster<'_>) -> Option<(HostName, LeavesLast)> {
-    // No tie-breaker is needed if only one server remains, since it accepts no followers, or if a new server supplies
-    // the vote of the one it replaces.
+    // No tie-breaker is needed in two cases: only one server remains (a single server accepts no followers), or a new
+    // server replaces the leaving one and supplies its vote.
     let is_of_use = roster.changes_by_one() && roster.seats.len() > 1 && roster.with(State::New).is_empty();
     let can_restart = roster.unreachable().is_empty() && roster.old().len() >= roster.wanted.quorum;
     if !(is_of_use && can_restart && roster.protocol.leaves_stopped()) {
         return None;
     }
     let listed = roster.known().into_iter().filter(|known| !roster.is_wanted(known));
-    // A leaving server on an unreachable host may come back, and form a second majority with the tie-breaker.
+    // Use no tie-breaker if a leaving server's host is unreachable. That server may come back, and form a second
+    // majority with the tie-breaker.
     let leaving = listed.map(|known| roster.former.iter().find(|former| known.is_on(former.host)));
     let leaving: Vec<&Former<'_>> = leaving.collect::<Option<_>>()?;
     let any = |is_it: fn(&Report) -> bool| roster.reports().any(|(_, report)| is_it(report));
     if leaving.is_empty() {
-        // A server has the new list on disk but still runs with the old one. Any host can claim to be the tie-breaker
-        // here, so no server waits for it.
+        // No member list on disk contains a leaving server, but a remaining server may still be running with its old
+        // list. The lists cannot confirm which host is the tie-breaker, so any host could claim to be. Therefore no
+        // server waits for the tie-breaker in this case.
         let mut running = roster.former.iter().filter(|former| former.may_run && any(|it| it.is_outdated));
         let (Some(tie_breaker), None) = (running.next(), running.next()) else { return None };
         return Some((tie_breaker.host.name.clone(), LeavesLast { stopped_before: 0, preparation: None }));
     }
-    // Elections prefer the highest server number. If the tie-breaker is the leader, a single election makes it a
-    // follower.
+    // Choose the last of the leaving servers, because elections prefer the highest server number. If this tie-breaker
+    // is the leader, a single election then makes it a follower.
     let last = |is_it: fn(&&&Former<'_>) -> bool| leaving.iter().rfind(is_it);
     let tie_breaker = last(|former| former.is_running).or_else(|| last(|former| former.is_between_starts))?;
     let follow = any(|report| report.leads).then_some(Preparation::Follow);
@@ -103,14 +107,14 @@ pub(super) fn leaves_last(roster: &Roster<'_>) -> Option<(HostName, LeavesLast)>
     Some((tie_breaker.host.name.clone(), LeavesLast { stopped_before: others.count(), preparation }))
 }
 
-/// The new servers that join in later rounds.
+/// The new servers that must wait for a later plan of the run, because servers join one at a time.
 pub(super) fn deferred<'a>(roster: &Roster<'a>) -> Vec<&'a Member> {
     let (old, new) = (roster.old(), roster.with(State::New));
     if !roster.changes_by_one() || old.len() < 2 {
         return Vec::new();
     }
-    // A run starts a new server only when the others are settled. So if it has started, their pending restarts are the
-    // ones that add it.
+    // A run starts a new server only after all earlier membership changes are complete. So if the first new server has
+    // already started, any pending restarts of the other servers are the restarts that add it to their lists.
     let is_begun = roster.seats.iter().any(|seat| seat.is_started && new.first() == Some(&seat.member));
     // With only two servers left, neither can restart until the replacement for the third has joined.
     let is_needed = old.len() == 2 && new.len() == 1 && roster.leaving().len() == 1;
@@ -120,12 +124,13 @@ pub(super) fn deferred<'a>(roster: &Roster<'a>) -> Vec<&'a Member> {
     new.into_iter().skip(usize::from(is_settled)).collect()
 }
 
-/// Returns help if the membership change is not safe.
+/// Returns the help text for a refusal if the membership change is not safe.
 pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
     let (old, joining, leaving) = (roster.old().len(), roster.joining(), roster.leaving());
     let (new, unhealthy) = (roster.with(State::New).len(), roster.with(State::Unhealthy));
-    // A server that is already listed has no vote until it has the data, so the run only has to restore the others'
-    // majority. After an interrupted growth, the only server with data may be waiting for that majority.
+    // A joining server that is already in the member lists has no vote until it has the data. So the run only has to
+    // restore the majority among the servers with data. After an interrupted run that added servers, the only server
+    // with data may be unhealthy because it is waiting for a majority.
     let can_recover = roster.unreachable().is_empty() && (old == 1 || old >= roster.wanted.quorum);
     let grows = new > deferred(roster).len();
     if !unhealthy.is_empty() && !joining.is_empty() && (grows || !can_recover) {
@@ -134,8 +139,9 @@ pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
             names(&unhealthy)
         ));
     }
-    // Each write is stored on a majority of the listed servers. Disabled servers hold no writes that the others are
-    // missing, because a run stops a server only while the remaining ones are healthy.
+    // Each write is stored on a majority of the listed servers, so losing such a majority may lose writes. Leaving
+    // servers that are disabled do not count as lost: a run stops a server only while the remaining servers are
+    // healthy, so those have all its writes.
     let is_disabled =
         |it: &ListedMember| roster.former.iter().any(|former| !former.may_run && it.is_on(former.host));
     let lost: Vec<&ListedMember> = leaving.iter().copied().filter(|known| !is_disabled(known)).collect();

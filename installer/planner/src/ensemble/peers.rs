@@ -1,5 +1,5 @@
-//! The members whose health checks must pass before another member restarts or stops. They were healthy when the facts
-//! were gathered, but may have failed since.
+//! Determines which ensemble members must pass their health checks just before another member restarts or stops. The
+//! checks are repeated because a member that was healthy at planning time may have failed since.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -18,13 +18,14 @@ struct Members {
     unhealthy: Vec<Vec<HealthCheck>>,
     /// The health checks of the tie-breaker: the leaving member that keeps its vote.
     last: Vec<HealthCheck>,
-    /// Whether the tie-breaker is certain to run during the restarts. It stops earlier if the restarts wait for another
-    /// service on its host.
+    /// Whether the tie-breaker (the leaving member that keeps its vote) is certain to keep running while the other
+    /// members restart. It stops earlier if those restarts wait for another service on its host.
     is_last_sure: bool,
 }
 
 impl Peers {
-    /// Adds a host's members. `address` is where other hosts reach it; its services may listen on a different one.
+    /// Adds the ensemble members that run on one host. `address` is the address at which other hosts reach that host;
+    /// its services may listen on a different address.
     pub fn add(&mut self, address: IpAddr, desired: &DesiredHost, unhealthy: &[UnitName]) {
         let checks = |unit: &ManagedUnit| -> Vec<HealthCheck> {
             unit.health.iter().map(|check| HealthCheck { address, ..check.clone() }).collect()
@@ -55,8 +56,8 @@ impl Peers {
         let (mut others, unhealthy) =
             (members.without(host, unit)?, members.unhealthy.iter().flatten().cloned());
         if steps_down {
-            // The election needs the votes of all remaining members. A member without a leader is unhealthy but still
-            // listens, so probe it by TCP.
+            // Electing a new leader needs the votes of all remaining members, including unhealthy ones. A member that
+            // has no leader fails its health check but still listens, so only test that its TCP port is open.
             others.health.extend(unhealthy.map(|check| HealthCheck { probe: Probe::Tcp, ..check }));
         } else if members.healthy.contains_key(host) && members.needs_the_unhealthy_one(unit) {
             others.health.extend(unhealthy);
@@ -64,8 +65,8 @@ impl Peers {
         Some(others)
     }
 
-    /// A copy of `unit` with the health checks, including its own, that must pass before it leaves the ensemble on
-    /// `host`.
+    /// A copy of `unit` with the health checks that must pass before the member on `host` leaves the ensemble. They
+    /// include that member's own checks.
     pub fn before_leaving(&self, host: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let members = self.0.get(&unit.name)?;
         let mut all = members.without(host, unit)?;
@@ -80,7 +81,8 @@ impl Members {
         majority(self.healthy.len() + self.unhealthy.len())
     }
 
-    /// The unit with the health checks of the other healthy members; `None` if there are none, or no quorum to keep.
+    /// A copy of `unit` with the health checks of all healthy members except `own`. Returns `None` if there are no such
+    /// members, or if the ensemble has already lost its quorum.
     fn without(&self, own: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let others = self.healthy.iter().filter(|(host, _)| *host != own);
         // An unhealthy member must not wait for the tie-breaker, which may itself be waiting for that member.
@@ -90,9 +92,9 @@ impl Members {
         is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })
     }
 
-    /// Whether a restart keeps the quorum only with the help of the one unhealthy member, which the run starts or
-    /// repairs first. This does not apply to new Mesos masters that join three or more, since they start after the
-    /// restarts.
+    /// Whether the quorum survives a restart only if the ensemble's single unhealthy member is back. The run starts or
+    /// repairs that member before the restarts. The exception is a new Mesos master that joins three or more masters:
+    /// it starts after the restarts, so this returns false.
     fn needs_the_unhealthy_one(&self, unit: &ManagedUnit) -> bool {
         let starts_first = !matches!(unit.protocol, Protocol::FixedQuorum { .. }) || self.healthy.len() < 3;
         starts_first && self.unhealthy.len() == 1 && self.healthy.len() == self.quorum()

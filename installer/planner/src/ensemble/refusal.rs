@@ -12,9 +12,9 @@ use model::diagnostic::commas;
 /// Why a run must not change an ensemble.
 #[derive(Debug)]
 pub struct Refusal {
-    /// The host that it is reported for.
+    /// The host for which the refusal is reported.
     pub host: HostName,
-    /// The observation.
+    /// A description of the problem.
     pub seen: String,
     /// What the operator can do.
     pub remedy: String,
@@ -58,19 +58,20 @@ impl Roster<'_> {
         ))
     }
 
-    /// The refusal to stop the running members on the `leaving` hosts, if the remaining members still need them.
+    /// Refuses to stop the running members on the `leaving` hosts if the remaining members still need them.
     pub fn still_needs(&self, leaving: &[&HostName], planned: &[&HostName]) -> Option<Refusal> {
         let (host, role, old) = ((*leaving.first()?).clone(), &self.role.name, self.old());
         let has_lists = self.protocol.leaves_stopped();
-        // The tie-breaker stops only once all remaining members are healthy, so some may still be unhealthy now,
-        // waiting for their new list.
+        // The tie-breaker (the last member to leave) stops only once all remaining members are healthy. So if it is the
+        // only one left to stop, accept remaining members that are unhealthy now: they may be waiting for their new
+        // member list.
         let is_last = own_lists::leaves_last(self)
             .is_some_and(|(host, last)| last.stopped_before == 0 && leaving == [&host]);
         let is_ready = |seat: &Seat<'_>| seat.report.is_some() && (is_last || seat.state != State::Unhealthy);
         let missing = names(&self.those(|seat| !is_ready(seat) || !planned.contains(&&seat.host.name)));
         let before = self.known().len().max(old.len() + leaving.len());
-        // If several members remain, they restart one at a time, and must be able to follow a leader that has the old
-        // list.
+        // If several members remain, they restart one at a time. Each restarted member must then be able to follow a
+        // leader that still has the old member list.
         let too_few = old.len() + 1 < majority(before) || (2..majority(before)).contains(&self.seats.len());
         let (why, remedy) = if !missing.is_empty() {
             let remedy = format!(
@@ -85,12 +86,14 @@ impl Roster<'_> {
                  other members.";
             ("no remaining member has the data".to_owned(), remedy.to_owned())
         } else if has_lists && too_few {
-            // The last leaving member must be healthy when it stops, which takes a majority of the old members.
+            // The last leaving member must be healthy when it stops. It can be healthy only while a majority of the old
+            // members is running.
             let remedy = "Remove at most two hosts at a time, and only after new members have joined. For now, \
                  assign the role to the other hosts again.";
             (format!("only {} of {before} members would remain", old.len()), remedy.to_owned())
         } else {
-            // A repair round cannot run first, and the members with data are not a majority of those that they list.
+            // Refuse if a member has lost its data and the members with data are not a majority of their member list.
+            // At this point the empty member cannot be repaired in a separate plan first.
             let emptied = self.with(State::Emptied).into_iter().next();
             let emptied = &emptied.filter(|_| has_lists && old.len() < majority(before))?.name;
             let remedy = format!(
@@ -113,8 +116,8 @@ pub(super) fn several_moved(roster: &Roster<'_>) -> Option<Refusal> {
         .then(|| refusal(first, seen, remedy))
 }
 
-/// Refuses to grow a single member while a new one is unreachable, because service pauses until the new members have
-/// joined.
+/// Refuses to grow a one-member ensemble while one of the new members is unreachable, because the ensemble is
+/// unavailable until the new members have joined.
 pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
     let (role, unreachable) = (&roster.role.name, names(&roster.unreachable()));
     let [Member { name, .. }] = roster.old()[..] else { return None };
@@ -126,7 +129,8 @@ pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
     (roster.protocol.leaves_stopped() && !unreachable.is_empty()).then(|| refusal(about, seen, remedy))
 }
 
-/// Builds the refusal around the help that a protocol returned.
+/// Builds the refusal for an unsafe membership change. `remedy` is the help text from the protocol's `refuses`
+/// function.
 pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: String) -> Refusal {
     if roster.with(State::Serving).len() > 1 {
         remedy += " If several members are permanently lost, remove them from the inventory, run `apply` with \
@@ -142,7 +146,8 @@ pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: S
     )
 }
 
-/// Finds a leader and a follower of a different leader: neither is in the other's active member list.
+/// Finds a leader, and a follower that must be following a different leader because neither of the two is in the
+/// other's active member list.
 fn disjoint_pair<'a>(roster: &Roster<'a>) -> Option<[&'a HostName; 2]> {
     let reports = roster.seats.iter().filter_map(|seat| Some((seat.member, seat.report.as_ref()?)));
     let mut serving = reports.filter(|(_, report)| report.serves && !report.is_outdated);

@@ -1,8 +1,8 @@
 //! Repairs members that have lost their data before an ensemble shrinks.
 //!
-//! A member without data has no vote. If five members become three and one of these is empty, the other two are not a
-//! majority of the five that they list. So the leaving members run for one more round, in which the empty member gets
-//! its data.
+//! A member without data has no vote. Suppose that five members shrink to three, and one of the three has no data. The
+//! other two are then not a majority of the five in their member lists. So the run first executes an extra plan (a
+//! repair round), in which the leaving members keep running and the empty member gets its data.
 
 use std::collections::BTreeSet;
 
@@ -10,23 +10,27 @@ use super::roster::{Former, Roster, State};
 use config::resolve::{ClusterHost, Ensemble, ListedMember, Member, majority};
 use model::HostName;
 
-/// A round that keeps the existing members of all ensembles. The next one removes those that leave.
+/// An extra plan (round) that repairs members without data, and keeps the existing members of all ensembles. The
+/// following plan removes the leaving members.
 #[derive(Debug, Default)]
 pub(super) struct Repair {
     /// The remaining members that have lost their data.
     pub(super) emptied: BTreeSet<HostName>,
-    /// The hosts of the leaving members, which this round does not change.
+    /// The hosts of the leaving members. They are not changed until the repair is done.
     pub(super) deferred: BTreeSet<HostName>,
 }
 
-/// The repair that must come first; `None` if the members can leave at once, or if a repair would not be safe either.
+/// The repair that must be done before members can leave. Returns `None` if no repair is needed, or if a repair would
+/// not be safe either.
 pub(super) fn needed(rosters: &[Roster<'_>]) -> Option<Repair> {
     let mut repair = Repair::default();
     for roster in rosters.iter().filter(|roster| !leaving_hosts(roster).is_empty()) {
         let (leaving, quorum) = (leaving_hosts(roster), running_quorum(roster));
-        // With an additional member there could be two majorities.
+        // If the repair added a member, or kept too many for the current quorum size, two separate majorities could
+        // form.
         let has_room = roster.seats.len() + leaving.len() < 2 * quorum && roster.with(State::New).is_empty();
-        // Templates treat a single existing member as an ensemble of one, which new members may reinitialise.
+        // Require at least two members with data. If there is only one, the templates treat it as a one-member
+        // ensemble, which new members may reinitialise.
         let serves = roster.old().len() > 1 && roster.with(State::Unhealthy).is_empty();
         if !serves || roster.protocol.leaves_stopped() && !has_room {
             return None;
@@ -39,15 +43,18 @@ pub(super) fn needed(rosters: &[Roster<'_>]) -> Option<Repair> {
     (!repair.emptied.is_empty() && repair.emptied.is_disjoint(&repair.deferred)).then_some(repair)
 }
 
-/// The hosts that have lost the role but still have a member. With own lists a stopped member counts if it may start
-/// again, since it would then vote. With a shared list only running members count, since the service may reject new
-/// members while one is down.
+/// The hosts that no longer have the role but still have a member.
+///
+/// If each member has its own member list (ZooKeeper), a stopped member counts if it may start again, since it would
+/// then vote. If the list is shared (etcd), only running members count, since the service may reject new members while
+/// a listed member is down.
 fn leaving_hosts<'a>(roster: &Roster<'a>) -> Vec<&'a ClusterHost> {
     let counts = |it: &&Former<'_>| if roster.protocol.leaves_stopped() { it.may_run } else { it.is_running };
     roster.former.iter().filter(counts).map(|it| it.host).filter(|host| roster.may_be_member(host)).collect()
 }
 
-/// The quorum that the running members use. A reported value is capped at what the number of hosts allows.
+/// The quorum size that the running members use. If they report a size, it is capped at a majority of the remaining and
+/// leaving hosts together.
 fn running_quorum(roster: &Roster<'_>) -> usize {
     match roster.reports().filter_map(|(_, report)| report.quorum).max() {
         Some(quorum) => usize::from(quorum).min(majority(roster.seats.len() + leaving_hosts(roster).len())),
@@ -55,7 +62,8 @@ fn running_quorum(roster: &Roster<'_>) -> usize {
     }
 }
 
-/// The leaving members that stay listed during a repair. A shared list keeps only the running ones.
+/// The leaving members that stay in the member list during a repair. If the service stores one shared list, as etcd
+/// does, only running members stay.
 pub(super) fn kept(roster: &Roster<'_>) -> Vec<ListedMember> {
     let hosts = leaving_hosts(roster);
     let stays =

@@ -5,20 +5,21 @@ use std::collections::BTreeMap;
 use config::resolve::{ListedMember, Member};
 use model::HostName;
 
-/// The membership of a host, from the fact in `[ensemble] member` of the role.
+/// What a host reports about its own ensemble membership. It is parsed from the output of the script (fact) that the
+/// role file selects with `[ensemble] member`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Report {
     /// Whether it has data of the ensemble and is a full member.
     pub(super) is_member: bool,
     /// Whether it serves clients, which requires a majority.
     pub(super) serves: bool,
-    /// Whether it leads.
+    /// Whether this member is the leader.
     pub(super) leads: bool,
     /// The ID of the ensemble, if it has one.
     pub(super) cluster: Option<String>,
-    /// Its own number.
+    /// This member's number in the ensemble.
     pub(super) number: Option<u32>,
-    /// Its own ID in its member list, if that differs from its number.
+    /// The ID under which this member appears in its own member list, if that differs from its member number.
     pub(super) id: Option<String>,
     /// Its list of members, including itself.
     pub(super) knows: Vec<ListedMember>,
@@ -26,7 +27,8 @@ pub(super) struct Report {
     pub(super) ids: BTreeMap<String, String>,
     /// Whether it still uses an older member list, until a pending restart.
     pub(super) is_outdated: bool,
-    /// The quorum that it was started with, if members do not know one another.
+    /// The quorum size that this member was started with. Only for services without a member list, such as Mesos
+    /// masters.
     pub(super) quorum: Option<u16>,
 }
 
@@ -64,7 +66,7 @@ impl Report {
         report
     }
 
-    /// Its own entry in its list.
+    /// This member's own entry in its member list.
     pub(super) fn own(&self) -> Option<&ListedMember> {
         self.entry(&self.id.clone().or_else(|| Some(self.number?.to_string()))?)
     }
@@ -78,8 +80,8 @@ impl Report {
     }
 }
 
-/// Whether a host that reports `fact` has already joined, and so needs no first start. A new member counts only once it
-/// serves clients.
+/// Whether a host has already joined its ensemble, and so does not need the special start for joining members. `fact`
+/// is the host's membership report. A new member counts as joined only once it serves clients.
 pub fn has_joined(fact: &str, is_new: bool) -> bool {
     let report = Report::parse(fact);
     report.is_member && (report.serves || !is_new)

@@ -25,7 +25,7 @@ pub struct Roster<'a> {
     pub(super) seats: Vec<Seat<'a>>,
     /// The hosts that no longer have the role, but whose receipts still record it.
     pub(super) former: Vec<Former<'a>>,
-    /// The members that are listed with another IP address than the inventory's.
+    /// The members whose IP address in the member lists differs from their address in the inventory.
     pub(super) moved: Vec<&'a Member>,
 }
 
@@ -37,32 +37,33 @@ pub(super) struct Seat<'a> {
     pub(super) state: State,
     /// `None` if the host is unreachable or was not queried. Its state is then derived from the other members' reports.
     pub(super) report: Option<Report>,
-    /// Whether its unit is up and in its receipt.
+    /// Whether the member's unit is up, and is recorded in the host's receipt as installed by the tool.
     pub(super) is_started: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {
-    /// It has the data and serves.
+    /// The member has the data and serves clients.
     Serving,
-    /// It has the data and does not serve.
+    /// The member has the data but does not serve clients.
     Unhealthy,
     /// It is listed as a member but has no data: it has lost the data, or has only begun to join.
     Emptied,
-    /// No member lists it.
+    /// The member is not in any existing member's list.
     New,
-    /// No member exists yet.
+    /// The ensemble has no members yet, and is being created.
     Founding,
 }
 
-/// A host that has lost a role, with the state of its member.
+/// A host that no longer has an ensemble's role in the inventory, with the state of the member that it ran.
 #[derive(Debug)]
 pub(super) struct Former<'a> {
     pub(super) host: &'a ClusterHost,
     pub(super) is_running: bool,
-    /// Whether it is up, or starts at the next boot.
+    /// Whether the member's unit is up, or will start at the next boot.
     pub(super) may_run: bool,
-    /// Whether systemd is starting it, or an interrupted run stopped it in the middle of a restart.
+    /// Whether systemd is starting the member's unit, or an interrupted run stopped the unit in the middle of a
+    /// restart.
     pub(super) is_between_starts: bool,
 }
 
@@ -118,8 +119,8 @@ impl<'a> Roster<'a> {
     fn with_own_addresses(mut self) -> Self {
         let trusted = self.trusted();
         let own = self.seats.iter().filter_map(|Seat { member, report, .. }| {
-            // A member whose address has changed cannot serve, and may not even report its ID, so fall back to its
-            // name.
+            // A member whose address has changed cannot serve, and may not even report its ID. In that case, look it up
+            // by host name in the other members' lists.
             let by_name = || {
                 let mut named = trusted.iter().filter_map(|it| it.entry(it.ids.get(member.name.as_str())?));
                 let all = named.clone();
@@ -130,7 +131,7 @@ impl<'a> Roster<'a> {
             (is_listed && !self.is_wanted(own)).then(|| (own.clone(), *member))
         });
         let own: Vec<(ListedMember, &Member)> = own.collect();
-        // A single member needs its address only when others join.
+        // The address of a one-member ensemble matters only when others join, so that member never counts as moved.
         let has_peers = trusted.iter().any(|report| report.knows.len() > 1);
         let is_elsewhere = |address: IpAddr| has_peers && !address.is_loopback() && !address.is_unspecified();
         let moved = own.iter().filter(|(known, _)| known.address.parse().is_ok_and(is_elsewhere));
@@ -182,7 +183,7 @@ impl<'a> Roster<'a> {
         self.those(|seat| seat.report.is_none())
     }
 
-    /// The desired members that report only `empty`.
+    /// The desired members whose hosts report only the word `empty`, which means that they have no data.
     pub fn empty(&self) -> Vec<&'a Member> {
         self.those(|seat| seat.report == Some(Report::default()))
     }
@@ -201,7 +202,8 @@ impl<'a> Roster<'a> {
         said.filter(|(_, report)| report.is_member)
     }
 
-    /// The reports of the serving members, or of all if none serves. Data on a host that does not serve may be outdated.
+    /// The reports of the members that serve clients, because a member that does not serve may have outdated data. If
+    /// no member serves, returns the reports of all members with data.
     pub(super) fn trusted(&self) -> Vec<&Report> {
         let serve = self.reports().any(|(_, report)| report.serves);
         self.reports().map(|(_, report)| report).filter(|report| report.serves == serve).collect()
@@ -210,8 +212,8 @@ impl<'a> Roster<'a> {
     /// The member lists in the trusted reports.
     fn lists(&self) -> Vec<&Vec<ListedMember>> {
         let trusted = self.trusted();
-        // A single serving member does not use its new list until it restarts, so the members in that list still count
-        // as new.
+        // If only one member is serving and it has not restarted with its new member list yet, ignore that list. The
+        // members that the list adds then still count as new.
         let counts = |report: &&&Report| !report.is_outdated || !report.serves || trusted.len() > 1;
         trusted.iter().filter(counts).map(|report| &report.knows).collect()
     }
@@ -224,8 +226,8 @@ impl<'a> Roster<'a> {
     /// The existing members that are not in the inventory.
     pub fn leaving(&self) -> Vec<&ListedMember> {
         let lists: Vec<_> = self.lists().into_iter().filter(|list| !list.is_empty()).collect();
-        // Require agreement, so that one member cannot invent another. The threshold is lower with own lists, since not
-        // all members may have the new list yet.
+        // Several lists must agree on a leaving member, so that one host cannot invent a member. If each member has its
+        // own list (ZooKeeper), fewer lists must agree, since not all members may have the new list yet.
         let least = if self.protocol.leaves_stopped() {
             lists.len().div_ceil(2).min(2)
         } else {
@@ -241,14 +243,15 @@ impl<'a> Roster<'a> {
         if self.protocol.leaves_stopped() { self.leaving() } else { Vec::new() }
     }
 
-    /// Whether a host without the role can really be an existing member, as its receipt claims. The serving members'
-    /// reports take precedence.
+    /// Whether a host that no longer has the role can really be an existing member, as its receipt claims. The reports
+    /// of the serving members take precedence over that receipt.
     pub(super) fn may_be_member(&self, host: &ClusterHost) -> bool {
         let serving: Vec<&Report> = self.trusted().into_iter().filter(|report| report.serves).collect();
         if let Some(quorum) = serving.iter().filter_map(|report| report.quorum).max() {
             return serving.len() + 1 < 2 * usize::from(quorum);
         }
-        // An adopted member can be listed under a name that the inventory does not have.
+        // A member that was set up before the tool managed the ensemble may be listed under a name that is not in the
+        // inventory. Such an entry could be this host.
         let is_it =
             |it: &ListedMember| it.is_on(host) || !self.cluster.hosts.iter().any(|host| it.is_on(host));
         serving.is_empty() || serving.iter().any(|report| report.knows.iter().any(is_it))
@@ -265,8 +268,8 @@ impl<'a> Roster<'a> {
         seat.report.as_ref().filter(|_| self.old().contains(&seat.member))?.number
     }
 
-    /// The number that most lists assign to a member, and whether those lists are a majority. Only a majority overrides
-    /// the member's own report.
+    /// The member number that appears most often for `member` in the member lists, and whether a majority of those
+    /// lists agree on it. This number overrides the member's own report only if a majority agrees.
     fn listed_number(&self, member: &Member) -> Option<(u32, bool)> {
         let mut votes: BTreeMap<u32, usize> = BTreeMap::new();
         for list in self.lists() {
@@ -278,8 +281,8 @@ impl<'a> Roster<'a> {
         Some((number, 2 * count > all))
     }
 
-    /// The desired members with their numbers. In order of preference: the number in the inventory, the existing
-    /// number, the position in the inventory, the first free number.
+    /// The desired members with their member numbers. Each member gets the first of these that is available: the number
+    /// set in the inventory, its existing number, its position in the inventory, the first free number.
     pub(super) fn numbered(&self) -> Vec<Member> {
         if self.role.ensemble.as_ref().is_none_or(|ensemble| ensemble.number.is_none()) {
             return self.wanted.members.clone();
@@ -297,7 +300,8 @@ impl<'a> Roster<'a> {
             let all = || numbers.iter().flatten();
             all().collect::<BTreeSet<_>>().len() == all().count()
         };
-        // After a change of several addresses, the lists can give two members the same number.
+        // After several addresses have changed, the member lists can give two members the same number. In that case,
+        // prefer the number that each member reports for itself.
         let fixed = Some(fixed(true)).filter(is_clear).unwrap_or_else(|| fixed(false));
         let mut taken: BTreeSet<u32> = fixed.iter().flatten().copied().collect();
         let numbered = |((fixed, place), member): ((Option<u32>, u32), &Member)| {

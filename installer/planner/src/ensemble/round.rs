@@ -18,8 +18,8 @@ pub struct Round {
     repair: Option<Repair>,
 }
 
-/// Decides the next round. `facts` contains the reachable hosts. This never refuses: refusals come from the checks,
-/// which consult each [`Roster`] and can be skipped.
+/// Decides which members each ensemble has in the run's next plan. `facts` contains the reachable hosts. This function
+/// never refuses a change. That is left to the checks, which consult each [`Roster`] and which the operator can skip.
 pub fn decide(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Round {
     let rosters = Roster::all(cluster, facts);
     let (repair, mut ensembles) = (repair::needed(&rosters), cluster.ensembles.clone());
@@ -55,14 +55,15 @@ fn of_roster(roster: &Roster<'_>, is_repair: bool) -> Ensemble {
     }
 }
 
-/// Whether the members are those of the inventory, with its numbers.
+/// Whether `ensemble` already has the inventory's members and member numbers, with no change pending.
 fn is_settled(ensemble: &Ensemble, wanted: &Ensemble) -> bool {
     let Ensemble { members, new, moved, leaving, leaves_last, .. } = ensemble;
     let is_changed = new.len() + moved.len() + leaving.len() > 0 || leaves_last.is_some();
     !is_changed && *members == wanted.members
 }
 
-/// Adds the existing members and a name for the change to `ensemble`, and moves the `deferred` members out of its list.
+/// Completes `ensemble` for a membership change: records its existing (`old`) members and a name for the change. The
+/// `deferred` members, which join in a later plan, are taken out of its member list.
 fn changing(mut ensemble: Ensemble, old: Vec<HostName>, deferred: &[HostName]) -> Ensemble {
     let comes = ensemble.new.iter().map(|name| format!("with-{name}"));
     let goes = ensemble.leaving.iter().map(|known| format!("without-{}", known.address));
@@ -77,31 +78,33 @@ fn changing(mut ensemble: Ensemble, old: Vec<HostName>, deferred: &[HostName]) -
 }
 
 impl Round {
-    /// The round with the inventory's members, for use before any host is queried.
+    /// The membership exactly as the inventory declares it, for use before any host is queried.
     pub fn of(cluster: &Cluster) -> Self {
         Self { ensembles: cluster.ensembles.clone(), repair: None }
     }
 
-    /// Replaces the members of some ensembles. These start afresh, so they need no repair.
+    /// Replaces the members of the given ensembles. Those ensembles start afresh, so any planned repair of members
+    /// without data is dropped.
     #[must_use]
     pub fn replacing(mut self, ensembles: Ensembles) -> Self {
         self.ensembles.extend(ensembles);
         Self { repair: None, ..self }
     }
 
-    /// The members that make another round necessary: those that join later, and those that must be repaired before
-    /// others can leave.
+    /// The members for which the run needs another plan after this one: members that join later, and members that must
+    /// get their data back before others can leave.
     pub fn waiting(&self) -> Vec<HostName> {
         let emptied = self.repair.iter().flat_map(|repair| repair.emptied.iter().cloned());
         self.ensembles.values().flat_map(|ensemble| hosts(&ensemble.deferred)).chain(emptied).collect()
     }
 
-    /// Whether the host is left unchanged until the next round.
+    /// Whether this plan leaves the host unchanged, because its member can leave only after another member is repaired.
     pub fn defers(&self, host: &HostName) -> bool {
         self.repair.as_ref().is_some_and(|repair| repair.deferred.contains(host))
     }
 
-    /// The round that follows if this one succeeds, and the reason for it.
+    /// The membership for the run's next plan, assuming that this plan succeeds, and the reason why another plan is
+    /// needed. `None` if this plan is the last.
     pub fn next(&self, cluster: &Cluster) -> Option<(Self, String)> {
         let (mut next, mut joins) = (Self::of(cluster), Vec::new());
         for (role, now) in self.ensembles.iter().filter(|(_, ensemble)| !ensemble.external) {

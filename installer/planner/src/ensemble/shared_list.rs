@@ -1,5 +1,6 @@
-//! The shared-list protocol: the service stores a single member list, as etcd does. The role's scripts change the list:
-//! a new member adds itself at its first start, and a setting removes the leaving ones.
+//! The shared-list protocol: the service stores a single member list, as etcd does. The role's scripts change the list.
+//! A new member adds itself at its first start, and the script of one of the role's settings removes the leaving
+//! members.
 
 use super::roster::{Roster, State, names};
 use super::stage::{Move, Stage, remaining_are_ready};

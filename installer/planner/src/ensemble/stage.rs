@@ -1,4 +1,5 @@
-//! The order of moves within a round, expressed as data, and the stages that all protocols share.
+//! Describes as data the order in which ensemble members start, restart and stop within one plan. Also defines the
+//! stages of that order that all membership protocols share.
 
 use config::desired::{LeavesLast, ManagedUnit, Protocol};
 use config::resolve::majority;
@@ -26,7 +27,7 @@ pub enum Move {
     Restart,
     /// Starts a new member that raises the quorum, and waits for it.
     Join,
-    /// Applies a setting that the running unit itself stores.
+    /// Applies a setting that is stored inside the service, and so needs the unit to be running.
     Configure,
 }
 
@@ -37,20 +38,24 @@ impl Move {
     pub const ROLLING: &[Self] = &[Self::Heal, Self::Restart];
 }
 
-/// A set of moves and the condition that they wait for. A move can be in several stages.
+/// An ordering rule: a set of moves (actions on a unit), and the condition that they wait for. A move can be in several
+/// stages.
 #[derive(Debug)]
 pub struct Stage(pub &'static [Move], pub After);
 
-/// A condition on the moves of all hosts. The text is the reason reported when a move is skipped.
+/// A condition on the moves (actions on a unit) of all hosts. The string in a variant is the reason that is reported if
+/// the condition fails and the waiting move is skipped.
 #[derive(Debug)]
 pub enum After {
     /// These moves have finished, successfully or not.
     Ended(&'static [Move]),
     /// These moves have succeeded.
     Done(&'static [Move], &'static str),
-    /// The hosts that make these moves have completed all their earlier steps. Only the other hosts wait.
+    /// Each host that makes one of these moves has completed all its steps before that move. These hosts do not wait
+    /// for the condition themselves.
     Reached(&'static [Move], &'static str),
-    /// The hosts that make these moves have completed every step that does not depend on this stage.
+    /// Each host that makes one of these moves has completed all its steps, except steps that themselves depend on the
+    /// waiting moves.
     Ready(&'static [Move], &'static str),
     /// This many starts have succeeded.
     Started(usize),
@@ -78,10 +83,11 @@ pub struct Voters<'a> {
 }
 
 impl Voters<'_> {
-    /// The move that starts or restarts the unit of one host.
+    /// Chooses the kind of start or restart for the unit on one host.
     pub fn start(&self, own: &ManagedUnit, is_restart: bool, is_unhealthy: bool) -> Move {
         let quorum = self.raised_from().filter(|_| self.is_reconfigured).unwrap_or(majority(self.members));
-        // No member can recover alone without a quorum, and an unhealthy member may depend on the leadership handover.
+        // Skip the rolling restart in two cases. Without a quorum, no member can become healthy on its own. And while a
+        // tie-breaker is leaving, an unhealthy member may be unable to recover until leadership is handed over.
         let is_lost = own.quorum && (self.healthy < quorum || self.last.is_some() && is_unhealthy);
         let joins = own.first_start.as_ref().is_some_and(|first| first.anew);
         match is_restart {
@@ -92,7 +98,8 @@ impl Voters<'_> {
         }
     }
 
-    /// The current fixed quorum, if new members raise it and there are enough existing members to meet the larger one.
+    /// The current quorum size of an ensemble with a fixed quorum (Mesos masters), if new members raise that size.
+    /// Returns `None` unless the existing members alone are enough to form the larger quorum.
     fn raised_from(&self) -> Option<usize> {
         let is_fixed = matches!(self.unit.protocol, Protocol::FixedQuorum { .. });
         let old = self.unit.first_start.as_ref().filter(|_| is_fixed)?.joins.len();
@@ -131,8 +138,8 @@ impl Voters<'_> {
             let why = format!("{hosts} cannot be used, so this member is not stopped");
             stages.push(Stage(&[Move::Leave, Move::LeaveLast], After::Never(why)));
         }
-        // Running members keep running until enough others have started to form a quorum. A single serving member waits
-        // for all the others, because not every new member has a vote at first.
+        // Delay the restart of running members until enough other members have started to form a quorum. If only one
+        // member is serving, it waits for all the others, because not every new member has a vote at first.
         let (starts, restarts) = (count(Move::Start), count(Move::RestartAtOnce));
         let is_alone = self.is_single() && count(Move::Join) == 0;
         let needed = if is_alone { members - self.lasting } else { majority(members).min(starts + restarts) };
@@ -142,8 +149,8 @@ impl Voters<'_> {
     }
 }
 
-/// Leaving members run until the remaining ones have done everything that does not wait for them: otherwise a failure would leave
-/// neither the old ensemble nor the new one.
+/// The condition for stopping a leaving member: the remaining members have completed every step that does not depend on
+/// this stop. If the member stopped earlier, a failure could leave neither the old ensemble nor the new one working.
 pub(super) fn remaining_are_ready() -> After {
     use Move::{AwaitHealthy, Configure, Heal, Join, Prepare, Restart, RestartAtOnce, Start};
     let all = &[Prepare, Start, RestartAtOnce, AwaitHealthy, Heal, Restart, Join, Configure];

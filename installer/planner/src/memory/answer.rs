@@ -11,7 +11,7 @@ use facts::{Answer, Facts, FactsQuery, FileFacts, ModuleState, Nonce, SettingFac
 struct Records(String);
 
 impl Records {
-    /// Adds a record. Fields are encoded, as the script does with all but the simplest texts.
+    /// Adds a record. Like `gather.sh`, this encodes a field in Base64 unless it contains only plain characters.
     fn add(&mut self, kind: &str, fields: &[&dyn Display]) {
         self.0.push_str(kind);
         for field in fields {
@@ -27,8 +27,8 @@ impl Records {
 }
 
 impl MemoryHost {
-    /// The text that the script for `query` would print on this host, for a settled host without firewalld, SELinux and
-    /// other listeners.
+    /// The text that the script for `query` would print on this host. It assumes that the host is fully installed, and
+    /// has no firewalld, no SELinux and no other listening processes.
     pub fn answer(&self, query: &FactsQuery, nonce: &Nonce, seconds: i64) -> String {
         let facts = self.facts(query);
         let mut records = Records(format!("begin\t{nonce}\n"));

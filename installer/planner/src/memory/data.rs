@@ -21,7 +21,7 @@ pub struct MemoryData {
     pub aside: BTreeMap<(String, RoleName), String>,
     /// The unpacked parts of a backup that are not loaded yet.
     pub unpacked: BTreeMap<RoleName, String>,
-    /// Whether the host has the mark of an unfinished restore.
+    /// Whether the host has the marker file that indicates an unfinished restore.
     pub is_restoring: bool,
 }
 

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::MemoryError;
 
-/// The prefix with which a request refers to a network by name. The network's profile is named after the network ID.
+/// The prefix that a request puts before a network's name to refer to the network's profile. The stored profile is
+/// named after the network ID instead.
 const NETWORK: &str = "network ";
 
 /// The profiles and networks of a cluster.

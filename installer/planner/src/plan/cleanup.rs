@@ -5,7 +5,8 @@ use config::desired::{DesiredHost, ManagedUnit};
 use facts::Facts;
 use model::UnitName;
 
-/// The step that stops a unit for a `reason` and cleans up after it; `None` if there is nothing that the tool may remove.
+/// The step that stops a unit and removes the processes, network interfaces and rules that it leaves behind. Returns
+/// `None` if there is nothing that the tool may remove.
 pub(super) fn stop_with_cleanup(
     unit: &UnitName,
     desired: &DesiredHost,

@@ -4,10 +4,11 @@ use similar::TextDiff;
 
 use model::HostPath;
 
-/// How many more lines the old content may have than the new one. A larger diff takes too long to compute.
+/// No diff is computed if the old content is longer than the new content by more than this many lines, because it would
+/// take too long.
 const MORE_LINES: usize = 10_000;
 
-/// The same limit in bytes.
+/// No diff is computed if the old content is longer than the new content by more than this many bytes.
 const MORE_BYTES: usize = 64 << 10;
 
 /// The difference between two contents of a file, as a unified diff; `None` if one of them is not text, or if the old

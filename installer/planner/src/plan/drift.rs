@@ -47,7 +47,8 @@ fn difference(was: &[&Action], now: &[&Action]) -> Option<String> {
     })
 }
 
-/// A key that is equal for changes with the same effect on the host. A unit that has stopped meanwhile is started instead of restarted.
+/// A comparison key that is equal for actions with the same effect on the host. Starting and restarting a unit have the
+/// same key, because a planned restart becomes a start if the unit has stopped in the meantime.
 fn key(action: &Action) -> String {
     match action {
         Action::Start(start) => start.unit.to_string(),
@@ -56,7 +57,8 @@ fn key(action: &Action) -> String {
     }
 }
 
-/// The changes in a plan. Waits are ignored, and so are uploads, which an interrupted run may have completed.
+/// The actions of a plan that change the host. Waits are ignored. Uploads are ignored too, because an interrupted run
+/// may already have completed them.
 fn changes(plan: &HostPlan) -> Vec<&Action> {
     plan.steps
         .iter()

@@ -40,7 +40,7 @@ pub enum PlanError {
     NoPackage {
         /// The missing package.
         package: PackageName,
-        /// The origin of the requirement.
+        /// What requires the package, for the error message.
         required_by: String,
         /// The display name of the repository.
         repository: String,
@@ -49,7 +49,7 @@ pub enum PlanError {
     NotAFile {
         /// The path.
         path: HostPath,
-        /// The kind of the existing object.
+        /// The file type that was found at the path, such as `directory`.
         kind: String,
     },
     /// The host did not respond to a query that the plan depends on.

@@ -61,7 +61,8 @@ pub(super) fn removal(path: &HostPath, backup: bool) -> Action {
 fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<Step>, PlanError> {
     let (digest, now) = (file.digest(), facts.files.get(path));
     let receipt = facts.receipt.as_ref().and_then(|receipt| receipt.files.get(path)).copied();
-    // After an interrupted run, the receipt can list a file that is still the original.
+    // After an interrupted run, the receipt can list a file that the run never got to replace. That file is still the
+    // host's original.
     let is_foreign = facts
         .receipt
         .as_ref()
@@ -134,7 +135,7 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
     Ok(Some(Step::new(action, reason)))
 }
 
-/// The difference between the attributes; `None` if they are equal.
+/// Describes how the file's current mode, owner and group differ from the desired ones; `None` if they match.
 fn attributes(file: &ManagedFile, now: &FileFacts) -> Option<String> {
     let mut differ = Vec::new();
     if file.mode != now.mode {

@@ -1,4 +1,5 @@
-//! Guards changes that could lock the operator out: the host rolls them back unless a new connection confirms them.
+//! Protects against changes that could lock the operator out: the host rolls them back unless a new connection confirms
+//! them.
 
 use std::time::Duration;
 
@@ -28,8 +29,9 @@ const CONNECTIVITY_PATHS: [&str; 17] = [
     "/etc/systemd/network/",
 ];
 
-/// Wraps changes that could lock the operator out in an automatic rollback, which runs unless a new connection confirms
-/// them `within` this time. Restarts of units that read the changed files are included.
+/// Wraps changes that could lock the operator out in an automatic rollback. The host rolls them back unless a new
+/// connection confirms them before the timeout `within` expires. The rollback also covers the restarts of units that
+/// read the changed files.
 #[must_use]
 pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> HostPlan {
     let mut kept: Vec<Kept> = plan.steps.iter().filter_map(|step| replaced(&step.action)).collect();
@@ -43,7 +45,8 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     kept.sort();
     kept.dedup();
     let names = few(&kept);
-    // Include only units that nothing waits for. The others keep their place in the order across hosts.
+    // Move a unit's restart inside the rollback only if nothing waits for that unit. All other units must keep their
+    // place in the restart order across hosts.
     let units = desired.units.iter().filter(|unit| {
         let reads = |kept: &Kept| matches!(kept, Kept::File(path) if unit.reads.contains(path));
         unit.needs.is_empty() && !unit.quorum && unit.tasks.is_none() && kept.iter().any(reads)
@@ -52,7 +55,8 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     let is_theirs = |step: &Step| step.action.starts_unit().is_some_and(|unit| units.contains(unit));
     let (theirs, mut steps): (Vec<Step>, Vec<Step>) = steps.into_iter().partition(is_theirs);
     if !theirs.is_empty() {
-        // Insert them after all non-unit steps, so that the waits for leaving ensemble members come first.
+        // Insert these units' steps after all steps that precede unit startup, so that the waits for leaving ensemble
+        // members come first.
         let is_first = |step: &Step| step.action.precedes_units();
         let at = steps.iter().rposition(is_first).map_or(0, |last| last + 1);
         last = at + theirs.len() - 1;
@@ -79,7 +83,7 @@ fn replaced(action: &Action) -> Option<Kept> {
         Action::RemoveFile(file) => &file.path,
         Action::RestoreFile(file) => &file.path,
         Action::SetSystem(set) => return of_system(&set.setting),
-        // The service has stopped using the port by then.
+        // Closing this port needs no rollback: it is closed after the restarts, when the service no longer uses it.
         Action::UnsetSystem(unset) if unset.follows_restarts() => return None,
         Action::UnsetSystem(unset) => return of_system(&unset.setting),
         Action::WriteBlock(block) => &block.path,

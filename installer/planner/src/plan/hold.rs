@@ -1,5 +1,5 @@
-//! Plans the hold on the release's packages. It is derived from the desired packages, so neither receipts nor run
-//! records store it.
+//! Plans the package hold, which keeps `dnf upgrade` and `yum update` from replacing the release's packages. The hold
+//! is derived from the desired packages, so neither receipts nor run records store it.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,8 @@ use facts::Facts;
 use model::PackageName;
 use repository::PackageSet;
 
-/// The step that holds the packages from the tool's repository. Packages from the host's own repositories are not held,
-/// so they are patched with the host.
+/// The step that excludes the packages from the tool's repository from system updates. Packages from the host's own
+/// repositories are not excluded, so they get updates along with the rest of the host.
 pub(super) fn step(desired: &DesiredHost, facts: &Facts, set: Option<&PackageSet>) -> Option<Step> {
     if !desired.holds_packages {
         return removal(facts, "`[packages] hold` is false");
@@ -25,7 +25,7 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts, set: Option<&PackageSet
         .then(|| Step::new(Action::Hold(Hold { packages }), "system updates must not replace these packages"))
 }
 
-/// The step that removes the hold, if the host has one.
+/// The step that allows system updates of the tool's packages again, if the host currently excludes any.
 pub(super) fn removal(facts: &Facts, reason: &str) -> Option<Step> {
     facts.held.is_some().then(|| Step::new(Action::Hold(Hold { packages: BTreeSet::new() }), reason))
 }

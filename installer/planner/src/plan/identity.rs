@@ -1,4 +1,5 @@
-//! Plans identity changes for services that fail to start if their configured identity differs from their stored one.
+//! Plans identity changes. Some services, such as the Mesos agent, store an identity and fail to start if their
+//! configuration no longer matches it.
 
 use super::files::removal;
 use super::{Action, FileChange, Step};
@@ -6,7 +7,7 @@ use config::desired::{DesiredHost, Identity};
 use facts::Facts;
 use model::HostPath;
 
-/// The steps that delete the stored identity of services whose configured identity changes with `files`.
+/// The steps that delete a service's stored identity if the file changes in `files` alter its configured identity.
 ///
 /// Such a service compares its configuration with its stored state and exits if they differ; its role file has the
 /// details.

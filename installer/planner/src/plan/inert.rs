@@ -1,5 +1,5 @@
-//! Detects plans that cannot affect any service. Confirming such a plan only needs to read back the files that it
-//! wrote.
+//! Detects plans that cannot affect any service. To verify that such a plan succeeded, it is enough to read back the
+//! files that it wrote.
 
 use super::units::{is_unit_file, reads};
 use super::{Action, HostPlan};
@@ -17,9 +17,9 @@ impl HostPlan {
     }
 }
 
-/// Whether no service can be affected by a file. A service may reread a file without a restart (a revocation list, for
-/// example), so files of its role and files mentioned in its configuration are not inert. Nor are certificates and
-/// passwords, which health checks read.
+/// Whether changing this file cannot affect any service. A service may reread a file, such as a revocation list,
+/// without a restart. So this is false for all files of a service's role, and for files that its configuration
+/// mentions. It is also false for certificates and passwords, because health checks read them.
 fn is_inert(path: &HostPath, desired: &DesiredHost) -> bool {
     let Some(file) = desired.files.get(path) else { return false };
     let may_read = |unit: &ManagedUnit| {

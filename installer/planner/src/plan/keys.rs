@@ -21,7 +21,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     missing.chain(replaced.map(|key| remove(key, "no longer in `[packages] keys`"))).collect()
 }
 
-/// The steps that remove all keys of earlier runs.
+/// The steps that remove all package keys that earlier runs imported.
 pub(super) fn forget(receipt: &Receipt) -> impl Iterator<Item = Step> {
     receipt.keys.iter().map(|key| remove(key, "imported by an earlier run"))
 }

@@ -74,7 +74,8 @@ pub fn plan(
     let desired = &system::applicable(desired, facts);
     let mut changes = packages::steps(desired, facts, packages)?;
     let mut written = files::steps(desired, facts)?;
-    // Delete stored identities first, so that an interrupted run never leaves a service that cannot start.
+    // Delete a service's stored identity before writing the files that change it. In the opposite order, an interrupted
+    // run could leave a service that cannot start.
     written.splice(0..0, identity::steps(desired, facts, &written));
     let mut restarts = units::steps(desired, facts, &changes, &written)?;
     defer_files(&mut written, desired, &restarts);
@@ -105,8 +106,9 @@ fn deferrable_files(steps: &mut [Step]) -> impl Iterator<Item = (&HostPath, &mut
     })
 }
 
-/// Defers certain files to the restart of the unit that reads them: member lists, and files whose change makes a
-/// service lose its tasks, which must be drained first.
+/// Defers two kinds of file changes until just before the unit that reads the file restarts: changes to ensemble member
+/// lists, and changes that make a service lose its tasks. In the second case, the tasks must be moved to other hosts
+/// first.
 fn defer_files(written: &mut [Step], desired: &DesiredHost, restarts: &[Step]) {
     let is_restarted = |unit: &&ManagedUnit| restarts.iter().any(|step| tasks::restarts(step, &unit.name));
     for (path, held_by) in deferrable_files(written) {
@@ -127,8 +129,9 @@ fn defer_files(written: &mut [Step], desired: &DesiredHost, restarts: &[Step]) {
     }
 }
 
-/// Defers package upgrades to the restart of a service with tasks. Restarts are rolling, and meanwhile the running
-/// service would launch new tasks with the new version's programs.
+/// Defers package upgrades until just before a service that runs tasks restarts. Restarts are rolling, so a host may
+/// wait a long time for its turn. If it were upgraded earlier, the old running service would launch new tasks with the
+/// new version's programs.
 fn defer_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredHost, restarts: &[Step]) {
     let restarted = restarts.iter().filter_map(|step| match &step.action {
         Action::Restart(restart) => desired.units.iter().find(|unit| unit.name == restart.unit),
@@ -143,7 +146,8 @@ fn defer_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredH
     let Some(first) = first else { return };
     for step in changes {
         if let Action::Packages(packages) = &mut step.action
-            // Do not defer new packages: files may need their directories and users.
+            // Do not defer a transaction that installs new packages: managed files may need the directories and users
+            // that those packages create.
             && packages.changes.iter().all(PackageChange::is_of_installed)
         {
             packages.held_by = Some(first.name.clone());
@@ -152,7 +156,8 @@ fn defer_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredH
     }
 }
 
-/// Defers flag files along with the packages, because the old version may not know the new version's flags.
+/// Defers changes to flag files (one command-line option each) to the same restart as the package upgrade, because the
+/// old version may not know the new version's flags.
 fn defer_flags(written: &mut [Step], desired: &DesiredHost, first: &ManagedUnit) {
     let is_flag =
         |path: &HostPath| desired.flag_folders.iter().any(|directory| directory.contains(path.as_str()));
@@ -164,7 +169,8 @@ fn defer_flags(written: &mut [Step], desired: &DesiredHost, first: &ManagedUnit)
     }
 }
 
-/// The receipt after the plan is executed. Writing it is not a step, since it does not change the host's services.
+/// The receipt (the host's record of what the tool installed) as it will be after the plan is executed. Writing the
+/// receipt is not a plan step, since it does not change the host's services.
 pub fn receipt(
     desired: &DesiredHost,
     facts: &Facts,
@@ -188,7 +194,8 @@ pub fn receipt(
     receipt.units = units.map(|unit| unit.name.clone()).collect();
     note_found(&mut receipt, facts);
     for unit in &desired.units {
-        // Recurring settings are not recorded: a rollback omits them, and that must not change the receipt.
+        // Do not record settings that the service can revert at any time (`recurs`). A rollback omits these settings,
+        // and omitting them must not change the receipt.
         for setting in unit.settings.iter().filter(|setting| !setting.recurs) {
             receipt.settings.insert(setting.name.clone(), setting.wanted.clone());
         }
@@ -246,9 +253,11 @@ fn note_found(receipt: &mut Receipt, facts: &Facts) {
     receipt.found_units = receipt.units.iter().filter(is_found).cloned().collect();
 }
 
-/// Adjusts the facts for a successful run. Files that the receipt still lists, but that are neither desired nor
-/// present, need no further action, because the run restarted every unit that had read them. Recurring settings count
-/// as applied.
+/// Adjusts the facts to reflect that the run has succeeded.
+///
+/// Files that are neither desired nor present are dropped from the receipt. They need no further action, because the
+/// run restarted every unit that had read them. Settings that a service can revert at any time (`recurs`) count as
+/// applied.
 pub fn after_execution(desired: &DesiredHost, facts: &Facts) -> Facts {
     let mut facts = facts.clone();
     if let Some(receipt) = &mut facts.receipt {

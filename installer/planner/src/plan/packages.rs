@@ -72,8 +72,8 @@ pub(super) fn steps(
     Ok(steps)
 }
 
-/// Whether the host has the whole RPM; a crash can leave a truncated file. A package known only from an earlier run's
-/// record has size 0 (unknown), which matches any size.
+/// Whether the host has the complete RPM. The size is compared because a crash can leave a truncated file. If the
+/// package is known only from the record of an earlier run, its size is 0 (unknown), and any file size is accepted.
 fn is_uploaded(built: &BuiltPackage, facts: &Facts) -> bool {
     facts.cache.get(&cached_name(built.sha256)).is_some_and(|size| [*size, 0].contains(&built.size))
 }
@@ -110,8 +110,8 @@ pub fn with_required(desired: &mut DesiredHost, repository: &Repository) {
     desired.mirrored.extend(repository.required_by(&desired.mirrored.clone()).into_iter().cloned());
 }
 
-/// Verifies the mirror metadata and all RPMs to be installed (with `only_sent`, only those to be uploaded), skipping
-/// any that are already in `verified`. Only verified files can be uploaded afterwards.
+/// Verifies the mirror metadata and all RPMs to be installed. With `only_sent`, only the RPMs to be uploaded are
+/// verified. RPMs that are already in `verified` are skipped. Only verified files can be uploaded afterwards.
 ///
 /// # Errors
 /// See [`VerifiedPackages::add`].
@@ -190,7 +190,8 @@ fn change(installed: Option<&InstalledPackage>, built: &BuiltPackage) -> Option<
     match from.compare_evr(&to) {
         Ordering::Less => Some((PackageChange::Upgrade { from, to, digest, header_sha1 }, reason)),
         Ordering::Greater => Some((PackageChange::Downgrade { from, to, digest, header_sha1 }, reason)),
-        // Package managers reinstall only the same architecture.
+        // Treat a change of architecture as an upgrade, because package managers can reinstall a package only for the
+        // same architecture.
         Ordering::Equal if from.arch != to.arch => {
             let reason =
                 format!("the installed {name} is for {}, but the repository's is for {}", from.arch, to.arch);

@@ -5,8 +5,8 @@ use crate::ensemble::Peers;
 use config::desired::DesiredHost;
 use model::UnitName;
 
-/// Adds the other members' health checks to each restart and reboot, to the file writes deferred to a restart, and to
-/// the wait before a member leaves.
+/// Makes these steps wait for the health checks of the other ensemble members: restarts, reboots, file writes that are
+/// deferred to a restart, and the wait before a member leaves.
 pub fn with_peers(mut plan: HostPlan, desired: &DesiredHost, peers: &Peers) -> HostPlan {
     let before_restart = |name: &UnitName, steps_down: bool| {
         let unit = desired.units.iter().chain(&desired.left).find(|unit| unit.name == *name);

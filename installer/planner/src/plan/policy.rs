@@ -5,7 +5,7 @@ use config::desired::DesiredHost;
 use facts::Facts;
 use policy::{Effect, Stored};
 
-/// The number of effects that a plan shows as text.
+/// The maximum number of newly allowed or blocked connections that a plan lists as text.
 const SHOWN: usize = 200;
 
 /// The step that brings the stored policy to the desired one, if they differ.
@@ -34,9 +34,9 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
     Some(Step::new(Action::SetPolicy(action), reason))
 }
 
-/// Describes a step that rewrites all groups in terms of how the `present` policy differs from the desired one.
-/// Connections are listed only if the present policy is known: compared with an empty policy, every allowed connection
-/// would appear to be new.
+/// Updates the diff and the effects of a step that rewrites all groups, so that they show only how the desired policy
+/// differs from the `present` one. Affected connections are listed only if the present policy is known. Otherwise the
+/// comparison is with an empty policy, and every allowed connection would appear to be new.
 pub(crate) fn compare_with_present(action: &mut SetPolicy, desired: &DesiredHost, present: &Facts) {
     let Some(desired) = &desired.policy else { return };
     let stored = present.stored_policy().ok();

@@ -1,11 +1,12 @@
-//! Previews the steps of a later round. Members may have to join an ensemble one at a time, each with its own plan, and
-//! the operator approves the whole change before the first.
+//! Previews the steps of a run's later plans. Members may have to join an ensemble one at a time, each with its own
+//! plan, but the operator approves the whole change before the first plan is executed.
 
 use super::Set;
 use super::units::reads;
 use config::desired::{DesiredHost, ManagedFile, Setting};
 
-/// The differences between a host's desired states in two rounds, worded like steps.
+/// Describes how a host's desired state changes from one plan of a run to the next. Each difference is worded like a
+/// plan step.
 pub fn preview(now: &DesiredHost, next: &DesiredHost) -> Vec<String> {
     let changed = || {
         next.files

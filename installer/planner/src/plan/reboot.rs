@@ -68,7 +68,8 @@ pub(crate) fn installed<'a>(
 
 /// Whether a unit's service runs on so few hosts that losing any one of them causes an outage.
 pub(crate) fn is_indispensable(cluster: &Cluster, unit: &ManagedUnit) -> bool {
-    // Stop counting at three: three hosts tolerate the loss of one, and there may be thousands.
+    // Count at most three hosts. Any service with three or more tolerates the loss of one, and a role may have
+    // thousands of hosts.
     let hosts = cluster.with_role(unit.role.as_str()).take(3).count();
     hosts == if unit.quorum { majority(hosts) } else { 1 }
 }

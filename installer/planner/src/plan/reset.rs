@@ -20,8 +20,8 @@ use model::{HostPath, PackageName, UnitName};
 /// Plans the removal of everything listed in a host's receipt. A host without a receipt is left unchanged.
 ///
 /// The `data` directories are deleted as well, unless they have content that predates the tool. Files are removed
-/// before packages: otherwise rpm would keep copies of changed files, and in flag directories these copies would act as
-/// options.
+/// before packages, because rpm keeps copies of changed files when it removes a package. In a flag directory, where a
+/// program reads every file as an option, those copies would act as options.
 pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPlan {
     let mut steps = Vec::new();
     if let Some(receipt) = &facts.receipt {
@@ -69,7 +69,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
     HostPlan::new(desired.host.clone(), steps)
 }
 
-/// The `data` directories that a reset keeps, because their content is not known to come from the tool's services.
+/// The `data` directories that `reset` keeps, because their content may not come from services that the tool installed.
 pub fn found_data<'a>(facts: &Facts, data: &'a [HostPath]) -> Vec<&'a HostPath> {
     let Some(receipt) = &facts.receipt else { return Vec::new() };
     let found = receipt.data.iter().filter(|(_, found)| **found).map(|(directory, _)| directory);
@@ -82,8 +82,8 @@ pub fn found_data<'a>(facts: &Facts, data: &'a [HostPath]) -> Vec<&'a HostPath> 
     data.iter().filter(|directory| found.iter().any(|found| contains(directory, found))).collect()
 }
 
-/// Whether a unit predates the tool's first run and can keep running. A quorum member cannot, because its original
-/// files may list different members.
+/// Whether a unit was running before the tool's first run, and can keep running after a reset. A quorum member is
+/// always stopped, because the original files that the reset restores may list different members.
 fn keeps_running(unit: &ManagedUnit, receipt: &Receipt) -> bool {
     let has_packages = unit.packages.iter().all(|name| receipt.found.get(name) == Some(&true));
     receipt.found_units.contains(&unit.name) && has_packages && !unit.quorum
@@ -156,7 +156,8 @@ fn of_system(address: IpAddr, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
 /// from its original state.
 fn packages(receipt: &Receipt, facts: &Facts) -> Option<Step> {
     let brought = |name: &&PackageName| !receipt.found.get(*name).copied().unwrap_or(false);
-    // A package that stays may, in its upgraded version, depend on other packages from the repository.
+    // A pre-existing package stays installed, and its upgraded version may depend on packages that the tool installed.
+    // In that case, remove each of the tool's packages only if nothing needs it.
     let any_stays = receipt.found.values().any(|found| *found);
     let ours = receipt.packages.keys().filter(brought).filter_map(|name| {
         let from = facts.packages.get(name)?.nevra.clone();

@@ -5,9 +5,9 @@ use config::resolve::Cluster;
 use config::tls::Revocation;
 use facts::Facts;
 
-/// Defers the revocation list to the end of the run if it revokes certificates of hosts that stay in the cluster. Their
-/// services use the old certificates until they restart, and agents that were cut off could not take over each other's
-/// tasks.
+/// Defers writing the revocation list to the end of the run if it revokes certificates of hosts that stay in the
+/// cluster. Those hosts' services use the old certificates until they restart. An earlier revocation would cut off the
+/// agents, which then could not take over each other's tasks.
 #[must_use]
 pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> HostPlan {
     let Some(list) = &cluster.revoked else { return plan };
@@ -18,7 +18,7 @@ pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> 
             && Revocation::since(there, cluster).is_some_and(|change| !change.replaced.is_empty())
         {
             write.is_last = true;
-            // The restarts are over by then, and must not be marked as pending again.
+            // This write happens after all restarts, so it must not mark the units as needing a restart again.
             write.restarts = Payload::new([]);
             step.reason += "; it is written last, once the hosts use their new certificates";
         }

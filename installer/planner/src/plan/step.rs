@@ -23,19 +23,20 @@ pub struct HostPlan {
 }
 
 impl HostPlan {
-    /// Creates a plan from these steps. Each step that changes a unit's input also marks, in the same remote command,
-    /// the units that the plan starts or restarts. If the run is interrupted before they restart, the next run restarts
-    /// them.
+    /// Creates a plan from these steps. Each step that changes a file or package also marks, on the host, the units
+    /// that the plan starts or restarts. The change and the marking happen in one remote command. If the run is
+    /// interrupted before the units restart, the next run finds the marks and restarts them.
     pub fn new(host: HostName, mut steps: Vec<Step>) -> Self {
-        // A leaving member needs no mark: it restarts and stops before its files change.
+        // Do not mark a unit that the plan stops later. Such a unit is a leaving ensemble member, which restarts and
+        // stops before its files change.
         let restarts = steps.iter().enumerate().filter_map(|(index, step)| {
             let unit = step.action.kind().must_follow()?;
             (!steps[index..].iter().any(|later| stops(later, unit))).then_some(unit)
         });
         let restarts: Arc<[UnitName]> = restarts.cloned().collect();
         for step in &mut steps {
-            // A package change marks all restarted units, since it precedes the first restart. A deferred file marks
-            // only the unit that reads it.
+            // A package change marks all units that the plan restarts, since it runs before the first restart. A file
+            // change that is deferred to one unit's restart marks only that unit.
             let is_of_all = matches!(step.action, Action::Packages(_));
             let held_by = step.action.held_by().filter(|_| !is_of_all).cloned();
             if let Some(marks) = step.action.kind_mut().marks() {
@@ -51,7 +52,8 @@ impl HostPlan {
         self.steps.iter().filter_map(|step| step.action.kind().restarts())
     }
 
-    /// Whether the step at `index` is between those that arm and confirm changes.
+    /// Whether the automatic rollback covers the step at `index`, that is, whether the step is between an `Arm` and a
+    /// `Confirm` step.
     pub fn is_guarded(&self, index: usize) -> bool {
         let last = self.steps.iter().take(index).rev().find_map(|step| match step.action {
             Action::Arm(_) => Some(true),
@@ -66,9 +68,11 @@ impl HostPlan {
         self.steps.iter().filter(|step| step.action.changes_host()).count()
     }
 
-    /// The plan's waits with their reasons, if all its other steps may only be due to an election in progress. During
-    /// an election, settings cannot be read in full, and a running new member cannot show that it has joined. A unit
-    /// that is still stopping may be in the middle of a restart.
+    /// Returns the plan's health waits, each with its reason, if every other step might be needless and caused only by
+    /// a leader election in progress. Otherwise returns `None`.
+    ///
+    /// During an election, settings cannot be read in full, and a running new member cannot show that it has joined.
+    /// Likewise, a unit that is still stopping may only be in the middle of a restart.
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
             Action::Set(_) | Action::SetPolicy(_) => false,

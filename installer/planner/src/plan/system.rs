@@ -7,8 +7,8 @@ use config::desired::{DesiredHost, MODULES_FILE, ManagedUnit, Opening, SystemSet
 use facts::{Effect, Facts};
 use model::HostPath;
 
-/// The desired state without the files that do not apply to this host. An existing file for a stopped unit is kept,
-/// because the unit needs it at its next start.
+/// The desired state without the files that do not apply to this host. A file that is needed only while a certain unit
+/// runs is kept if it already exists, even if the unit is stopped: the unit needs the file at its next start.
 pub(super) fn applicable(desired: &DesiredHost, facts: &Facts) -> DesiredHost {
     let mut desired = desired.clone();
     desired.files.retain(|path, file| {
@@ -38,8 +38,8 @@ pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> V
     steps
 }
 
-/// The steps that apply missing settings, and revert settings of earlier runs that are no longer required. `of_units` are the
-/// plan's steps for units.
+/// The steps that apply missing settings, and revert settings that earlier runs applied but that are no longer
+/// required. `of_units` are the plan's steps for systemd units.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> Vec<Step> {
     let possible = desired.system.iter().filter(|setting| !labels_missing_path(setting, desired, facts));
     let set = possible.filter_map(|setting| match facts.system.effect(setting) {
@@ -60,8 +60,8 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> 
     set.chain(unset).collect()
 }
 
-/// Whether the setting opens a port that a unit uses until it restarts: one of the unit's files contains the port now,
-/// but will not afterwards.
+/// Whether the setting opens a port that a unit keeps using until the plan restarts it. This is assumed if one of the
+/// unit's files contains the port number now, but will not after the run.
 fn is_in_use(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> bool {
     let SystemSetting::Open { what: Opening::Port { ports, .. }, .. } = setting else { return false };
     let Some(port) = ports.only().map(|port| port.to_string()) else { return false };
@@ -76,7 +76,8 @@ fn is_in_use(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts, of_u
     desired.units.iter().filter(is_restarted).flat_map(|unit| &unit.reads).any(loses_port)
 }
 
-/// Whether the setting labels a path that does not exist and that no file or new package can create.
+/// Whether the setting is an SELinux label for a path that does not exist, and that no managed file or new package can
+/// create.
 fn labels_missing_path(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts) -> bool {
     let SystemSetting::Label { path, .. } = setting else { return false };
     let is_below = |file: &HostPath| Utf8Path::new(file.as_str()).starts_with(path.as_str());
@@ -85,7 +86,7 @@ fn labels_missing_path(setting: &SystemSetting, desired: &DesiredHost, facts: &F
         && desired.packages.iter().all(|wanted| wanted.optional || facts.packages.contains_key(&wanted.name))
 }
 
-/// Settings of an earlier run that are no longer required and still at least partly in effect.
+/// The settings that an earlier run applied, that are no longer required, and that are still at least partly in effect.
 fn left_behind<'a>(desired: &'a DesiredHost, facts: &'a Facts) -> impl Iterator<Item = &'a SystemSetting> {
     let ours = facts.receipt.iter().flat_map(|receipt| &receipt.system);
     let is_left = |setting: &&SystemSetting| {
@@ -99,7 +100,7 @@ fn is_wanted(desired: &DesiredHost, setting: &SystemSetting) -> bool {
     desired.system.iter().any(|wanted| has_same_subject(wanted, setting))
 }
 
-/// Whether two settings have the same subject, with possibly different values.
+/// Whether two settings configure the same thing, possibly with different values.
 fn has_same_subject(one: &SystemSetting, other: &SystemSetting) -> bool {
     match (one, other) {
         (SystemSetting::Label { path, .. }, SystemSetting::Label { path: other, .. }) => path == other,
@@ -108,9 +109,9 @@ fn has_same_subject(one: &SystemSetting, other: &SystemSetting) -> bool {
     }
 }
 
-/// The settings to record in the receipt: those that may have to be reverted later, except any that predate the tool.
-/// Settings that are no longer required stay recorded while they cannot be reverted, for example while firewalld is
-/// stopped.
+/// The settings to record in the receipt, so that they can be reverted later. Settings that predate the tool are not
+/// recorded. A setting that is no longer required stays recorded as long as it cannot be reverted, for example while
+/// firewalld is stopped.
 pub(super) fn owned(desired: &DesiredHost, facts: &Facts) -> Vec<SystemSetting> {
     let before = || facts.receipt.iter().flat_map(|receipt| &receipt.system);
     let known = |setting: &SystemSetting| before().any(|known| has_same_subject(known, setting));

@@ -11,11 +11,12 @@ use model::{FactName, HostPath, UnitName};
 use services::apps::volumes::{self, Threat};
 use services::components::{self, ServiceOnHost};
 
-/// Starts a unit unless it is running. The drain leaves it running if no task had to be moved.
+/// A shell command that starts a unit unless it is running. The unit may still be running after a drain, if no task had
+/// to be moved.
 const UNLESS_RUNNING: &str = "systemctl is-active -q -- \"$unit\" || start";
 
-/// Adds the steps that move tasks to other hosts, according to `[rollout] drain`. If tasks are not moved, the step that
-/// kills them lists them in its reason.
+/// Adds the steps that move tasks to other hosts, according to `[rollout] drain`. If the tasks are not moved, their
+/// names are added to the reason that is shown for the step that kills them.
 #[must_use]
 pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> HostPlan {
     let HostPlan { host: name, mut steps, unhealthy } = plan;
@@ -59,7 +60,8 @@ fn is_drained(steps: &[Step]) -> bool {
 fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
     let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
     let stays_stopped = steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts);
-    // Without the file, as after a reset, the volumes are looked for in the default directory.
+    // Creating the file that sets the volume directory is not a move if it sets the default directory. Without that
+    // file, as after a reset, the volumes are already looked for in the default directory.
     let keeps_default = |step: &Step| {
         matches!(&step.action, Action::WriteFile(write) if write.path.as_str() == volumes::DIRECTORY_SETTING
             && write.change == FileChange::Create
@@ -142,8 +144,8 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     }
 }
 
-/// Lists the tasks that a start or a cleanup kills in that step's reason. Tasks outlive their service, but cannot be
-/// drained while it is stopped.
+/// For a stopped unit, adds the tasks that its start or cleanup will kill to the reason of that step. Tasks keep
+/// running when their service stops, but they cannot be moved to other hosts until it runs again.
 fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut [Step]) {
     let has_tasks =
         facts.values.get(&tasks.listed_by).is_some_and(|list| list.split_whitespace().count() > 1);
@@ -175,13 +177,14 @@ fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> 
     if !changed.is_empty() {
         return Some(format!("a change to {}", few(&changed)));
     }
-    // An interrupted run has deleted the identity, and the service still runs with it.
+    // If the identity file is missing, an interrupted run has deleted it. The service is still running with the old
+    // identity, and gets a new one when it restarts.
     let is_forgotten =
         unit.identity.as_ref().is_some_and(|identity| !facts.files.contains_key(&identity.kept_in));
     is_forgotten.then(|| "an interrupted run changed the service's identity".to_owned())
 }
 
-/// The tasks that a fact lists.
+/// Formats the task list in the given fact for a message, with at most five task IDs.
 pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     let mut words = facts.values.get(fact).map_or("", String::as_str).split_whitespace();
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {

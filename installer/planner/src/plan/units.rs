@@ -12,8 +12,8 @@ use facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
 use model::diagnostic::commas;
 use model::{HostPath, UnitName};
 
-/// The steps that stop units of earlier runs that no role requires. They come first, because a unit cannot be stopped
-/// properly once its file is removed.
+/// The steps that stop the units which earlier runs installed but no role requires any more. These steps come first in
+/// a plan, because a unit cannot be stopped properly once its unit file is removed.
 pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     // Stop services before their dependencies.
     let left_behind = facts.receipt.iter().flat_map(|receipt| receipt.units.iter().rev());
@@ -22,7 +22,7 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
         let member = desired.left.iter().find(|left| left.name == *unit);
         let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else {
             // The unit may have been stopped by hand and still need its cleanup. Skip quorum members: they stay in the
-            // receipt, so they would be cleaned up on every run.
+            // receipt after they stop, so every later run would clean them up again.
             if member.is_some_and(|left| !left.quorum) {
                 steps.extend(stop_with_cleanup(unit, desired, facts, "an earlier run started it"));
             }
@@ -50,7 +50,8 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     steps
 }
 
-/// The host's unhealthy units, plus those whose CA changes: restarted members could not connect to those either.
+/// The host's unhealthy units. A unit whose CA the run replaces also counts as unhealthy, because members that have
+/// restarted with the new CA could not connect to it.
 pub fn unhealthy(desired: &DesiredHost, facts: &Facts) -> Vec<UnitName> {
     let is_other = |path: &HostPath| {
         let there = facts.files.get(path).and_then(|now| now.content.as_deref());
@@ -161,15 +162,15 @@ fn of_unit(
             is_changed
         }
     };
-    // The facts do not show whether a member has rejoined, and no other member may restart until it has. So wait for it
-    // after an unconfirmed run.
+    // No other member may restart until this one has rejoined its cluster, and the facts do not show whether it has. So
+    // if the last run stopped before verifying this host, wait for the member to rejoin.
     let is_unconfirmed = facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed);
     let doubt = (is_unconfirmed && unit.quorum && unit.rejoined.is_some())
         .then(|| "the last run stopped before it verified this host".to_owned());
     let reason = if started { Some("after starting it".to_owned()) } else { problem.or(doubt) };
     if let Some(reason) = reason {
-        // Check for rejoining only after restarts, which are rate-limited. New units start all at once, and their
-        // queries would overload the service.
+        // Run the `rejoined` script only after a restart, since only a few hosts restart at a time. New units start on
+        // all hosts at once, and the script's queries from all of them would overload the service.
         let rejoined = up.and(unit.rejoined.clone());
         let wait =
             AwaitHealthy { unit: name(), managed: Payload::new(ManagedUnit { rejoined, ..unit.clone() }) };
@@ -179,8 +180,8 @@ fn of_unit(
     Ok(steps)
 }
 
-/// The special start of a unit on a host that is not yet a member of the ensemble. Without a report, the host counts
-/// as a member if the unit is installed.
+/// The special start procedure for a unit whose host has yet to join the ensemble; `None` if the host is already a
+/// member. If the host did not report its membership, it counts as a member if the unit is installed.
 fn first_start<'a>(unit: &'a ManagedUnit, facts: &Facts) -> Option<&'a FirstStart> {
     let first = unit.first_start.as_ref()?;
     let is_member = match facts.values.get(&first.fact) {
@@ -197,8 +198,8 @@ fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: 
         let Action::Packages(transaction) = &step.action else { continue };
         let concerned =
             transaction.changes.iter().map(PackageChange::name).filter(|name| unit.packages.contains(name));
-        // A metadata-only package change is no reason to kill tasks. Other units do restart, which proves that they
-        // still start.
+        // If restarting this unit kills tasks, do not restart it for a package whose files stay the same. Other units
+        // do restart for such a package, which proves that they can still start.
         let concerned =
             concerned.filter(|name| unit.ends_tasks.is_none() || !transaction.same_contents.contains(name));
         reasons.extend(concerned.map(|name| format!("package {name} changes")));
@@ -217,14 +218,14 @@ fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: 
     reasons
 }
 
-/// Whether the units that have read the present file must restart for the written one.
+/// Whether this write requires a restart of the units that have read the file's current content.
 fn outdates(write: &WriteFile, facts: &Facts) -> bool {
     let old = facts.files.get(&write.path).and_then(|now| now.content.as_deref());
     old.zip(write.file.get().ok()).is_none_or(|(old, new)| new.outdates(old))
 }
 
-/// Files of an earlier run that the unit read, that are no longer required and already missing. No step removes them,
-/// but the running unit may still use their content.
+/// Restart reasons for files that the unit has read, and that are now neither required nor present. The plan has no
+/// step to remove such a file, but the running unit may still be using its content.
 fn gone(unit: &ManagedUnit, desired: &DesiredHost, facts: &Facts) -> Vec<String> {
     let written = facts.receipt.iter().flat_map(|receipt| receipt.files.keys());
     written
@@ -268,7 +269,8 @@ pub(super) fn reads(unit: &ManagedUnit, path: &HostPath) -> bool {
     unit.reads.contains(path) || defines(path, &unit.name)
 }
 
-/// Whether the unit reads a file of an earlier run that is no longer required.
+/// Whether the receipt records that the unit reads `path`, a file that an earlier run wrote and that is no longer
+/// required.
 fn has_read(unit: &ManagedUnit, facts: &Facts, path: &HostPath) -> bool {
     let readers = facts.receipt.as_ref().and_then(|receipt| receipt.readers.get(path));
     readers.is_some_and(|readers| readers.contains(&unit.name))

@@ -8,8 +8,8 @@ use facts::Facts;
 use model::RoleName;
 
 impl Step {
-    /// If this step writes a setting or the policy whose current value is unknown, a message with the reason; otherwise
-    /// `None`.
+    /// If this step writes a setting or the network policy, and the current value could not be read, returns a message
+    /// that explains why. Otherwise returns `None`.
     pub fn unknown(&self, facts: &Facts) -> Option<String> {
         match &self.action {
             Action::Set(set) => {
@@ -22,8 +22,8 @@ impl Step {
         }
     }
 
-    /// Whether the step exists only because a read failed. That is not the case if no run has confirmed the desired
-    /// value.
+    /// Whether the step was planned only because the current value could not be read. This is false unless a completed
+    /// run has already applied the desired value.
     pub fn is_only_unread(&self, desired: &DesiredHost, facts: &Facts) -> bool {
         let Some(receipt) = facts.receipt.as_ref().filter(|receipt| !receipt.unconfirmed) else {
             return false;
@@ -39,10 +39,12 @@ impl Step {
     }
 }
 
-/// Removes the steps that exist only because a read failed, and returns messages about what is unknown.
+/// Removes the steps that were planned only because a current value could not be read. Returns a message for each
+/// unreadable value.
 ///
-/// A setting is still written if its service may not be running yet: either the run starts a unit on this host, or the
-/// unit depends on one of the `starting` roles, which the run starts on some host.
+/// A step is kept if the service that stores its setting may not be running yet. That is assumed if the run starts a
+/// unit on this host, or if the setting's unit depends on one of the `starting` roles. These are the roles that the run
+/// starts on some host.
 pub fn take_unknown(
     plan: &mut HostPlan,
     desired: &DesiredHost,

@@ -1,12 +1,13 @@
-//! Reports a tool update as the reason for the steps that it causes.
+//! Attributes plan steps to a change of the tool's version, in the reasons that are shown for them.
 
 use super::files::CHANGED;
 use super::{Action, HostPlan, PackageChange};
 use config::receipt::{Origin, Receipt};
 use facts::Facts;
 
-/// Gives the tool's version change as the reason for every step that differs from the receipt. Steps that repair the
-/// host keep their reasons, and restarts still list the files that cause them.
+/// If another version of the tool wrote the host's receipt, gives that version change as the reason for each step that
+/// changes what the receipt records. Steps that only repair the host keep their reasons, and restarts still list the
+/// changed files that cause them.
 pub fn with_update(mut plan: HostPlan, facts: &Facts, now: &Origin) -> HostPlan {
     let Some(receipt) = facts.receipt.as_ref().filter(|receipt| receipt.origin.version != now.version) else {
         return plan;

@@ -1,4 +1,4 @@
-//! The refusals and the consequences of a restore.
+//! The reasons to refuse a restore, and the warnings about its consequences.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -32,8 +32,8 @@ impl<'a> Restoration<'a> {
         of_members.map(Requirement::check).chain(["membership", "left-members", "unfinished-restore"])
     }
 
-    /// Ignores failed and timed-out facts of the roles that the restore affects: their services being down is why it is
-    /// needed.
+    /// Discards the failures and timeouts of fact scripts for the roles that the restore affects. Such failures are
+    /// expected, because a restore is needed when those roles' services are down.
     pub fn ignore_failed_facts(&self, host: &'a ClusterHost, facts: &mut Facts) {
         for fact in self.roles_on(host).flat_map(|role| &role.facts) {
             facts.unanswered.remove(&fact.name.value);
@@ -57,11 +57,12 @@ impl<'a> Restoration<'a> {
         })
     }
 
-    /// Refuses an installed cluster that has only its name in common with the backup. New hosts are accepted, since
-    /// they have no data to lose.
+    /// Refuses to restore to an installed cluster that has the backup's cluster name but none of its machine IDs or
+    /// CAs. Hosts without an installation are accepted, since they have no data to lose.
     pub fn namesake(&self, facts: &BTreeMap<&HostName, &Facts>) -> Option<Finding> {
         let mut receipts = facts.values().filter_map(|facts| facts.receipt.as_ref());
-        // Only a completed run records the members.
+        // A receipt that records the ensemble members also proves an installation, because only a completed run records
+        // them.
         let is_installed = receipts.any(|receipt| !receipt.unconfirmed || receipt.members.is_some());
         let is_other =
             fingerprints(self.cluster, facts.values().copied()).is_disjoint(&self.manifest.fingerprints);
@@ -96,13 +97,14 @@ impl<'a> Restoration<'a> {
         Some(refusal(Some(name), format!("cannot restore without this host: {why}"), remedy))
     }
 
-    /// Whether a host is a member of a restored ensemble. It must not come back later with other data.
+    /// Whether a host is a member of a restored ensemble. Such a host must take part in the restore, or it could come
+    /// back later with different data.
     pub fn is_member(&self, host: &'a ClusterHost) -> bool {
         self.restored_on(host).any(|(role, _)| role.ensemble.is_some())
     }
 
-    /// The members at backup time that the restore cannot stop, because their hosts are neither affected by it nor
-    /// `planned`.
+    /// The addresses of members that were in an ensemble at backup time and that the restore cannot stop. It cannot
+    /// stop a member if it does not affect the member's host and the host is not in `planned`.
     pub fn former_members(&self, planned: &BTreeSet<&HostName>) -> BTreeMap<SocketAddr, &'a RoleName> {
         let is_reached =
             |host: &&'a ClusterHost| self.roles_on(host).next().is_some() || planned.contains(&host.name);

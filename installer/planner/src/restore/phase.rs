@@ -13,7 +13,7 @@ use config::inventory::Rollout;
 pub(super) enum Phase {
     /// Installs packages, files, and the services that the restore does not affect.
     Install,
-    /// Sends and unpacks the backup, while a failure is still harmless.
+    /// Uploads and unpacks the backup. This comes before any service is stopped, so a failure is still harmless.
     Send,
     /// Stops the services. They are also disabled, so that a reboot does not start them out of order.
     Stop,
@@ -25,7 +25,7 @@ pub(super) enum Phase {
     Start,
     /// Reconciles each host with changes made since the backup, before any client acts on the restored data.
     Reconcile,
-    /// Removes the restore mark, since from here on `apply` can do the rest.
+    /// Removes the marker file of the unfinished restore. If a later phase fails, `apply` can do the remaining work.
     Release,
     /// Starts the clients of the restored services, and applies the inventory's network policy.
     Clients,
@@ -86,7 +86,8 @@ impl Restoration<'_> {
         match &unit.role {
             role if self.last.contains(role) => Phase::Last,
             role if !self.first.contains(role) => Phase::Clients,
-            // A seed's settings belong to `Start`: they are meant for a running member that others are about to join.
+            // The seed is the member from which the others copy their data. Its settings are applied later, in the
+            // `Start` phase, because they are meant for a running member that others are about to join.
             _ if is_seed && !matches!(action, Action::Set(_)) => Phase::Seed,
             _ => Phase::Start,
         }
@@ -101,8 +102,8 @@ impl Restoration<'_> {
     }
 }
 
-/// Lifts the restart limit for agents that the restore has stopped. It would protect nothing, and their tasks survive
-/// only briefly without an agent.
+/// Lets all agents that the restore has stopped start at once, instead of a few at a time. The usual limit would
+/// protect nothing, since these agents are already down. And their tasks survive only briefly without an agent.
 fn stopped_agents_at_once(mut graph: Graph) -> Graph {
     for window in &mut graph.windows {
         for node in window.returning.drain(..) {

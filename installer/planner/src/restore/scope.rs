@@ -19,14 +19,15 @@ pub struct Restoration<'a> {
     pub(super) manifest: &'a Manifest,
     /// The name of the run.
     pub(super) run: &'a str,
-    /// For each restored role, the hosts whose data is replaced. A host without a part joins the one that has it.
+    /// For each restored role, the hosts whose data is replaced, with the backup part that each loads. A host with
+    /// `None` loads nothing, and gets the data by joining the host that loaded it.
     pub(super) restored: BTreeMap<&'a RoleName, BTreeMap<&'a HostName, Option<Stored<'a>>>>,
     /// The restored roles, and all roles that depend on them.
     pub(super) concerned: BTreeSet<&'a RoleName>,
-    /// The roles that start last, and all that rely on them.
+    /// The roles with `starts_last`, and all roles that depend on them.
     pub(super) last: BTreeSet<&'a RoleName>,
-    /// The roles that start before hosts are reconciled: the restored roles, except those that depend on a client of
-    /// restored data.
+    /// The roles that start before the `Reconcile` phase. These are the restored roles, except any that depends on a
+    /// client of restored data. (A client is a role that uses restored data but is not restored itself.)
     pub(super) first: BTreeSet<&'a RoleName>,
 }
 
@@ -53,7 +54,8 @@ impl<'a> Restoration<'a> {
             |role, is_it: &dyn Fn(&Role) -> bool| with_needs(cluster, role).into_iter().any(is_it);
         let concerned = those(&|role| relies_on(role, &|it| restored.contains_key(&it.name)));
         let last = those(&|role| relies_on(role, &|it| it.restore.starts_last));
-        // A restored role may also depend on a client of other restored data. It then starts together with that client.
+        // A client is a role that uses restored data but is not restored itself. A restored role that depends on a
+        // client cannot start early, and starts in the same phase as the clients.
         let is_client = |it: &Role| {
             concerned.contains(&it.name) && !restored.contains_key(&it.name) && !it.units.is_empty()
         };
@@ -105,7 +107,8 @@ fn assign_parts<'a>(
         archive.parts().filter(|(part, _)| part.role == role.name).map(|it| (&it.0.host, it)).collect();
     let (Some(backup), Some(&any)) = (&role.backup, parts.values().next()) else { return BTreeMap::new() };
     let hosts: Vec<&HostName> = cluster.with_role(role.name.as_str()).map(|host| &host.name).collect();
-    // If the role has a single host both in the backup and now, match them regardless of their names.
+    // If the role has exactly one host in the backup and one in the inventory, restore the data to that host even if
+    // the host names differ.
     let is_single = parts.len() == 1 && hosts.len() == 1;
     let assign = |(place, host)| match backup.kind {
         BackupKind::PerHost if !is_single => Some((host, Some(*parts.get(&host)?))),
@@ -115,7 +118,7 @@ fn assign_parts<'a>(
     hosts.into_iter().enumerate().filter_map(assign).collect()
 }
 
-/// A role with all that it includes or needs, directly or indirectly.
+/// `role` and all roles that it includes or needs, directly or indirectly.
 fn with_needs<'a>(cluster: &'a Cluster, role: &'a Role) -> Vec<&'a Role> {
     let (mut found, mut open) = (BTreeMap::new(), vec![role]);
     while let Some(role) = open.pop() {

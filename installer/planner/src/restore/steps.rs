@@ -33,7 +33,7 @@ impl Restoration<'_> {
         Ok(HostPlan { unhealthy: of_apply.unhealthy, ..HostPlan::new(desired.host.clone(), steps) })
     }
 
-    /// The steps that `apply` does not have.
+    /// The steps that a restore needs in addition to those of `apply`.
     fn own_steps(&self, desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
         let host = self.cluster.host(desired.host.as_str());
         let Some(host) = host.filter(|host| facts.is_restoring || self.roles_on(host).next().is_some())
@@ -112,8 +112,8 @@ impl Restoration<'_> {
                 facts.values.insert(first.fact.clone(), membership.to_owned());
             }
         }
-        // Treat a leaving member as stopped: it has no data to hand over, and without a quorum the wait for its health
-        // would never finish.
+        // Treat a member that is leaving a restored ensemble as already stopped. It has no data to hand over, and the
+        // usual wait for it to be healthy would never finish without a quorum.
         for unit in desired.left.iter().filter(|unit| self.restored.contains_key(&unit.role)) {
             if let Some(now) = facts.units.get_mut(&unit.name).filter(|now| now.may_run()) {
                 (now.active, now.enabled) = ("inactive".into(), "enabled".into());

@@ -1,4 +1,5 @@
-//! Orders hosts that stop using a service before changes to the settings that the service stores, such as its users.
+//! Makes hosts that no longer use a service stop their clients first. Only then may the settings stored in that
+//! service, such as its user accounts, change.
 
 use super::graph::{Node, NodeId, Opens};
 use super::nodes::Work;
@@ -10,19 +11,22 @@ const STILL_USED: &str = "a host whose roles were removed could not stop its ser
      revoked yet";
 
 impl Work<'_> {
-    /// A host keeps its access to a service until its tasks are moved and its clients have stopped.
+    /// Delays changes to a service's stored settings, so that a host that is losing its roles keeps its access to the
+    /// service until its tasks are moved and its clients have stopped.
     pub(super) fn clients_stop_first(&mut self) {
         for service in self.units.values() {
             let mut settings = self.of(service, &[Prepare, Configure]);
             settings.retain(|id| self.stores_setting(&self.graph.nodes[*id]));
-            // Do not delay the settings if new clients need them to start: drained tasks may have nowhere else to go.
+            // Do not delay the settings if new clients need them in order to start. The tasks that are drained from the
+            // leaving hosts may have nowhere to go except the new hosts.
             let is_client = |unit: &ManagedUnit| unit.needs.contains(&service.role);
             let has_new_clients =
                 || self.units.values().any(|unit| is_client(unit) && !self.of(unit, &[Start]).is_empty());
             if settings.is_empty() || has_new_clients() {
                 continue;
             }
-            // These nodes are the first on their hosts and wait for nothing.
+            // Find the graph nodes that stop a client of the service. Waiting for them cannot deadlock, because they
+            // are the first nodes on their hosts and wait for nothing.
             let stops_client = |id: &NodeId| {
                 let node = &self.graph.nodes[*id];
                 let mut lost =
@@ -40,7 +44,7 @@ impl Work<'_> {
         node.steps.iter().filter_map(move |index| plan?.steps.get(*index))
     }
 
-    /// Whether a node applies a setting that a unit of its host stores itself.
+    /// Whether a graph node applies a setting that is stored inside one of the services on the node's host.
     fn stores_setting(&self, node: &Node) -> bool {
         let settings = self.hosts[node.host].desired.units.iter().flat_map(|unit| &unit.settings);
         settings.filter(|setting| setting.stored_by_unit).any(|setting| {

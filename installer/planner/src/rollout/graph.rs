@@ -1,4 +1,5 @@
-//! The graph of a run: nodes of consecutive steps, the gates that they wait for, and the windows that limit restarts.
+//! The execution graph of a run. A node is a sequence of steps on one host. A gate is a condition that nodes wait for.
+//! A window limits how many hosts restart a role at once.
 
 use config::desired::ManagedUnit;
 use model::RoleName;
@@ -31,19 +32,19 @@ pub struct Node {
     pub after: Option<NodeId>,
     /// The gates that must open first.
     pub gates: Vec<GateId>,
-    /// The window that limits it, as an index in [`Graph::windows`].
+    /// The concurrency limit that applies to this node, as an index in [`Graph::windows`].
     pub window: Option<usize>,
     /// The extra ordering that applies if this node turns out to restart a leader.
     pub if_leader: Option<Box<IfLeader>>,
 }
 
-/// The leader of an ensemble restarts last, so that there is only one election. Each member is queried when its turn
-/// comes, because earlier steps of the run can change the leader.
+/// Makes the leader of an ensemble restart last, so that there is only one election. Each member is queried for its
+/// leadership just before its restart, because earlier steps of the run can change the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IfLeader {
     /// The members that the node restarts, with the health checks whose responses identify a leader.
     pub units: Vec<ManagedUnit>,
-    /// The additional gate for the first member that claims to lead.
+    /// An additional gate (a condition to wait for). It applies only to the first member that reports being the leader.
     pub gate: GateId,
 }
 
@@ -85,11 +86,11 @@ pub struct Window {
     pub name: String,
     /// The maximum number of concurrent restarts.
     pub at_once: usize,
-    /// The number of tolerated failures: after one more, no other restart begins.
+    /// The number of restarts that may fail. If more fail, no further restart begins.
     pub max_failures: usize,
     /// The number of hosts that are already out of service. It is subtracted from the concurrency limit.
     pub unavailable: usize,
-    /// The nodes that should bring some of the unavailable hosts back.
+    /// The graph nodes that are expected to return some of the unavailable hosts to service.
     pub returning: Vec<NodeId>,
 }
 

@@ -1,7 +1,8 @@
 //! The order of work across hosts: which part of a host's plan waits for which parts of other plans.
 //!
-//! `nodes` splits the plans into nodes, and each of the `rules` adds gates or windows to them. The order within an
-//! ensemble comes from [`crate::ensemble`] as stages.
+//! `nodes` splits the plans into nodes, which are sequences of steps on one host. Each of the `rules` then adds gates
+//! (conditions to wait for) or windows (concurrency limits) to the nodes. The order within an ensemble comes from
+//! [`crate::ensemble`] as stages.
 
 mod clients;
 mod graph;
@@ -21,7 +22,8 @@ pub use teardown::teardown;
 
 use config::inventory::Rollout;
 
-/// Orders the plans of all hosts that could be planned. `hosts` include those without a plan, because they count for majorities.
+/// Orders the plans of all hosts that could be planned. `hosts` must also include the hosts without a plan, because
+/// they count when the size of a majority is computed.
 pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     let mut work = nodes::Work::new(hosts);
     work.mirrors_first();

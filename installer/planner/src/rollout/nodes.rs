@@ -1,4 +1,5 @@
-//! Splits each host's plan into nodes: the leaving members, everything before the units, and the moves of each unit.
+//! Splits each host's plan into graph nodes: the steps that stop leaving ensemble members, the steps that precede unit
+//! startup, and one node for each action (such as a start or a restart) on each unit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -26,13 +27,13 @@ pub(super) struct Work<'a> {
     pub(super) units: Units<'a>,
     pub(super) order: Order<'a>,
     pub(super) voters: BTreeMap<&'a UnitName, Voters<'a>>,
-    /// The role of the hosts from which others take packages.
+    /// The role of the mirror hosts, from which the other hosts download packages.
     pub(super) mirrors: Option<&'a RoleName>,
-    /// For each host: the last node before those of its units.
+    /// For each host, the last graph node before the nodes that start its units.
     pub(super) prepared: BTreeMap<usize, NodeId>,
     /// The node that changes the network policy.
     pub(super) policy: Option<NodeId>,
-    /// The nodes of settings that wait for a role on all hosts.
+    /// The graph nodes that apply a setting only after a role is healthy on all hosts, each with that role.
     pub(super) waiting: Vec<(NodeId, RoleName)>,
     /// The nodes that write a certificate revocation list. They run after all others.
     pub(super) revoking: Vec<NodeId>,
@@ -112,7 +113,8 @@ impl<'a> Work<'a> {
             self.prepared.insert(host, self.graph.push(host, rest));
         }
         let mut parts = self.order.parts(desired, plan, first, &self.voters);
-        // Other hosts wait for a mirror, so the mirror role goes first and never waits for them.
+        // Start the mirror role first on its host. Other hosts wait for the mirror, so it must not come after any step
+        // that waits for them.
         parts.sort_by_key(|part| Some(&part.units[0].role) != self.mirrors);
         for mut part in parts {
             for index in &deferred {
@@ -147,10 +149,12 @@ impl<'a> Work<'a> {
         }
     }
 
-    /// Adds the nodes of the leaving members, and returns the remaining steps that precede the units. Services stop
-    /// before their dependencies, and members that are removed from their ensemble while running stop last.
+    /// Adds the graph nodes that stop the host's leaving ensemble members. Returns the indices of the other steps that
+    /// precede unit startup. Services stop before their dependencies. Members that must be removed from their ensemble
+    /// while still running, as in etcd, stop last.
     fn split_leaving(&mut self, host: usize, desired: &'a DesiredHost, plan: &HostPlan) -> Vec<usize> {
-        // A rollback may bring a removed unit back.
+        // A unit in `desired.left` is not leaving if it is also a desired unit, which happens when a rollback brings it
+        // back.
         let is_left = |name: &UnitName| desired.units.iter().all(|own| own.name != *name);
         let mut parts = Vec::new();
         for unit in desired.left.iter().filter(|unit| unit.quorum && is_left(&unit.name)) {
@@ -161,8 +165,8 @@ impl<'a> Work<'a> {
             }
         }
         parts.sort_by_key(|(unit, ..)| (is_removed_first(unit), Reverse(self.order.level(&unit.role))));
-        // Units that depend on leaving members stop first. So do clients of other hosts' services, because those
-        // services wait for them to stop.
+        // Two kinds of units stop before anything else: units that depend on a leaving member, and clients of services
+        // on other hosts. The clients stop early because changes to those services wait for them to stop.
         let is_stopped = |unit: &ManagedUnit| plan.steps.iter().any(|step| stops(step, &unit.name));
         let has_clients = desired.left.iter().any(|unit| !unit.needs.is_empty() && is_stopped(unit));
         let stops_first = has_clients || !parts.is_empty();
@@ -185,8 +189,8 @@ impl<'a> Work<'a> {
     }
 }
 
-/// The index from which all steps belong to units. Restarts of units that the host's connectivity depends on come
-/// before it.
+/// The index of the first step in the plan's final section, which only starts and configures units. Restarts of units
+/// that the host's connectivity depends on come before this index.
 fn first_of_units(plan: &HostPlan) -> usize {
     plan.steps.iter().rposition(|step| step.action.precedes_units()).map_or(0, |last| last + 1)
 }
@@ -195,7 +199,7 @@ fn is_last(step: &Step) -> bool {
     matches!(&step.action, Action::WriteFile(write) if write.is_last)
 }
 
-/// The move of a leaving member that a step belongs to.
+/// Which stage of a member's departure a step belongs to; `None` if the step does not start, stop or wait for `unit`.
 fn leaving_move(unit: &ManagedUnit, step: &Step) -> Option<Move> {
     let is_stop = stops(step, &unit.name);
     (is_stop || step.action.starts_unit() == Some(&unit.name)).then_some(match unit.leaves_last {

@@ -1,5 +1,5 @@
-//! Groups a host's plan into parts that run as a whole: the steps of one unit, or all steps during which the host is
-//! out of service.
+//! Groups a host's plan into parts, each of which runs as a whole. A part is either the steps of one unit, or all steps
+//! during which the host is out of service.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,8 @@ pub(super) struct Part<'a> {
     is_together: bool,
 }
 
-/// The order of the parts. It is the same on all hosts, since two hosts could otherwise deadlock.
+/// The order in which a host runs the parts of its plan. It is the same on all hosts, since two hosts could otherwise
+/// wait for each other forever.
 pub(super) struct Order<'a> {
     /// The depth of each role in the dependency graph.
     levels: BTreeMap<&'a RoleName, usize>,
@@ -47,7 +48,8 @@ impl<'a> Order<'a> {
             .filter(|unit| !relies_on(unit, units).is_disjoint(&together))
             .map(|unit| &unit.role)
             .collect();
-        // If another role must restart between two of these roles, restarting them together would deadlock.
+        // One `together` role may depend on another through a third role, which must then restart between the two.
+        // Restarting them together would deadlock, so in that case no roles are grouped.
         let is_between = |unit: &&ManagedUnit| {
             together.contains(&unit.role) && !relies_on(unit, units).is_disjoint(&behind)
         };
@@ -94,7 +96,8 @@ impl<'a> Order<'a> {
             let is_set = |step: &usize| matches!(plan.steps[*step].action, Action::Set(_));
             part(Move::Prepare, std::iter::from_fn(|| steps.next_if(is_set)).collect());
             if is_unavailable && is_together(unit) {
-                // This includes the settings that the unit stores, which follow its restart.
+                // Move all the unit's remaining steps into the combined part. They include the settings that are stored
+                // inside the service, which are applied after its restart.
                 together.units.extend(steps.peek().map(|_| unit));
                 together.steps.extend(steps);
                 continue;
@@ -106,7 +109,8 @@ impl<'a> Order<'a> {
             if matches!(kind, Move::Restart | Move::Join) {
                 part(kind, steps);
             } else {
-                // Members become healthy only together, so a start and its wait are separate parts.
+                // Ensemble members become healthy only once enough of them have started. So starting a unit and waiting
+                // for its health are separate parts.
                 let is_wait = |step: &usize| matches!(plan.steps[*step].action, Action::AwaitHealthy(_));
                 let (waits, starts): (Vec<usize>, Vec<usize>) = steps.into_iter().partition(is_wait);
                 part(kind, starts);
@@ -118,8 +122,8 @@ impl<'a> Order<'a> {
         parts.sort_by_key(|part| {
             let role = &part.units[0].role;
             let place = if part.is_together { 1 } else { 2 * u8::from(self.behind.contains(role)) };
-            // No other host depends on the order of plain starts, so they keep the plan's order, which follows the
-            // dependencies on the host.
+            // Starts of units without a quorum keep the plan's order, which follows the dependencies within the host.
+            // No other host depends on the order of these starts.
             let is_plain = part.kind == Move::Start && !part.units[0].quorum;
             (place, self.level(role), part.kind, is_plain, (!is_plain).then_some(role))
         });
@@ -145,8 +149,8 @@ pub(super) fn levels<'a>(units: &Units<'a>) -> BTreeMap<&'a RoleName, usize> {
     for _ in 0..units.len() {
         let mut changed = false;
         for unit in units.values() {
-            // An external service has no unit but still counts as a level, so that its clients' units keep the same
-            // order.
+            // An external service has no unit, but still counts as one level of the dependency chain. That way its
+            // clients' units have the same order whether or not the service is external.
             let below = unit.needs.iter().map(|role| levels.get(role).copied().unwrap_or(0));
             let level = below.max().map_or(0, |level| level + 1);
             changed |= levels.insert(&unit.role, level) != Some(level);

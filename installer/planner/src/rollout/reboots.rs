@@ -11,8 +11,8 @@ use model::{HostName, RoleName};
 
 const STOPPED: &str = "an agent failed to reboot, so this host is left running";
 
-/// Orders the plans across hosts. Each plan is a single node, so a host is healthy again before the next one starts.
-/// `leads` is the number of ensembles that each host led at the start of the run.
+/// Orders the reboot plans across hosts. Each plan runs as a whole, so a rebooted host is healthy again before the next
+/// host takes its turn. `leads` maps each host to the number of ensembles that it was leading at the start of the run.
 pub fn reboots(cluster: &Cluster, hosts: &[PlannedHost<'_>], leads: &BTreeMap<HostName, usize>) -> Graph {
     let of_all_agents = roles_of_all_agents(cluster);
     let may_overlap = |unit: &ManagedUnit| {
@@ -32,8 +32,8 @@ pub fn reboots(cluster: &Cluster, hosts: &[PlannedHost<'_>], leads: &BTreeMap<Ho
     let others = in_window(&mut graph, hosts, &others, 1);
     let after_agents = graph.gate(agents, Opens::Done(STOPPED));
     graph.add_gates(&others, [after_agents]);
-    // Leaders can change during the run, so each host is queried when its turn comes. Each gets its own gate, since
-    // several hosts can be leaders.
+    // Leaders can change during the run, so each host is queried for its leadership just before its reboot. Each host
+    // gets its own gate to wait at, since several hosts can be leaders.
     for id in &others {
         let units = hosts[graph.nodes[*id].host].desired.units.iter().filter(|unit| unit.leader.is_some());
         let gate = graph.gate(others.clone(), Opens::AllButOne);
@@ -42,7 +42,8 @@ pub fn reboots(cluster: &Cluster, hosts: &[PlannedHost<'_>], leads: &BTreeMap<Ho
     graph
 }
 
-/// Adds the nodes of the `chosen` hosts, in a window that tolerates no failure.
+/// Adds a graph node for each of the `chosen` hosts. At most `at_once` of these nodes run at a time, and no further
+/// node starts after a failure.
 fn in_window(graph: &mut Graph, hosts: &[PlannedHost<'_>], chosen: &[usize], at_once: usize) -> Vec<NodeId> {
     let unavailable = chosen.iter().filter(|index| hosts[**index].plan.is_none()).count();
     graph.windows.push(Window {
@@ -62,8 +63,8 @@ fn in_window(graph: &mut Graph, hosts: &[PlannedHost<'_>], chosen: &[usize], at_
     nodes
 }
 
-/// The roles that every host with tasks has. An agent with an additional service, such as a load balancer, reboots
-/// alone.
+/// The roles that all agents (hosts that run tasks) have in common. An agent with an additional service, such as a load
+/// balancer, does not reboot at the same time as other hosts.
 fn roles_of_all_agents(cluster: &Cluster) -> BTreeSet<&RoleName> {
     let agents = cluster
         .hosts

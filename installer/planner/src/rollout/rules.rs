@@ -12,7 +12,7 @@ use config::inventory::Rollout;
 use config::resolve::majority;
 use model::RoleName;
 
-/// The moves after which a unit is healthy.
+/// The moves (actions on a unit) that finish only once the unit is healthy.
 const SETTLING: &[Move] = &[AwaitHealthy, Join, Heal, Restart];
 
 const NOT_REVOKED: &str = "the old certificates are not revoked yet, because the run did not finish on a host that may still \
@@ -28,8 +28,9 @@ impl Work<'_> {
         nodes.into_iter().map(|id| (self.graph.nodes[id].host, id)).collect()
     }
 
-    /// The nodes after which a role is healthy, by host. The restarts of units that restart together are left out:
-    /// these units keep serving until their turn, and no other unit may wait for it.
+    /// For each host, the graph node after which `role` is healthy there. If the role is one of those that a host
+    /// restarts together, its restarts are left out. Such units keep serving until their host's turn to restart, and no
+    /// other unit may wait for that turn.
     fn ready(&self, role: &RoleName) -> BTreeMap<usize, NodeId> {
         let moves = if self.order.together.contains(role) { &[AwaitHealthy, Join] } else { SETTLING };
         self.by_host(self.of_role(role, moves))
@@ -50,9 +51,11 @@ impl Work<'_> {
         }
     }
 
-    /// A unit starts once the roles that it needs are healthy and have their settings. It restarts, or gets its own
-    /// settings, after all roles that it depends on have settled. Roles that restart together do not wait for each
-    /// other across hosts.
+    /// Makes units wait for their dependencies.
+    ///
+    /// A unit starts once the roles that it needs are healthy and their settings are applied. Before the unit restarts
+    /// or gets its own settings, all roles that it depends on must have finished starting and restarting. Roles that a
+    /// host restarts together do not wait for each other across hosts.
     pub(super) fn dependencies_first(&mut self) {
         let mut gates: BTreeMap<&RoleName, [Option<GateId>; 3]> = BTreeMap::new();
         for role in self.units.clone().into_values().map(|unit| &unit.role) {
@@ -73,7 +76,8 @@ impl Work<'_> {
         }
     }
 
-    /// The gate that opens once a role is healthy on a majority of its hosts; `None` if this is the case already.
+    /// The gate that opens once a role is healthy on a majority of its hosts; `None` if it is already healthy on a
+    /// majority.
     fn healthy(&mut self, role: &RoleName) -> Option<GateId> {
         let (hosts, ready) = (with_role(self.hosts, |of| of == role), self.ready(role));
         let is_healthy = |host: &&usize| !ready.contains_key(host) && self.hosts[**host].plan.is_some();
@@ -82,8 +86,8 @@ impl Work<'_> {
         (at_least > 0).then(|| self.graph.gate(ready.into_values().collect(), opens))
     }
 
-    /// Limits the restarts and removals of running units with a window for each role. Roles that restart together share
-    /// one window.
+    /// Limits how many hosts restart or remove a running unit at the same time. Each role has its own limit (a window),
+    /// except that roles which a host restarts together share one.
     pub(super) fn windows(&mut self, rollout: Rollout) {
         for unit in self.units.values() {
             let nodes = self.of(unit, &[Leave, Heal, Restart]);
@@ -109,8 +113,8 @@ impl Work<'_> {
         Window { name: unit.role.to_string(), at_once, max_failures, unavailable: 0, returning: Vec::new() }
     }
 
-    /// The window for hosts that restart several units together. Hosts that are already out of service count against
-    /// its limit.
+    /// The concurrency limit for agents, which restart several units together. Agents that are already out of service
+    /// count against the limit.
     fn agents_window(&self, role: &RoleName, rollout: Rollout) -> Window {
         let together = &self.order.together;
         let is_unavailable = |host: &&usize| {

@@ -14,8 +14,9 @@ impl Work<'_> {
             let stages = voters.stages(&|kind| self.of(voters.unit, &[kind]).len());
             all.extend(stages.into_iter().map(|stage| (voters.unit, stage)));
         }
-        // `Ready` ignores nodes that wait for the stage's own nodes, so it must be added after all other gates. Between
-        // ensembles on one host, leadership handovers have priority, then members that are removed before they stop.
+        // Add the stages with an `After::Ready` condition last. That condition ignores nodes which themselves depend on
+        // the stage, so all other dependencies must already be in the graph. If a host is in several ensembles, add the
+        // leadership handovers first, then the stages of members that are removed from their ensemble before they stop.
         all.sort_by_key(|(unit, Stage(moves, after))| {
             matches!(after, After::Ready(..))
                 .then(|| (*moves != [Move::HandOver]).then(|| !is_removed_first(unit)))
@@ -31,8 +32,8 @@ impl Work<'_> {
         }
     }
 
-    /// The nodes that must wait for a stage. With `After::Reached`, the hosts that make the awaited move are exempt, or
-    /// they would wait for themselves.
+    /// The graph nodes that must wait for a stage's condition. With `After::Reached`, nodes on the hosts that make the
+    /// awaited move are left out, because those hosts would otherwise wait for themselves.
     fn waiting(&self, unit: &ManagedUnit, moves: &[Move], after: &After) -> Vec<NodeId> {
         let mut waiting = self.of(unit, moves);
         if let After::Reached(awaited, _) = after {
@@ -43,7 +44,8 @@ impl Work<'_> {
         waiting
     }
 
-    /// The gate for the `waiting` nodes of a unit.
+    /// Converts a stage's condition into the parts of a gate: the nodes that the `waiting` nodes wait for, and the rule
+    /// for when the gate opens.
     fn condition(&self, unit: &ManagedUnit, after: After, waiting: &[NodeId]) -> (Vec<NodeId>, Opens) {
         let before = |id: &NodeId| self.graph.nodes[*id].after;
         match after {

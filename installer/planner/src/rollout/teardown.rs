@@ -13,7 +13,8 @@ use model::UnitName;
 pub fn teardown(hosts: &[PlannedHost<'_>]) -> Graph {
     let units = units_of(hosts.iter().map(|host| host.desired));
     let levels = levels(&units);
-    // Nothing depends on resources that no role needs any more, so they are removed first.
+    // A unit that no role requires any more gets the highest level, so that it stops first. Nothing depends on such a
+    // unit.
     let level = |unit: &UnitName| {
         units.get(unit).and_then(|unit| levels.get(&unit.role)).copied().unwrap_or(usize::MAX)
     };

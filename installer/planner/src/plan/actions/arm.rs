@@ -24,7 +24,7 @@ const UNDO: &str = include_str!("undo.sh");
 pub struct Arm {
     /// The timeout in seconds.
     pub seconds: u64,
-    /// The state that the next changes replace.
+    /// The state to save for the rollback, because the next changes replace it.
     #[serde(skip)]
     pub kept: Payload<[Kept]>,
 }

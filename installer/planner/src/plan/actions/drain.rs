@@ -16,7 +16,7 @@ use services::components::Procedure;
 pub struct Drain {
     /// The unit.
     pub unit: UnitName,
-    /// The component's procedure.
+    /// The service-specific procedure that moves the tasks.
     #[serde(skip)]
     pub procedure: Payload<dyn Procedure>,
 }

@@ -39,7 +39,8 @@ impl<'a> FileRecord<'a> {
         self
     }
 
-    /// The remote form of an action, for the run `run`; `marks` are the units that the plan restarts.
+    /// Converts this record into the action to execute on the host. `run` is the name of the run. `marks` are the units
+    /// that the plan restarts, which the script marks as needing a restart.
     pub(super) fn remote<'r>(&self, run: &str, marks: &[UnitName]) -> Remote<'r> {
         Remote::Record(ScriptRecord {
             what: "change files",

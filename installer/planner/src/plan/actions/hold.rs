@@ -19,7 +19,7 @@ const SCRIPT: &str = include_str!("hold.sh");
 /// Keeps `dnf upgrade` and `yum update` from replacing packages.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hold {
-    /// All packages that are held afterwards; none to remove the hold.
+    /// All packages that are excluded from system updates after this step. An empty set removes the exclusion.
     pub packages: BTreeSet<PackageName>,
 }
 

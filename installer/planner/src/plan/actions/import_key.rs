@@ -11,7 +11,7 @@ use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
 
-/// rpm imports keys from regular files only.
+/// Writes the key to a temporary file first, because rpm imports keys only from regular files.
 const SCRIPT: &str = "\
 file=$(mktemp) || exit
 trap 'rm -f \"$file\"' EXIT
@@ -22,7 +22,7 @@ cat >\"$file\" && rpm --import \"$file\"";
 pub struct ImportKey {
     /// The key's fingerprint.
     pub fingerprint: KeyFingerprint,
-    /// The owner according to the key.
+    /// The key's owner, as stated in the key itself.
     pub owner: String,
     /// The public key.
     #[serde(skip)]

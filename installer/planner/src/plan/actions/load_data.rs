@@ -10,7 +10,7 @@ use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Role
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
 
-/// Puts the unpacked part of a backup in place, for a stopped role.
+/// Installs a stopped role's data from the backup part that was unpacked on the host.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct LoadData {
     /// The role.

@@ -12,10 +12,10 @@ use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
 use crate::memory::{MemoryError, MemoryHost};
 use facts::{RESTORE_MARK, STATE_DIR};
 
-/// Sets or removes the mark that keeps other commands from starting services in the middle of a restore.
+/// Creates or removes the marker file that keeps other commands from starting services in the middle of a restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MarkRestore {
-    /// Whether the mark is set.
+    /// True to create the marker file, false to remove it.
     pub unfinished: bool,
 }
 

@@ -95,7 +95,7 @@ use serde::{Deserialize, Serialize};
 use crate::memory::{MemoryError, MemoryHost};
 use config::desired::ManagedUnit;
 
-/// Defines the shell function `confirm`, which cancels an armed rollback.
+/// Defines the shell function `confirm`, which cancels the automatic rollback that an `Arm` step has scheduled.
 pub const CONFIRM_SCRIPT: &str = include_str!("confirm.sh");
 
 /// Syncs files to disk, for scripts whose files must be complete after a power failure.
@@ -107,7 +107,7 @@ const ON_DISK_SCRIPT: &str = include_str!("on_disk.sh");
 pub enum Action {
     /// Imports a package key into rpm's keyring.
     ImportKey(ImportKey),
-    /// Removes a package key of an earlier run from rpm's keyring.
+    /// Removes from rpm's keyring a package key that an earlier run imported.
     RemoveKey(RemoveKey),
     /// Uploads an RPM to the host's upload directory.
     Upload(Upload),
@@ -119,7 +119,7 @@ pub enum Action {
     Hold(Hold),
     /// Writes a file, atomically.
     WriteFile(WriteFile),
-    /// Removes a file of an earlier run that the inventory no longer requires.
+    /// Removes a file that an earlier run wrote and that the inventory no longer requires.
     RemoveFile(RemoveFile),
     /// Restores the original of a file that an earlier run replaced.
     RestoreFile(RestoreFile),
@@ -131,17 +131,17 @@ pub enum Action {
     SendData(SendData),
     /// Moves the data of a stopped role, if it has any, to one of the tool's directories.
     SetAside(SetAside),
-    /// Puts the unpacked part of a backup in place, for a stopped role.
+    /// Installs a stopped role's data from the backup part that was unpacked on the host.
     LoadData(LoadData),
     /// Runs a role's script that reconciles restored data with changes on the host since the backup was made.
     Reconcile(Reconcile),
-    /// Sets or removes the mark that keeps other commands from starting services in the middle of a restore.
+    /// Creates or removes the marker file that keeps other commands from starting services in the middle of a restore.
     MarkRestore(MarkRestore),
     /// Removes the tool's own files: receipt, records of runs, uploads.
     Forget(Forget),
-    /// Writes the tool's block into a shared file, or updates it.
+    /// Writes or updates the tool's block of lines in a file that it shares with others, such as `/etc/hosts`.
     WriteBlock(WriteBlock),
-    /// Removes the tool's block from a shared file.
+    /// Removes the tool's block of lines from a file that it shares with others, such as `/etc/hosts`.
     RemoveBlock(RemoveBlock),
     /// Arms an automatic rollback: the host undoes the next changes unless a new connection confirms them in time.
     Arm(Arm),
@@ -149,7 +149,7 @@ pub enum Action {
     Confirm(Confirm),
     /// Applies a setting of the operating system, at runtime and permanently.
     SetSystem(SetSystem),
-    /// Reverts a setting of an earlier run that the inventory no longer requires.
+    /// Reverts a setting that an earlier run applied and that the inventory no longer requires.
     UnsetSystem(UnsetSystem),
     /// Reloads a unit of the operating system.
     Reload(Reload),
@@ -171,7 +171,7 @@ pub enum Action {
     Start(Start),
     /// Restarts a running unit after a change of a file or package that it uses.
     Restart(Restart),
-    /// Stops and disables a unit of an earlier run that the inventory no longer requires.
+    /// Stops and disables a unit that an earlier run installed and that the inventory no longer requires.
     Stop(Stop),
     /// Waits until a unit is healthy.
     AwaitHealthy(AwaitHealthy),
@@ -179,7 +179,7 @@ pub enum Action {
 
 /// The behaviour of an action.
 pub trait ActionKind: fmt::Display {
-    /// Its sign in a plan.
+    /// The symbol that marks the action in a printed plan.
     fn sign(&self) -> Sign;
 
     /// Whether it changes the host.
@@ -187,7 +187,8 @@ pub trait ActionKind: fmt::Display {
         true
     }
 
-    /// The unit whose startup this action is part of. `None` for a stop, which happens earlier.
+    /// The unit whose startup this action is part of. `None` for an action that stops a unit, since stops happen
+    /// earlier in the plan.
     fn starts_unit(&self) -> Option<&UnitName> {
         None
     }
@@ -197,8 +198,8 @@ pub trait ActionKind: fmt::Display {
         None
     }
 
-    /// The unit that the next run must restart if this run is interrupted after changing the unit's files but before
-    /// this action.
+    /// The unit that this action starts or restarts so that it uses changed files. If the run is interrupted after the
+    /// files change but before this action, the next run must restart the unit.
     fn must_follow(&self) -> Option<&UnitName> {
         self.restarts()
     }
@@ -218,12 +219,13 @@ pub trait ActionKind: fmt::Display {
         false
     }
 
-    /// The script that executes it together with its neighbours in one round trip; `None` if it runs alone.
+    /// The script that executes this action together with adjacent actions in one round trip; `None` if the action runs
+    /// alone.
     fn batch(&self) -> Option<Batch> {
         None
     }
 
-    /// The units that it marks for a restart before it changes their files or packages.
+    /// The units that this action marks on the host as needing a restart, before it changes their files or packages.
     fn marks(&mut self) -> Option<&mut Payload<[UnitName]>> {
         None
     }
@@ -272,7 +274,7 @@ pub enum Batch {
     Fetch,
 }
 
-/// The data of an action, for any variant.
+/// Evaluates to the struct inside an [`Action`], whichever variant it is.
 macro_rules! kind {
     ($action:expr, $kind:ident) => {
         match $action {
@@ -355,7 +357,7 @@ impl Action {
         self.kind().waits_for()
     }
 
-    /// The unit whose restart this change is deferred to.
+    /// If this change is deferred until just before a unit restarts, returns that unit.
     pub fn held_by(&self) -> Option<&UnitName> {
         match self {
             Self::WriteFile(file) => file.held_by.as_ref(),
@@ -375,7 +377,8 @@ impl Action {
         matches!(self, Self::UnsetSystem(unset) if unset.follows_restarts())
     }
 
-    /// For a setting that is applied after the units, the role that it waits for on all hosts.
+    /// If this action applies a setting that must wait until a role's units have started on all hosts, returns that
+    /// role.
     pub(crate) fn after_role(&self) -> Option<&RoleName> {
         let Self::Set(set) = self else { return None };
         set.after.as_ref()

@@ -30,7 +30,8 @@ pub struct Packages {
     /// Whether rpm must verify the signatures of uploaded packages.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub signed: bool,
-    /// The unit whose restart the change is deferred to, because the new packages would break the running service.
+    /// If set, the transaction is deferred until just before this unit restarts, because the new packages would break
+    /// the running service.
     #[serde(skip)]
     pub held_by: Option<UnitName>,
     /// The running units that the plan restarts.
@@ -217,8 +218,8 @@ impl PackageChange {
     }
 }
 
-/// The duplicate versions to remove before `to` is installed, in the form that rpm accepts: all except `to`, or
-/// except the latest if `to` is not installed. One must stay, since removing a package completely stops its services.
+/// The duplicate versions to remove before `to` is installed, formatted as arguments for rpm. One version is kept: `to`
+/// if it is installed, and otherwise the latest. Removing all versions would stop the package's services.
 fn superseded(from: &[Nevra], to: &Nevra) -> Vec<String> {
     let latest = from.iter().max_by(|a, b| a.compare_evr(b));
     let stays = if from.contains(to) { Some(to) } else { latest };

@@ -38,7 +38,7 @@ impl Publish {
         Self { digest, set: Payload::new(set.clone()), repodata: Payload::default() }
     }
 
-    /// The file name of each package in the metadata, and in the upload directory.
+    /// Each package's file name in the repository metadata, paired with its file name in the upload directory.
     fn links(&self) -> Result<impl Iterator<Item = (&Utf8Path, String)>, NoPayload> {
         let packages = self.set.get()?.manifest.packages.iter();
         Ok(packages.map(|built| (built.file.as_path(), cached_name(built.sha256))))

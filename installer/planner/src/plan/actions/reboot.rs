@@ -17,7 +17,8 @@ use config::desired::ManagedUnit;
 pub struct Reboot {
     /// The timeout for the host to come back, in seconds.
     pub seconds: u64,
-    /// The host's quorum units, each with the other members' health checks, which must pass before the reboot.
+    /// The host's ensemble members (units), each with the health checks of the members on other hosts. These checks
+    /// must pass before the reboot.
     #[serde(skip)]
     pub others: Payload<[ManagedUnit]>,
 }

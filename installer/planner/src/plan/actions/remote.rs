@@ -14,8 +14,8 @@ use services::components::Procedure;
 pub enum Remote<'a> {
     /// Runs a command.
     Run(Invocation),
-    /// Passes a record to a script, which executes records in order. Consecutive steps with the same script share a
-    /// round trip.
+    /// Passes one input record to a script that executes records in order. Consecutive steps that use the same script
+    /// are sent in one round trip.
     Record(ScriptRecord),
     /// Uploads a file to the upload directory, named by its digest. An interrupted upload is resumed.
     Upload(Transfer<'a>),
@@ -57,7 +57,7 @@ pub enum Remote<'a> {
         /// The timeout for the host to come back.
         within: Duration,
     },
-    /// Executes steps that depend on the responses of services.
+    /// Runs a service-specific procedure whose steps depend on how the services respond.
     Procedure(&'a dyn Procedure),
 }
 
@@ -87,8 +87,8 @@ pub struct Invocation {
     pub starts: Option<UnitName>,
     /// Whether the command runs detached from the SSH session, because an interruption would leave the host broken.
     pub is_detached: bool,
-    /// What the command is waiting for if it exits with status 75 (`EX_TEMPFAIL`). It is then retried, and its last
-    /// line of output is shown as the reason.
+    /// A description of what the command is waiting for when it exits with status 75 (`EX_TEMPFAIL`). After such an
+    /// exit the command is retried, and its last line of output is shown as the reason.
     pub waits_for: Option<&'static str>,
 }
 
@@ -99,7 +99,7 @@ impl Invocation {
     }
 }
 
-/// A record for a script, which prints a line for each completed one.
+/// One input record for a script that processes several. The script prints a line after completing each record.
 #[derive(Debug)]
 pub struct ScriptRecord {
     /// The operation, for messages.

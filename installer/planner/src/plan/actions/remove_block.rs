@@ -1,4 +1,4 @@
-//! The action that removes the tool's block from a shared file.
+//! The action that removes the tool's block of lines from a shared file, such as `/etc/hosts`.
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
 
-/// Removes the tool's block from a shared file.
+/// Removes the tool's block of lines from a file that it shares with others, such as `/etc/hosts`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct RemoveBlock {
     /// The file.

@@ -1,4 +1,4 @@
-//! The action that removes a file of an earlier run.
+//! The action that removes a file that an earlier run wrote.
 
 use std::fmt;
 
@@ -12,17 +12,18 @@ use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
 
-/// Removes a file of an earlier run that the inventory no longer requires.
+/// Removes a file that an earlier run wrote and that the inventory no longer requires.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct RemoveFile {
     /// The file.
     pub path: HostPath,
     /// Whether a backup is kept.
     pub backup: bool,
-    /// The unit whose restart the removal is deferred to.
+    /// If set, the removal is deferred until just before this unit restarts.
     #[serde(skip)]
     pub held_by: Option<UnitName>,
-    /// The running units that the plan restarts; only `held_by`, if there is one.
+    /// The units to mark as needing a restart: `held_by` if it is set, and otherwise all running units that the plan
+    /// restarts.
     #[serde(skip)]
     pub restarts: Payload<[UnitName]>,
 }

@@ -18,7 +18,7 @@ rpm -q --qf '%{VERSION} %{RELEASE}\\n' gpg-pubkey | while read -r version releas
     case $1 in *\"$version\") rpm -e \"gpg-pubkey-$version-$release\" || exit ;; esac
 done";
 
-/// Removes a package key of an earlier run from rpm's keyring.
+/// Removes from rpm's keyring a package key that an earlier run imported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RemoveKey {
     /// The key's fingerprint.

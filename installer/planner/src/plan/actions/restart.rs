@@ -12,8 +12,8 @@ use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign, await_heal
 use crate::memory::{MemoryError, MemoryHost};
 use config::desired::ManagedUnit;
 
-/// The maximum downtime of a member that steps down. An election takes about a second; if it fails, the ensemble needs
-/// the member back.
+/// The maximum number of seconds that a leader stays stopped so that another member can be elected. An election takes
+/// about a second. If it fails, the ensemble needs the stopped member back.
 const ELECTION_SECONDS: u32 = 15;
 
 /// Restarts a running unit after a change of a file or package that it uses.
@@ -24,7 +24,8 @@ pub struct Restart {
     /// The unit with the health checks of the other quorum members, which must pass before the restart.
     #[serde(skip)]
     pub others: Payload<Option<ManagedUnit>>,
-    /// Whether the unit stays down until another member leads. Otherwise it could win the election again.
+    /// Whether the unit stays stopped until another member has become the leader. If it restarted at once, it could win
+    /// the election again.
     #[serde(skip)]
     pub steps_down: bool,
 }
@@ -35,7 +36,7 @@ impl Restart {
         Self { unit, others: Payload::default(), steps_down: false }
     }
 
-    /// The commands that wait until one of the others leads, if the unit steps down.
+    /// The shell commands that wait until another member has become the leader; `None` unless `steps_down` is set.
     fn election(&self) -> Option<String> {
         let others = self.others.get().ok()?.as_ref().filter(|_| self.steps_down)?;
         let sign = others.leader.as_deref()?;
@@ -70,7 +71,8 @@ impl ActionKind for Restart {
     }
 
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        // If this script is killed, the next run finds the mark and starts the unit.
+        // Create a marker file before stopping the unit. If this script is killed, the next run finds the file and
+        // starts the unit.
         let stop = r#"mkdir -p -- "$state/pending" && : >"$state/pending/$unit" && systemctl stop -- "$unit" || exit"#;
         let script = self.election().map(|pause| format!("{stop}\n{pause}\nstart"));
         Ok(start::invocation(&self.unit, &self.to_string(), script.as_deref()))

@@ -13,8 +13,8 @@ use super::{ActionKind, Batch, ManualStep, NoPayload, Remote, Sign};
 use crate::memory::{MemoryError, MemoryHost};
 use facts::STATE_DIR;
 
-/// Restores the original of a file that an earlier run replaced. If no original was saved, that run stopped before it
-/// changed the file.
+/// Restores the original of a file that an earlier run replaced. If no original was saved, that run must have stopped
+/// before it changed the file, so there is nothing to restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RestoreFile {
     /// The file.

@@ -20,8 +20,8 @@ const LIMIT: Duration = Duration::from_secs(4 * 3600);
 #[derive(Debug, Clone)]
 pub struct RoleData {
     role: RoleName,
-    /// The data directories, each with its name in a backup. A directory set by a variable is named after the variable,
-    /// so the backup also fits a host with a different path.
+    /// The data directories, each with the name that it has inside a backup. If a variable sets the directory's path,
+    /// the variable's name is used, so the backup can also be restored on a host with a different path.
     directories: Vec<(String, HostPath)>,
     /// The entries of these directories that hold the data. Empty means all entries.
     entries: Vec<String>,

@@ -22,7 +22,7 @@ const LIMIT: Duration = Duration::from_secs(2 * 3600);
 pub struct RunCommand {
     /// The command, for bash.
     pub command: String,
-    /// The drained units, which are started again if the command fails.
+    /// The units whose tasks were moved to other hosts. These units are started again if the command fails.
     #[serde(skip)]
     pub drained: Payload<[UnitName]>,
 }
@@ -41,7 +41,7 @@ impl ActionKind for RunCommand {
     fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
         let drained = self.drained.get()?.iter().map(UnitName::as_str);
         let command = Command::script(SCRIPT, [&self.command]).args(drained).limit(LIMIT);
-        // An upgrade may restart sshd.
+        // Detach the command from the SSH session, because it may be an upgrade that restarts sshd.
         Ok(Remote::Run(Invocation {
             is_detached: true,
             ..Invocation::new(self.command.replace('\n', "; "), command)

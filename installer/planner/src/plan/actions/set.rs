@@ -21,17 +21,17 @@ pub struct Set {
     pub unit: UnitName,
     /// The setting's name.
     pub setting: SettingName,
-    /// The value of an earlier run, if it differs.
+    /// The value that an earlier run applied, if it differs from the new value.
     pub before: Option<String>,
     /// The new value.
     pub to: String,
     /// Whether the values are fingerprints of a secret.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fingerprint: bool,
-    /// The script that applies it. Its first argument is the value of an earlier run, or empty.
+    /// The script that applies the setting. Its first argument is the value that an earlier run applied, or empty.
     #[serde(skip)]
     pub write: Payload<str>,
-    /// The role whose units start or restart on all hosts first, if there is one.
+    /// If set, the setting is applied only after this role's units have started or restarted on all hosts.
     #[serde(skip)]
     pub after: Option<RoleName>,
 }

@@ -24,7 +24,7 @@ pub struct SetPolicy {
     pub diff: String,
     /// The connections that the change blocks or allows.
     pub effects: Vec<Effect>,
-    /// What prevents the change; the check `policy` reports it.
+    /// The conflicts that prevent the change. The `policy` check reports them.
     #[serde(skip)]
     pub obstacles: Payload<[Obstacle]>,
     /// The script that makes the change.

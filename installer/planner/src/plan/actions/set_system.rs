@@ -58,7 +58,7 @@ impl ActionKind for SetSystem {
     }
 }
 
-/// The remote form of applying or reverting a setting.
+/// Builds the input record with which the host's script applies a setting, or reverts it if `set` is false.
 pub(super) fn record<'r>(setting: &SystemSetting, set: bool, address: IpAddr) -> Remote<'r> {
     let (open, label) = if set { ("open", "label") } else { ("close", "unlabel") };
     let record = match setting {

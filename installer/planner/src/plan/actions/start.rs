@@ -19,7 +19,8 @@ const SCRIPT: &str = include_str!("start.sh");
 pub struct Start {
     /// The unit.
     pub unit: UnitName,
-    /// The script that starts the unit by calling `start`, if the host is not yet a member of the ensemble.
+    /// If the host is not yet a member of its ensemble, the script for joining it. The script starts the unit by
+    /// calling the shell function `start`.
     #[serde(skip)]
     pub first: Payload<Option<String>>,
 }
@@ -39,7 +40,8 @@ impl ActionKind for Start {
         Some(&self.unit)
     }
 
-    /// systemd may be starting the unit already, with its old files.
+    /// A start also needs the pending-restart marker, because systemd may already be starting the unit with its old
+    /// files.
     fn must_follow(&self) -> Option<&UnitName> {
         self.first.get().is_ok_and(Option::is_none).then_some(&self.unit)
     }
@@ -64,7 +66,8 @@ impl ActionKind for Start {
     }
 }
 
-/// The command that starts or restarts a unit. `first` is a script that does so by calling `start`.
+/// The command that starts or restarts a unit. If `first` is given, that script runs instead, and starts the unit by
+/// calling the shell function `start`.
 pub(super) fn invocation<'r>(unit: &UnitName, what: &str, first: Option<&str>) -> Remote<'r> {
     let script = format!("{SCRIPT}\n{}", first.unwrap_or("start"));
     let command = Command::bash(&script, [STATE_DIR, unit.as_str()]);

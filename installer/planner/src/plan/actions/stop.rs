@@ -15,7 +15,7 @@ use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("stop.sh");
 
-/// Stops and disables a unit of an earlier run that the inventory no longer requires.
+/// Stops and disables a unit that an earlier run installed and that the inventory no longer requires.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Stop {
     /// The unit.

@@ -15,7 +15,7 @@ use crate::memory::{MemoryError, MemoryHost};
 use config::desired::SystemSetting;
 use facts::ACCESS_SET;
 
-/// Reverts a setting of an earlier run that the inventory no longer requires.
+/// Reverts a setting that an earlier run applied and that the inventory no longer requires.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct UnsetSystem {
     /// The setting.
@@ -23,7 +23,7 @@ pub struct UnsetSystem {
     /// The host's address, which determines its firewall zone.
     #[serde(skip)]
     pub address: Payload<IpAddr>,
-    /// Whether it closes a port that a service uses until its restart.
+    /// Whether this step closes a port that a service keeps using until the plan restarts that service.
     #[serde(skip)]
     pub is_in_use: bool,
 }
@@ -56,7 +56,7 @@ impl ActionKind for UnsetSystem {
 
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let commands = match &self.setting {
-            // `apply` does not revert these either; the next boot restores them.
+            // `apply` does not revert kernel modules or kernel parameters; the next boot resets them.
             SystemSetting::Module { name } => format!("modprobe -r {name}"),
             SystemSetting::Sysctl { key, .. } => format!("sysctl --system  # {key} as the other files say"),
             SystemSetting::Access { .. } => format!("firewall-cmd --permanent --delete-ipset={ACCESS_SET}"),

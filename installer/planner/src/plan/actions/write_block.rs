@@ -1,4 +1,4 @@
-//! The action that writes the tool's block into a shared file.
+//! The action that writes the tool's block of lines into a shared file, such as `/etc/hosts`.
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
 
-/// Writes the tool's block into a shared file, or updates it.
+/// Writes or updates the tool's block of lines in a file that it shares with others, such as `/etc/hosts`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct WriteBlock {
     /// The file.

@@ -35,19 +35,22 @@ pub struct WriteFile {
     /// The desired file.
     #[serde(skip)]
     pub file: Payload<ManagedFile>,
-    /// Whether the current file is saved as the original for `reset`, unless an original is already saved.
+    /// Whether to save the current file as the original that `reset` restores. An original that is already saved is not
+    /// overwritten.
     #[serde(skip)]
     pub keeps_original: Payload<bool>,
-    /// The unit whose restart the write is deferred to.
+    /// If set, the write is deferred until just before this unit restarts.
     #[serde(skip)]
     pub held_by: Option<UnitName>,
     /// Whether the write is deferred until all other steps of the run have succeeded.
     #[serde(skip)]
     pub is_last: bool,
-    /// With `held_by`: the unit with the health checks of the other quorum members, which must pass before the write.
+    /// The health checks of the other quorum members, which must pass before the write. They are stored in a copy of
+    /// the `held_by` unit, and are used only if `held_by` is set.
     #[serde(skip)]
     pub others: Payload<Option<ManagedUnit>>,
-    /// The running units that the plan restarts; only `held_by`, if there is one.
+    /// The units to mark as needing a restart: `held_by` if it is set, and otherwise all running units that the plan
+    /// restarts.
     #[serde(skip)]
     pub restarts: Payload<[UnitName]>,
 }
@@ -105,8 +108,8 @@ impl ActionKind for WriteFile {
 
     fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
         let mode = self.mode.to_string();
-        // Replace the file even if only its owner or mode differ. With an in-place change, another user could first
-        // swap in a file whose owner must not change.
+        // Replace the file even if only its owner or mode differ. If they were changed in place, another user could
+        // swap in a different file just before, and that file would get the new owner.
         let verb = if *self.keeps_original.get()? { "take-over" } else { "write" };
         let record = FileRecord::new(verb, &self.path).backup(self.backup).content(&self.file.get()?.content);
         Ok(record.attributes(&mode, &self.owner, &self.group).remote(run, self.restarts.get()?))
