@@ -34,7 +34,7 @@ impl Events {
         (Self(sender), receiver)
     }
 
-    /// Sends an event. Without a consumer the run is over, and the event is dropped.
+    /// Sends an event. The event is dropped if the consumer has exited, which means that the run is over.
     pub fn send(&self, event: Event) {
         let _ = self.0.send(Message::Event(Box::new(event)));
     }
@@ -145,7 +145,7 @@ fn first_format() -> u32 {
 /// The start of a run, which `report` shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RunBegun {
-    /// The format of the lines of this run.
+    /// The format version of this run's lines in the journal and the log file.
     #[serde(default = "first_format")]
     pub format: u32,
     /// The run ID, as accepted by `report`.
@@ -154,7 +154,7 @@ pub struct RunBegun {
     pub command: String,
     /// The version of the tool.
     pub version: String,
-    /// The user, machine, process and start time.
+    /// Who started the run: the user, the machine, the process and the start time.
     pub by: String,
     /// The inventory's path, as given.
     pub inventory: String,
@@ -205,14 +205,15 @@ pub struct HostReport {
     pub name: HostName,
     /// The outcome.
     pub outcome: Outcome,
-    /// The number of completed changes; for `plan` and `status`, of pending ones.
+    /// The number of changes made to the host. For `plan` and `status`, the number of pending changes.
     pub changes: usize,
     /// The error message, including its help text.
     pub error: Option<String>,
     /// `status` only: the host's services, in start order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub services: Option<Vec<Service>>,
-    /// `status` only: `changes` under its earlier name; null if they are unknown.
+    /// `status` only: the same number as `changes`, under that key's earlier name. Null if the number of pending
+    /// changes is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<usize>")]
     pub drift: Option<Json>,
@@ -248,8 +249,8 @@ pub enum Outcome {
     Failed,
     /// The host could not be reached.
     Unreachable,
-    /// Steps were skipped because a dependency of the host failed, or because the run was interrupted before they
-    /// changed anything.
+    /// Steps were skipped, either because something that the host depends on failed, or because the run was interrupted
+    /// before any step changed the host.
     Skipped,
 }
 

@@ -1,6 +1,7 @@
-//! Executes the plans of all hosts concurrently, in the order of a graph.
+//! Executes the plans of all hosts concurrently, in the order of a dependency graph. Each node of the graph is a group
+//! of consecutive steps on one host.
 //!
-//! This module knows neither SSH nor terminals: it calls [`Host`] and sends events.
+//! This module contains no SSH or terminal code: it only calls [`Host`] and sends events.
 
 mod schedule;
 
@@ -24,12 +25,13 @@ use planner::rollout::{Graph, IfLeader, Node, NodeId};
 pub struct HostTask<'a> {
     /// The host's plan.
     pub plan: &'a HostPlan,
-    /// The receipt to store before execution. It lists everything that may be on the host if the run is interrupted.
-    /// `None` if the run installs nothing.
+    /// The receipt (the host's record of what the tool installed) to store before execution. It lists everything that
+    /// may be on the host if the run is interrupted. `None` if the run installs nothing.
     pub intent: Option<Receipt>,
-    /// The digests of the uploads that the host needs, for itself or for others.
+    /// The digests of the uploaded packages that the host needs, either to install them or to serve them as a mirror.
     pub needed: Vec<Digest>,
-    /// The mutable state of the task. Only one node of the plan holds it at a time.
+    /// The mutable state of the task. A host's graph nodes run one at a time, so only one of them locks the state at
+    /// any moment.
     pub state: Mutex<TaskState<'a>>,
 }
 
@@ -42,7 +44,7 @@ pub struct TaskState<'a> {
 }
 
 impl<'a> HostTask<'a> {
-    /// Locks the state. Poisoning is ignored, because all later nodes of the host are skipped after a panic.
+    /// Locks the state. A poisoned mutex is ignored, because the host's remaining steps are skipped after a panic.
     fn state(&self) -> MutexGuard<'_, TaskState<'a>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -78,11 +80,12 @@ pub fn execute(
     events: &Events,
 ) -> Result<(), rayon::ThreadPoolBuildError> {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(forks.clamp(1, tasks.len().max(1))).build()?;
-    // `None` means that the node was postponed because it would restart the current leader.
+    // Workers send the outcome of each graph node. `None` means that the node was postponed, because it would restart
+    // the current leader of a quorum.
     let (over, turns) = channel::<(NodeId, Option<NodeOutcome>)>();
-    // Only hosts with a plan have nodes.
+    // Every graph node belongs to a host that has a plan, and therefore a task.
     let task_of = |node: NodeId| tasks[graph.nodes[node].host].as_ref();
-    // Scheduling happens on this thread, so that the whole pool is available for hosts.
+    // The scheduler runs on the calling thread, so that all threads of the pool can work on hosts.
     pool.in_place_scope_fifo(|scope| {
         let mut schedule = Schedule::new(graph);
         let mut turn = schedule.start();
@@ -91,7 +94,7 @@ pub fn execute(
                 if cancel.is_cancelled() {
                     "interrupted before this step".clone_into(&mut why);
                 }
-                // The nodes of a host run sequentially, so no other node holds this lock.
+                // A host's graph nodes run one at a time, so locking the host's state cannot block here.
                 let Some(mut state) = task_of(node).map(HostTask::state) else { continue };
                 if state.executed.is_done() {
                     state.executed.skipped = Some(why);
@@ -107,7 +110,8 @@ pub fn execute(
                             let is_postponed = may_lead && !cancel.is_cancelled() && leads(node, task);
                             (!is_postponed).then(|| run(node, task, cancel, &events))
                         };
-                        // The run waits for every node, so a panic must be reported as the failure of its host.
+                        // The scheduler waits for the outcome of every graph node, so catch a panic and report it as a
+                        // failure of the host.
                         let result = catch_unwind(AssertUnwindSafe(work))
                             .unwrap_or_else(|_| Some(NodeResult::internal()))?;
                         let ended = match &result.failed {
@@ -122,7 +126,7 @@ pub fn execute(
                         state.executed.failed = result.failed.or(state.executed.failed.take());
                         Some(ended)
                     });
-                    // The receiver outlives all nodes.
+                    // Sending cannot fail, because the receiver outlives all workers.
                     let _ = over.send((node, ended));
                 });
             }
@@ -150,7 +154,8 @@ impl NodeResult {
     }
 }
 
-/// Whether a member that a node restarts is the leader now. A lost connection is reported by the node's first step.
+/// Whether `node` would restart a quorum member that is currently the leader. Connection errors are ignored here,
+/// because the node's first step reports them.
 fn leads(node: &Node, task: &HostTask<'_>) -> bool {
     node.if_leader.as_deref().is_some_and(|IfLeader { units, .. }| {
         let probes = units.iter().flat_map(|unit| unit.health.clone()).collect();
@@ -172,15 +177,16 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
     if let Some(first) = steps.first().filter(|step| cancel.is_cancelled() && !task.plan.is_guarded(**step)) {
         return interrupted(*first, changes);
     }
-    // Store the receipt before the first change, so that a later run knows what an interrupted run may have left
-    // behind.
+    // Store the receipt (the list of what the tool installed) before the host's first change. If this run is
+    // interrupted, a later run then knows what it may have left behind.
     if after.is_none()
         && let Err(error) = prepare(host, task)
     {
         return NodeResult { changes, failed: Some(("prepare the host".to_owned(), error)) };
     }
     for batch in batches(steps, task.plan) {
-        // Guarded changes can lock the operator out, so they run through to their confirmation even after an interrupt.
+        // Guarded steps make changes that can lock the operator out, and the host reverts them unless they are
+        // confirmed. Even after an interrupt, they therefore continue up to the confirmation step.
         if cancel.is_cancelled() && !task.plan.is_guarded(batch[0]) {
             return interrupted(batch[0], changes);
         }
@@ -259,8 +265,8 @@ fn do_batch(host: &mut dyn Host, batch: &[usize], plan: &HostPlan, events: &Even
     NodeResult { changes: actions[..done].iter().filter(|action| action.changes_host()).count(), failed }
 }
 
-/// Groups a node's steps into batches. Consecutive steps of the same batch kind share a round trip; all others run
-/// alone.
+/// Groups `steps` into batches, each of which takes one round trip to the host. Consecutive steps share a batch if
+/// their actions have the same batch kind. A step without a batch kind runs alone.
 fn batches<'a>(steps: &'a [usize], plan: &'a HostPlan) -> impl Iterator<Item = &'a [usize]> {
     let batch = |index: &usize| plan.steps[*index].action.kind().batch();
     steps.chunk_by(move |a, b| batch(a).is_some() && batch(a) == batch(b))

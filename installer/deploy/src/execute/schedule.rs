@@ -1,4 +1,7 @@
-//! Decides which node of a graph starts next. Pure: [`super::execute`] runs the nodes.
+//! Decides which node of the execution graph starts next. This module does no I/O: [`super::execute`] runs the nodes.
+//!
+//! A node is a group of consecutive steps on one host. A gate is a condition on a set of nodes, which other nodes wait
+//! for. A window limits the concurrent restarts of a role.
 
 use std::collections::VecDeque;
 
@@ -15,7 +18,7 @@ pub(super) enum NodeOutcome {
     Done,
     /// A step failed.
     Failed,
-    /// A step failed because another program had the port of its service.
+    /// A step failed because another program was using the port of the step's service.
     Displaced,
     /// The node never started.
     Skipped,
@@ -30,21 +33,24 @@ enum State {
     Over(NodeOutcome),
 }
 
-/// A node's state and what depends on it.
+/// The state of a graph node, and the nodes and gates that depend on that node.
 #[derive(Debug, Clone, Default)]
 struct NodeState {
     state: State,
     /// The nodes that directly follow this one on the same host.
     followers: Vec<NodeId>,
-    /// The gates that wait for this node to finish.
+    /// The gates (conditions that other nodes wait for) that depend on this node's outcome.
     counts_for: Vec<GateId>,
-    /// The rollout window in which this node's host is unavailable, if the node may bring the host back into service.
+    /// Set if this node's host is out of service and the node may bring it back. The value is the index of the rollout
+    /// window that counts the host as unavailable.
     returns_to: Option<usize>,
-    /// The gate that this node waits for because it restarts the leader.
+    /// Set if this node was postponed because it restarts a quorum's leader. The value is the gate that opens once the
+    /// other members have been restarted.
     postponed_by: Option<GateId>,
 }
 
-/// The progress of a gate's nodes.
+/// The state of a gate, which is a condition on a set of nodes: how many of those nodes are unfinished, done and
+/// failed.
 #[derive(Debug, Clone, Default)]
 struct GateState {
     open: usize,
@@ -61,7 +67,8 @@ struct WindowState {
     queue: VecDeque<NodeId>,
     running: usize,
     failures: usize,
-    /// Whether one port conflict has already been left out of `failures`.
+    /// Whether a restart has already failed because another program was using the service's port. The first such
+    /// failure is not counted in `failures`.
     has_tolerated_conflict: bool,
     /// The number of hosts that are out of service for a reason other than a running restart.
     unavailable: usize,
@@ -90,7 +97,7 @@ pub(super) struct Decisions {
     pub(super) skip: Vec<(NodeId, String)>,
 }
 
-/// The nodes of a graph that do not run although every step succeeds.
+/// The result of simulating a graph: the nodes that would not run even if every step succeeded.
 #[derive(Debug)]
 pub(crate) struct Simulation {
     /// The skipped nodes, each with the reason.
@@ -145,15 +152,17 @@ impl<'g> Schedule<'g> {
         turn
     }
 
-    /// Records the result of a running node and returns the consequences.
+    /// Records the result of a running node, and returns which nodes to start or skip next.
     pub(super) fn over(&mut self, node: NodeId, ended: NodeOutcome) -> Decisions {
         if let Some(window) = self.graph.nodes[node].window {
             let window = &mut self.windows[window];
             window.running -= 1;
-            // If the host was already out of service, its failure is not blamed on the change.
+            // Count the failure against the rollout only if the host was in service before. Otherwise the change is not
+            // to blame.
             if ended != NodeOutcome::Done && self.nodes[node].returns_to.is_none() {
-                // Tolerate one port conflict, so that a user on one host cannot stop the whole rollout. A second
-                // conflict suggests that the change is the cause.
+                // Tolerate the first restart that fails because its port is taken, so that a user who occupies the port
+                // on one host cannot stop the whole rollout. A second such failure suggests that the change itself is
+                // the cause.
                 let is_tolerated = ended == NodeOutcome::Displaced
                     && !std::mem::replace(&mut window.has_tolerated_conflict, true);
                 window.failures += usize::from(!is_tolerated);
@@ -164,13 +173,15 @@ impl<'g> Schedule<'g> {
         self.after_node(next)
     }
 
-    /// Frees the slot of a finished or postponed node, and checks whether the `next` nodes can start.
+    /// Removes a finished or postponed node from the count of running nodes, and checks whether the `next` nodes can
+    /// start.
     fn after_node(&mut self, next: VecDeque<NodeId>) -> Decisions {
         let mut turn = Decisions::default();
         self.running -= 1;
         self.consider(next, &mut turn);
-        // The graph is built without knowing the leaders, so a follower may depend on a later node of the leader's
-        // host. If nothing else can run, release the postponed leader.
+        // A postponed leader restart waits for the followers. But the graph is built without knowing the leaders, so a
+        // follower may itself wait for a later node on the leader's host. To avoid that deadlock, let the leader
+        // restart if nothing else can run.
         while self.running == 0
             && let Some(leader) = self.nodes.iter_mut().position(|node| node.postponed_by.take().is_some())
         {
@@ -180,7 +191,8 @@ impl<'g> Schedule<'g> {
         turn
     }
 
-    /// Skips all waiting nodes if none is running. A cycle in the graph would otherwise hold the hosts' locks forever.
+    /// Skips all waiting nodes if no node is running. Otherwise, a dependency cycle would make the run wait forever
+    /// while it holds the hosts' locks.
     fn end_deadlock(&mut self, turn: &mut Decisions) {
         if self.running > 0 {
             return;
@@ -192,19 +204,21 @@ impl<'g> Schedule<'g> {
         }
     }
 
-    /// Whether a node must check for leadership before it runs, which is the case until a member has been postponed as
-    /// the leader.
+    /// Whether `node` must first check if the quorum member that it restarts is the leader. The check is needed while
+    /// other members have yet to restart and no member has been postponed as the leader.
     pub(super) fn may_lead(&self, node: NodeId) -> bool {
         let if_leader = self.graph.nodes[node].if_leader.as_ref();
         if_leader
             .is_some_and(|it| self.gates[it.gate].behind.is_empty() && self.gate(it.gate) == Verdict::Wait)
     }
 
-    /// Moves the leader's node behind those of the other members. It must not have executed a step yet.
+    /// Postpones `node`, which restarts a quorum's leader, until the other members have been restarted. The node must
+    /// not have executed any step yet.
     pub(super) fn postpone(&mut self, node: NodeId) -> Decisions {
         let Node { window, if_leader, .. } = &self.graph.nodes[node];
         window.iter().for_each(|window| self.windows[*window].running -= 1);
-        // Postpone only one member: two that both claim to be the leader would deadlock.
+        // Postpone at most one member of a quorum. If two members both claimed to be the leader, each would wait for
+        // the other.
         if let Some(leader) = if_leader.as_ref().filter(|_| self.may_lead(node)) {
             self.gates[leader.gate].behind.push(node);
             self.nodes[node].postponed_by = Some(leader.gate);
@@ -221,7 +235,7 @@ impl<'g> Schedule<'g> {
     /// Records the result of a node, and returns the nodes that may now start or be skipped.
     fn end(&mut self, node: NodeId, ended: NodeOutcome) -> VecDeque<NodeId> {
         self.left -= 1;
-        // The lists of dependents are used only once, so they can be moved out.
+        // A node finishes only once, so the lists of nodes and gates that depend on it can be moved out of its state.
         let over = NodeState { state: State::Over(ended), ..NodeState::default() };
         let NodeState { followers, counts_for, returns_to, .. } =
             std::mem::replace(&mut self.nodes[node], over);
@@ -236,7 +250,8 @@ impl<'g> Schedule<'g> {
             let state = &mut self.gates[gate];
             state.open -= 1;
             *(if ended == NodeOutcome::Done { &mut state.done } else { &mut state.failed }) += 1;
-            // Waiting nodes are examined only after their gate has changed, not after each of its nodes.
+            // Reconsider the nodes that wait for this gate only if the gate's verdict has changed, rather than each
+            // time a node finishes.
             if self.gate(gate) != before {
                 next.extend(&self.gates[gate].behind);
             }
@@ -266,9 +281,11 @@ impl<'g> Schedule<'g> {
         }
     }
 
-    /// Starts the queued nodes of a window up to its limit, or skips them after too many failures. Unavailable hosts go
-    /// first and count against the limit. One restart at a time is always allowed, so that dead hosts cannot block a
-    /// rollout.
+    /// Starts the queued restarts of a rollout window, up to the window's concurrency limit. If too many restarts have
+    /// failed, skips the queued ones instead.
+    ///
+    /// Hosts that are out of service count against the limit, and are restarted first. One restart at a time is always
+    /// allowed, so that dead hosts cannot block a rollout.
     fn open(&mut self, id: usize, turn: &mut Decisions) {
         let limit = &self.graph.windows[id];
         let failures = self.windows[id].failures;
@@ -287,7 +304,7 @@ impl<'g> Schedule<'g> {
             let is_free = is_alone || window.running + window.unavailable < limit.at_once;
             let Some(place) = sick.or(is_free.then_some(0)) else { break };
             let Some(node) = window.queue.remove(place) else { break };
-            // The host now counts as restarting instead of unavailable.
+            // If this host was out of service, count it as restarting from now on, instead of as unavailable.
             window.unavailable -= usize::from(sick.is_some());
             window.running += 1;
             self.begin(node, turn);
@@ -330,7 +347,7 @@ impl<'g> Schedule<'g> {
         closed.unwrap_or(Verdict::Begin)
     }
 
-    /// The verdict of a gate for the nodes that wait for it.
+    /// Whether the nodes that wait for the gate `id` can start, must keep waiting, or can never start.
     fn gate(&self, id: GateId) -> Verdict {
         let GateState { open, done, failed, .. } = self.gates[id];
         match &self.graph.gates[id].opens {

@@ -13,8 +13,8 @@ const BUSY: i32 = 75;
 /// The maximum number of retries. The pauses add up to half an hour, enough for a full system upgrade.
 const REPETITIONS: usize = 360;
 
-/// Retries `work` while it exits with [`BUSY`], and returns its last output. `waits_for` describes the blocker in
-/// progress reports; without it, nothing is retried.
+/// Retries `work` while it exits with [`BUSY`], and returns its last output. `waits_for` describes what blocks the
+/// command, for progress reports. If `waits_for` is `None`, `work` runs only once.
 pub(super) fn repeat_while_busy(
     mut work: impl FnMut() -> Result<Output, TransportError>,
     waits_for: Option<&str>,

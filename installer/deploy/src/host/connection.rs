@@ -1,7 +1,8 @@
 //! A connection to a host that reconnects automatically.
 //!
-//! A command that changes the host keeps running after a disconnect (`work.sh`), so its result is fetched before
-//! anything is retried. An unreliable link may drop any number of times, as long as the work makes progress in between.
+//! A command that changes the host runs under `work.sh`, so it keeps running after a disconnect. After reconnecting,
+//! the tool first fetches that command's result, before it retries anything. An unreliable link may drop any number of
+//! times, as long as the work makes progress in between.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::time::{Duration, Instant};
@@ -21,23 +22,25 @@ const LOCK_HELD: i32 = 75;
 /// The timeout for taking the lock.
 const LOCK_LIMIT: Duration = Duration::from_secs(4 * 60);
 
-/// How many seconds to wait for the lock: on the first attempt, and after a reconnect. The second is longer because the
-/// lock is only released once sshd notices that the old connection is dead.
+/// How many seconds to wait for the host's lock: on the first attempt, and after a reconnect. The wait after a
+/// reconnect is longer, because the old connection holds the lock until sshd notices that the connection is dead.
 const LOCK_SECONDS: (u32, u32) = (2, 60);
 
 /// How long to wait for a command that an earlier run left running when it lost its connection.
 const ORPHAN_SECONDS: u32 = 60;
 
-/// Runs a command that changes the host, independently of the connection.
+/// A wrapper for commands that change the host. It keeps the command running if the connection is lost.
 const WORK_SCRIPT: &str = include_str!("work.sh");
 
 /// Waits for a `work.sh` command after a reconnect, and prints its result.
 const REJOIN_SCRIPT: &str = include_str!("rejoin.sh");
 
-/// The interval at which a running command prints an empty line. It is well below any reasonable idle timeout.
+/// The interval at which `work.sh` prints an empty line as a heartbeat while its command runs. The interval is well
+/// below any reasonable idle timeout of a connection.
 const HEARTBEAT_SECONDS: u32 = 5;
 
-/// Prints the length of a file, after waiting for any writer left over from a lost connection.
+/// Prints the length of a partially uploaded file. First waits for any process of a lost connection that is still
+/// writing to the file.
 const LENGTH_SCRIPT: &str = r#"exec 7>>"$1" && flock -w 60 7 && wc -c <"$1""#;
 
 /// The maximum number of consecutive reconnects without progress.
@@ -46,7 +49,8 @@ const RETRIES: u32 = 5;
 /// How long an upload may stall before it is no longer retried.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 
-/// A connection that waited at least this long for a running command counts as progress and resets the retry count.
+/// If a new connection waits at least this long for a running command, that counts as progress and resets the retry
+/// count.
 const MIN_PROGRESS_WAIT: Duration = Duration::from_secs(1);
 
 /// How long to keep reconnecting to wait for a command that has no timeout of its own.
@@ -65,15 +69,16 @@ enum Interrupted<'c> {
     Work { rejoin: &'c Command, until: Instant },
 }
 
-/// A session, with the lock that the run holds through it.
+/// A session with a host. The session also holds the host's lock, if the run has taken it.
 pub(super) struct Connection<'a> {
     /// `None` while the session is closed between queries.
     session: Option<Box<dyn Session>>,
     /// Opens a new session on the same host.
     again: Box<Reconnect<'a>>,
-    /// The holder recorded in the host's lock, once the lock is taken.
+    /// The description of this run that is written to the host's lock. `None` until the lock is taken.
     holder: Option<String>,
-    /// The text of a pending receipt, which is stored just before the next change.
+    /// The text of a receipt (the list of what the tool installed) that is not on the host yet. It is stored there just
+    /// before the next command that changes the host.
     pub(super) receipt: Option<String>,
 }
 
@@ -139,7 +144,8 @@ impl<'a> Connection<'a> {
                 Err(error) if error.is_lost() => error,
                 result => return result,
             };
-            // Without a result the command never started, or its result was on its way when the connection was lost.
+            // If the interrupted command's result is still on the host, return it. Otherwise retry: either the command
+            // never started, or its result was in transit when the connection was lost.
             if let Some(output) = self.reconnect(error, interrupted)? {
                 return Ok(output);
             }
@@ -158,8 +164,8 @@ impl<'a> Connection<'a> {
         self.holder.as_ref().map_or(Ok(()), |holder| lock(session, holder, LOCK_SECONDS.1, None).map(drop))
     }
 
-    /// Runs a command that changes the host. The command need not print anything. It keeps running if the connection is
-    /// lost, and no other run can start until it exits.
+    /// Runs a command that changes the host. The command may stay silent, because its wrapper prints a heartbeat. The
+    /// command keeps running if the connection is lost, and no other run can start on the host until it exits.
     pub(super) fn work(
         &mut self,
         what: &str,
@@ -226,7 +232,7 @@ impl<'a> Connection<'a> {
                 continue;
             }
             retries += 1;
-            // One loss proves nothing: the connection may have died while it was idle.
+            // Do not time out after a single lost connection: that connection may have died earlier, while it was idle.
             if retries > RETRIES || (retries > 1 && advanced.elapsed() > STALL_TIMEOUT) {
                 return Err(TransportError::broken(format!(
                     "the upload stalled at {farthest} of {size} bytes on {retries} consecutive \
@@ -240,7 +246,7 @@ impl<'a> Connection<'a> {
     /// command, if any.
     ///
     /// # Errors
-    /// Returns `error` if either step fails, because the run must not continue without its lock.
+    /// Returns `error` if reconnecting or taking the lock fails, because the run must not continue without its lock.
     fn reconnect(
         &mut self,
         error: TransportError,
@@ -251,7 +257,8 @@ impl<'a> Connection<'a> {
         while retries < RETRIES {
             retries += 1;
             let connected = (self.again)().map_err(HostError::from).and_then(|mut session| {
-                // Fetch the result first, because taking the lock deletes it.
+                // Fetch the interrupted command's result first, because taking the lock deletes that result from the
+                // host.
                 if let (Interrupted::Work { rejoin, until }, None) = (interrupted, &rejoined) {
                     let begun = Instant::now();
                     let answer = session.run(rejoin);
@@ -269,7 +276,8 @@ impl<'a> Connection<'a> {
                     self.session = Some(session);
                     return Ok(rejoined.and_then(result));
                 }
-                // A command was killed or the host rolled back changes, so the plan is stale.
+                // The lock script reports that a command was killed or that the host reverted changes. The plan no
+                // longer matches the host, so fail.
                 Ok((_, Some(left))) => return Err(TransportError::broken(format!("{error}\n{left}"))),
                 Err(HostError::Transport(again)) if again.is_lost() => {}
                 Err(HostError::Transport(again))
@@ -281,7 +289,7 @@ impl<'a> Connection<'a> {
     }
 }
 
-/// An unpredictable number. The operating system provides the keys of the hasher.
+/// An unpredictable number. It comes from `RandomState`, which the operating system seeds.
 pub(super) fn nonce() -> Nonce {
     Nonce::new(RandomState::new().build_hasher().finish())
 }

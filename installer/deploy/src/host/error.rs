@@ -30,7 +30,7 @@ pub enum HostError {
          exited.\nMore: docs/troubleshooting.md#another-run-holds-the-lock"
     )]
     Locked {
-        /// The holder, with the start time.
+        /// The run that holds the lock, with that run's start time.
         holder: String,
     },
     /// The host's response is invalid.
@@ -78,7 +78,7 @@ pub enum HostError {
         /// Whether another program occupies the service's port, in which case the change is not to blame.
         is_displaced: bool,
     },
-    /// A procedure was not completed.
+    /// A component's procedure, such as a drain, stopped before it was complete.
     #[error("{0}")]
     Stopped(Explanation),
     /// The host rolled back changes because no new connection confirmed them.
@@ -90,10 +90,10 @@ pub enum HostError {
     Undone {
         /// The confirmation timeout.
         within: String,
-        /// The reason.
+        /// Why the changes were not confirmed.
         why: String,
     },
-    /// The host cannot be reached after changes, and has not undone them.
+    /// The host is unreachable after changes that affect connectivity, and has not reverted those changes.
     #[error(
         "cannot connect to the host after these changes, and the host has not reverted them after \
          {within}\nThe connection failed: {why}\nLog in at the host's console, and revert the changes with \
@@ -102,7 +102,7 @@ pub enum HostError {
     CutOff {
         /// The confirmation timeout.
         within: String,
-        /// The error of the first attempt.
+        /// The error of the first attempt to connect.
         why: String,
     },
     /// The host has not returned from a reboot.
@@ -126,7 +126,7 @@ pub enum HostError {
     /// The run was interrupted.
     #[error("interrupted\nRun the same command again to finish.")]
     Interrupted,
-    /// A step is missing its payload.
+    /// A step is missing its payload, the data that is needed to execute it.
     #[error(transparent)]
     NoPayload(#[from] planner::plan::NoPayload),
     /// A local file cannot be read.
@@ -205,8 +205,8 @@ pub fn relevant_lines(journal: &str) -> Vec<String> {
     lines.map(|line| line.chars().take(WIDTH).collect()).collect()
 }
 
-/// Truncates a unit's journal after its last failure, because the lines from the next start do not explain why a
-/// service keeps crashing.
+/// Cuts off a unit's journal after the unit's last failure. The later lines come from the next start, so they do not
+/// explain why the service keeps crashing.
 pub fn until_last_failure(journal: &str) -> &str {
     let Some(at) = journal.to_ascii_lowercase().rfind("main process exited, code=") else { return journal };
     journal[at..].find('\n').map_or(journal, |end| &journal[..at + end])

@@ -1,4 +1,5 @@
-//! Changes that a host undoes itself unless a new connection confirms them.
+//! Protection against locking the operator out: a host reverts risky changes by itself unless a new connection confirms
+//! them.
 
 use std::time::{Duration, Instant};
 
@@ -12,15 +13,15 @@ use super::HostError;
 /// Opens another session with a host.
 pub type Reconnect<'c> = dyn Fn() -> Result<Box<dyn Session>, TransportError> + Send + 'c;
 
-/// The time allowed for the host to undo its changes. A host that is still unreachable after that is reported as cut
-/// off.
+/// The time allowed for the host to revert unconfirmed changes after the confirmation timeout. A host that is still
+/// unreachable after that is reported as cut off.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// The pauses between the first connection attempts. After these, the run waits until the host has undone the changes,
-/// because more failed logins could get this machine banned.
+/// The pauses between the first attempts to connect and confirm the changes. If these attempts all fail, the run waits
+/// until the host has reverted the changes, because more failed logins could get this machine banned.
 const PAUSES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(5)];
 
-/// The pause between later attempts.
+/// The pause between connection attempts once the confirmation timeout has passed.
 const LONGEST: Duration = Duration::from_secs(10);
 
 /// A running undo timer: the host reverts its changes unless they are confirmed in time.

@@ -29,7 +29,8 @@ pub struct MemoryHosts {
 enum Life {
     #[default]
     Endless,
-    /// The tool is killed after this many more steps, receipt writes and record writes, counted across all hosts.
+    /// The tool is killed after this many more operations, counted across all hosts. An operation is a step, or writing
+    /// a receipt or a run record.
     Left(usize),
     Killed,
 }
@@ -66,11 +67,13 @@ pub struct Machine {
     pub connections: usize,
     /// How many times facts were gathered.
     pub gathered: usize,
-    /// Units that fail after facts are first gathered, each with the state that it reports until a run waits for it.
+    /// Units that fail after facts are first gathered, each with its failed state. A unit reports that state until a
+    /// run waits for the unit to become healthy.
     pub failing_units: BTreeMap<UnitName, String>,
-    /// Whether the host's services start responding again once a run waits for one of them, as after an election.
+    /// Whether the host simulates an election: its unresponsive services respond again as soon as a run waits for one
+    /// of them.
     pub is_electing: bool,
-    /// How many times reading the settings fails after facts are first gathered.
+    /// The number of fact gatherings, after the first one, that report the host's settings as unreadable.
     pub unreadable: usize,
     /// The holder of the lock.
     pub locked_by: Option<String>,
@@ -124,7 +127,7 @@ impl MemoryHosts {
     }
 }
 
-/// Ignores poisoning: the panic was reported in its own thread.
+/// Locks a mutex and ignores poisoning, because the thread that panicked has already reported the panic.
 fn held<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

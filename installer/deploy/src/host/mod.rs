@@ -43,14 +43,14 @@ pub trait Connect: Sync {
     fn connect(&self, host: &HostName) -> Result<Box<dyn Host + '_>, HostError>;
 }
 
-/// A host, locked if the run changes it.
+/// A connection to one host. A run that changes the host takes the host's lock first.
 pub trait Host: Send {
     /// Takes the host's lock until the session closes, and gathers facts in the same round trip. Also returns the
     /// result of any command that an earlier run left running when it lost its connection.
     ///
     /// # Errors
-    /// [`HostError::Locked`] if another run holds the lock or such a command is still running. Also fails if the
-    /// connection fails or the response is invalid.
+    /// [`HostError::Locked`] if another run holds the lock, or if an earlier run's command is still running. Also fails
+    /// if the connection fails or the response is invalid.
     fn lock(&mut self, holder: &str, query: &FactsQuery) -> Result<(Facts, Option<String>), HostError>;
 
     /// Gathers facts in one round trip.
@@ -81,25 +81,27 @@ pub trait Host: Send {
         progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), StepFailed>;
 
-    /// Why packages were uploaded since the last call, although the host has mirrors.
+    /// Returns why packages had to be uploaded from this machine instead of downloaded from the host's mirrors. `None`
+    /// if that has not happened since the last call.
     fn missed_mirrors(&mut self) -> Option<String> {
         None
     }
 
-    /// Deletes the uploads that neither this run (`needed`) nor the record of an earlier run requires.
+    /// Deletes uploaded packages from the host. Keeps those in `needed`, and those that the record of an earlier run
+    /// refers to.
     ///
     /// # Errors
     /// The connection failed, or the files cannot be deleted.
     fn prune(&mut self, needed: &[Digest]) -> Result<(), HostError>;
 
-    /// Stores the receipt on the host.
+    /// Stores the receipt, which lists what the tool installed, on the host.
     ///
     /// # Errors
     /// The receipt could not be written.
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError>;
 
-    /// Stores the receipt no later than the next change to the host, which may save a round trip. That change is not
-    /// made unless the receipt has been stored.
+    /// Stores the receipt on the host, either now or together with the next change, which saves a round trip. In both
+    /// cases, the next change is made only after the receipt has been stored.
     ///
     /// # Errors
     /// The receipt could not be written.
@@ -127,7 +129,8 @@ pub trait Host: Send {
         Ok(Logs::default())
     }
 
-    /// Runs a command that must succeed, and returns its output. It is repeated if the connection is lost. Hosts in memory run none.
+    /// Runs a command that must succeed, and returns its output. The command is repeated if the connection is lost.
+    /// In-memory hosts do not support this method.
     ///
     /// # Errors
     /// The connection or the command failed; `what` describes the command.
@@ -155,7 +158,7 @@ pub enum Progress<'a> {
 pub struct StepFailed {
     /// The number of successful actions.
     pub done: usize,
-    /// The error of the next action.
+    /// The error of the action that failed, which is the one at index `done`.
     pub error: HostError,
 }
 

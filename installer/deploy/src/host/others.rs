@@ -1,4 +1,4 @@
-//! Connections to additional hosts, separate from those that a run has locked.
+//! Extra connections to hosts of the cluster. They are separate from the connections that hold the run's locks.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use model::HostName;
 
 use super::{Connect, Host};
 
-/// Connects to a host when it is first needed, and again after a failure.
+/// A cache of connections. It connects to a host on the first query, and reconnects on the next query after a failure.
 pub(crate) struct Others<'c> {
     connect: Option<&'c dyn Connect>,
     open: BTreeMap<HostName, Box<dyn Host + 'c>>,

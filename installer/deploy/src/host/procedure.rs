@@ -1,4 +1,5 @@
-//! Executes procedures of components on a host.
+//! Executes a component's procedure on a host. A procedure, such as a drain, chooses its steps from the responses of
+//! services.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -98,7 +99,8 @@ impl<H: Host + ?Sized> OnHost for ProcedureHost<'_, H> {
         if let Some(answers) = self.others.ask(host, questions, pause) {
             return Ok(answers);
         }
-        // The other host is unreachable and cannot perform the pause, so sleep on this host instead.
+        // The pause normally runs on the queried host. That host is unreachable, so sleep on the procedure's own host
+        // instead.
         if !pause.is_zero() {
             self.ask(&[Question::Script(":".to_owned())], pause)?;
         }

@@ -26,8 +26,8 @@ pub(super) fn reboot(
 ) -> Result<(), HostError> {
     let ask_boot = Command::new("cat").arg(BOOT_ID).limit(ANSWER);
     let old_boot = boot_id(&connection.run(&ask_boot)?)?;
-    // The reboot may kill the command or its connection, so only an ordinary exit status shows that the reboot was
-    // rejected.
+    // A successful reboot may kill the command or its connection. So treat the reboot as rejected only if `systemctl`
+    // exits with an error status (1 to 127).
     if let Ok(output) = connection.run_once(&Command::new("systemctl").arg("reboot").limit(ANSWER))
         && (1..128).contains(&output.status)
     {

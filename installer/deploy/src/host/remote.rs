@@ -60,15 +60,16 @@ pub struct RemoteHosts<C> {
     drains: Arc<Drains>,
 }
 
-/// The maximum number of sessions that stay open after facts are gathered. Each session uses memory and file
-/// descriptors, and most hosts of a large cluster are queried only once.
+/// The maximum number of sessions that stay open after facts are gathered. Further sessions are closed until they are
+/// needed again: each one uses memory and file descriptors, and most hosts of a large cluster are queried only once.
 const KEPT: usize = 100;
 
 /// A counter of open sessions: each session holds a clone, so the strong count tracks their number.
 type Kept = Arc<()>;
 
 impl<C: Connector> RemoteHosts<C> {
-    /// Creates hosts that are reached through `connector`. File backups are stored under the run name `run`.
+    /// Creates hosts that are reached through `connector`. `run` is the run's name, under which the hosts store backups
+    /// of files.
     pub fn new(connector: C, run: impl Into<String>, cancel: Cancel) -> Self {
         Self { connector, run: run.into(), cancel, kept: Kept::default(), drains: Arc::default() }
     }
@@ -89,13 +90,13 @@ pub struct RemoteHost<'c> {
     connection: Connection<'c>,
     /// Connects to the other hosts of the cluster.
     others: Option<&'c dyn Connect>,
-    /// The running undo timer, if the host has unconfirmed changes.
+    /// Set while the host has unconfirmed changes: the timer after which the host reverts them.
     armed: Option<Armed>,
     /// Partial uploads left by an earlier run: the number of bytes on the host, by file name.
     partial: BTreeMap<String, u64>,
-    /// Why packages were uploaded although the host has mirrors.
+    /// Why packages had to be uploaded from this machine instead of downloaded from the host's mirrors.
     missed: Option<String>,
-    /// The name of this run, under which file backups are stored.
+    /// The name of this run, under which the host stores backups of files.
     run: String,
     cancel: Cancel,
     kept: Kept,
@@ -103,8 +104,8 @@ pub struct RemoteHost<'c> {
 }
 
 impl<'c> RemoteHost<'c> {
-    /// Creates a host that is reached through `session`. File backups are stored under the run name `run`, and
-    /// `reconnect` opens further sessions.
+    /// Creates a host that is reached through `session`. `run` is the run's name, under which the host stores backups
+    /// of files. `reconnect` opens further sessions.
     pub fn new(session: Box<dyn Session>, reconnect: Box<Reconnect<'c>>, run: &str, cancel: Cancel) -> Self {
         let connection = Connection::new(session, reconnect);
         let kept = Kept::default();
@@ -170,7 +171,8 @@ impl<'c> RemoteHost<'c> {
         Ok(arrived)
     }
 
-    /// Uploads a file. A partial upload from an earlier run is resumed, unless it is longer than the file.
+    /// Uploads a package file. If an earlier run left a partial upload, it is resumed, unless the partial file is
+    /// longer than the package.
     fn upload(&mut self, upload: Transfer<'_>, progress: &mut dyn FnMut(u64)) -> Result<(), HostError> {
         let Transfer { package, digest, size, source, .. } = upload;
         let name = cached_name(digest);
@@ -190,7 +192,8 @@ impl<'c> RemoteHost<'c> {
         )?;
         match output.status {
             0 => Ok(()),
-            // The resumed part from an earlier run may have been corrupt. It has been deleted, so retry from the start.
+            // This upload resumed an earlier run's partial file, which may have been corrupt. The verification script
+            // has deleted the file, so upload it again from the start.
             ARRIVED_DAMAGED if offset > 0 => self.upload(upload, progress),
             ARRIVED_DAMAGED => Err(HostError::Damaged { package: package.to_string() }),
             _ => Err(HostError::command(format!("verify {part}"), &output)),
@@ -201,19 +204,21 @@ impl<'c> RemoteHost<'c> {
         Stream::new(&mut self.connection, &self.cancel, path)
     }
 
-    /// Confirms the latest changes over a new connection, if an undo timer is running.
+    /// Confirms the latest changes over a new connection, so that the host does not revert them. Does nothing if no
+    /// changes await confirmation.
     fn confirm(&mut self) -> Result<(), HostError> {
         self.armed.take().map_or(Ok(()), |armed| armed.confirm(self.connection.again()))
     }
 
-    /// Passes the records in `input` to the script of `first`, which prints a line for each completed one.
+    /// Runs a batch of steps with one script, that of `first`. `input` contains one record for each step, and the
+    /// script prints a line for each record that it completes.
     fn records(&mut self, first: &ScriptRecord, input: Vec<u8>) -> Result<(), StepFailed> {
         let output = self.connection.work(first.what, &first.command.clone().stdin(input), false);
         let output = output.map_err(|error| StepFailed { done: 0, error: error.into() })?;
         match output.success() {
             true => Ok(()),
             false => Err(StepFailed {
-                // Empty lines are the heartbeat.
+                // Count the completed records. Empty lines are only the heartbeat of `work.sh`.
                 done: String::from_utf8_lossy(&output.stdout).lines().filter(|line| !line.is_empty()).count(),
                 error: HostError::command(first.what, &output),
             }),
@@ -255,7 +260,8 @@ impl Host for RemoteHost<'_> {
         let Locked { left, output } = self.connection.lock(holder, &query.command(&nonce))?;
         let answered = Timestamp::now();
         let mut facts = self.read(query, &nonce, &output)?;
-        // The host may have waited for the lock before it read its clock.
+        // The host may have waited for the lock before it read its clock, so the time of the request would distort the
+        // clock offset. Estimate the start from the time of the response instead.
         let took = facts.clock_end.duration_since(facts.clock);
         facts.measure_clock(answered.checked_sub(took).unwrap_or(answered), answered);
         Ok((facts, left))
@@ -291,8 +297,8 @@ impl Host for RemoteHost<'_> {
         if self.cancel.is_cancelled() {
             return Err(HostError::Interrupted);
         }
-        // Redirect the output to standard error, of which only the tail is kept, so that the command may print any
-        // amount.
+        // The condition may print any amount of output. Redirect it to standard error, of which the transport keeps
+        // only the end.
         let command =
             Command::script(r#"exec bash -c "$1" </dev/null >&2"#, [condition]).limit(CONDITION_LIMIT);
         let output = self.connection.run(&command)?;
@@ -372,7 +378,8 @@ impl Host for RemoteHost<'_> {
                 }
             };
             if let Err(error) = result {
-                // If the preceding changes cut the host off, report that as the cause instead.
+                // If earlier changes await confirmation, confirm them now. If that fails, they have probably broken the
+                // connection, so report that error instead of this step's.
                 return Err(StepFailed { done, error: self.confirm().err().unwrap_or(error) });
             }
             done += count;
@@ -412,8 +419,8 @@ impl Host for RemoteHost<'_> {
             let text = base64::prelude::BASE64_STANDARD.decode(record).ok()?;
             Some(StoredRecord { run: run.to_owned(), text: String::from_utf8_lossy(&text).into_owned() })
         };
-        // Records are listed oldest first. A well-behaved host has at most one more than `RECORDS`, so cap what is
-        // decoded.
+        // Decode only the newest records, which are listed last. The limit does not affect a well-behaved host, which
+        // has at most `RECORDS` + 1.
         let surplus = text.lines().count().saturating_sub(2 * RECORDS);
         let records: Option<Vec<_>> = text.lines().skip(surplus).map(decode).collect();
         records.ok_or(HostError::Facts(ParseFactsError::Incomplete))
@@ -423,7 +430,7 @@ impl Host for RemoteHost<'_> {
         let nonce = nonce();
         let output = self.connection.run(&query.command(&nonce))?;
         if !output.success() {
-            // Standard output may contain secrets.
+            // Keep standard output out of the error message, because it may contain secrets.
             return Err(HostError::command("collect logs", &Output { stdout: Vec::new(), ..output }));
         }
         query.parse(&nonce, &String::from_utf8_lossy(&output.stdout)).map_err(HostError::Facts)
@@ -433,7 +440,7 @@ impl Host for RemoteHost<'_> {
         let output = self.connection.transfer(|_| command.clone())?;
         match output.success() {
             true => Ok(output.stdout),
-            // Keep the data out of the error message.
+            // Keep standard output, which contains the requested data, out of the error message.
             false => Err(HostError::command(what, &Output { stdout: Vec::new(), ..output })),
         }
     }

@@ -1,8 +1,8 @@
 //! Transfers the parts of a backup between a host and the operator's machine.
 //!
 //! Each chunk is a separate command that can be retried. This keeps memory use low, makes Ctrl-C responsive, and limits
-//! the cost of a lost connection to one chunk. On an unreliable link, chunks shrink until one fits between two
-//! disconnects.
+//! the cost of a lost connection to one chunk. On an unreliable link, the chunk size shrinks until a chunk gets through
+//! before the next disconnect.
 
 use std::io::Read as _;
 
@@ -111,7 +111,8 @@ impl<'s, 'c> Stream<'s, 'c> {
             return Err(HostError::Interrupted);
         }
         let output = self.connection.transfer(|losses| {
-            // The second loss shows that the chunk is too large even for a new connection.
+            // After a second lost connection, reduce the chunk size: even a new connection did not last long enough for
+            // this chunk.
             if losses > 1 {
                 self.chunk = CHUNK.1.max(self.chunk / 4);
             }
@@ -122,7 +123,7 @@ impl<'s, 'c> Stream<'s, 'c> {
                 .long_answer()
         })?;
         if !output.success() {
-            // Keep the data out of the error message.
+            // Keep standard output, which contains backup data, out of the error message.
             let output = transport::Output { stdout: Vec::new(), ..output };
             return Err(HostError::command(format!("transfer {}", self.path), &output));
         }

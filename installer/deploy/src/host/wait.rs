@@ -12,17 +12,17 @@ use model::PortRange;
 /// The initial and maximum pause between health checks.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
 
-/// The longest pause on a host so busy that the checks themselves are slow.
+/// The maximum pause between health checks on a host that is so busy that the checks themselves are slow.
 const BUSY_PAUSE: Duration = Duration::from_secs(3);
 
-/// Whether a service that is down again, after `crashes` crashes within `waited`, is in a crash loop. The threshold is
-/// higher without `gives_up_on_crashes`, because the run may still fix the cause by changing other hosts.
+/// Whether a service is in a crash loop, given that it has crashed `crashes` times during `waited`. The thresholds are
+/// higher if `gives_up_on_crashes` is false, because the run may then still fix the cause by changing other hosts.
 fn keeps_crashing(gives_up_on_crashes: bool, crashes: usize, waited: Duration) -> bool {
     let (enough, seconds) = if gives_up_on_crashes { (2, 10) } else { (8, 90) };
     crashes >= enough && waited >= Duration::from_secs(seconds)
 }
 
-/// Limits how often a wait reports its reason: first after 10 s, then every 20 s.
+/// Limits how often the reason for a long wait is reported: first after 10 s, then every 20 s.
 #[derive(Debug)]
 pub struct Reminder(Instant);
 
@@ -43,8 +43,8 @@ impl Reminder {
 /// Waits until `unit` is active, all its health checks pass, and it has rejoined its cluster.
 ///
 /// # Errors
-/// The unit failed or timed out, in which case the error includes the last lines of its journal, or the run was
-/// interrupted.
+/// The unit failed or timed out; the error then includes the last lines of the unit's journal. Also fails if the run
+/// was interrupted.
 pub fn await_healthy(
     host: &mut dyn Host,
     unit: &ManagedUnit,
@@ -74,23 +74,24 @@ pub fn await_healthy(
         if final_ || is_crash_loop || started.elapsed() >= unit.timeout {
             let seconds = started.elapsed().as_secs();
             let other = port_occupant(host, unit);
-            // A port conflict is never tolerated for a quorum member: the next member must not restart while one is
-            // down for any reason.
+            // `is_displaced` lets the rollout continue when another program has taken the unit's port. Never set it for
+            // a quorum member: no other member may restart while this one is down, whatever the reason.
             let is_displaced = other.is_some() && !unit.quorum;
             let what = format!("is not healthy after {seconds} s: {what}{}", other.unwrap_or_default());
             let journal = Tail::of_journal(&host.journal(&unit.name).unwrap_or_default());
             return Err(HostError::Unhealthy { unit: unit.name.clone(), what, journal, is_displaced });
         }
         progress(Progress::Waits(unit.name.as_str(), &what));
-        // The pause runs on the host. It grows with the duration of the check, which leaves most of the host's time to
-        // the starting service.
+        // The host sleeps for `query.pause` before the next health check. A slower check gets a longer pause, so that
+        // the checks leave most of the host's CPU time to the starting service.
         let took = asked.elapsed().saturating_sub(query.pause);
         query.pause = pause.max((took * 2).min(BUSY_PAUSE));
         pause = (pause * 2).min(longest);
     }
 }
 
-/// Why a healthy unit is not yet back in its cluster.
+/// Runs the unit's `rejoined` script, and returns why the unit has not rejoined its cluster yet. `None` if it has
+/// rejoined, or has no such script.
 fn not_rejoined(host: &mut dyn Host, unit: &ManagedUnit) -> Result<Option<String>, HostError> {
     let Some(script) = &unit.rejoined else { return Ok(None) };
     Ok(match host.ask(&[Question::Script(script.to_string())], Duration::ZERO)?.pop() {
@@ -111,7 +112,9 @@ fn port_occupant(host: &mut dyn Host, unit: &ManagedUnit) -> Option<String> {
     let listeners = &facts.environment.listeners;
     let is_running = facts.is_running(&unit.name);
     let others = listeners.iter().filter_map(|listener| Some((listener.port, listener.process.as_ref()?)));
-    // The unit may use the port through a container. Tasks can be in the cgroup of the unit that started them.
+    // While the unit runs, only a listener in another service or in a login session counts as a conflict. Other
+    // listeners may belong to the unit: it may use the port through a container, and tasks can be in the cgroup of the
+    // unit that started them.
     let is_foreign =
         |of: &str| of != unit.name.as_str() && (of.ends_with(".service") || of.starts_with("session-"));
     let mut others =

@@ -1,4 +1,4 @@
-//! The mission of `apply`: make the hosts match the inventory.
+//! The goal of the `apply` command: make the hosts match the inventory.
 
 use std::sync::Arc;
 

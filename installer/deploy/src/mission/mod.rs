@@ -1,4 +1,4 @@
-//! The missions of the commands that change hosts, with one file for each.
+//! One mission for each command that changes hosts. A mission defines the goal of the command's run.
 
 mod converge;
 mod reboot;

@@ -1,4 +1,4 @@
-//! The mission of `reboot`: reboot each selected host and wait until it is healthy.
+//! The goal of the `reboot` command: reboot each selected host and wait until it is healthy.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +25,8 @@ pub struct Reboot<'a> {
     options: RebootOptions,
     /// The selected hosts, each with its boot ID before the reboot.
     boots: BTreeMap<HostName, String>,
-    /// The number of ensembles that each selected host leads.
+    /// For each selected host, the number of ensembles (replicated services such as ZooKeeper) whose leader runs on
+    /// that host.
     leads: BTreeMap<HostName, usize>,
     /// The boot ID of the machine that the tool runs on.
     own_boot: Option<String>,
@@ -34,7 +35,8 @@ pub struct Reboot<'a> {
 }
 
 impl<'a> Reboot<'a> {
-    /// Reboots the `chosen` hosts. The other hosts of the run only count for quorums.
+    /// Reboots the `chosen` hosts. The run's other hosts are not rebooted; they matter only for checking that quorums
+    /// stay intact.
     pub fn new<'h>(
         cluster: &'a Cluster,
         chosen: impl IntoIterator<Item = (&'h DesiredHost, &'h Facts)>,
@@ -49,11 +51,12 @@ impl<'a> Reboot<'a> {
         Self { cluster, options, boots, leads, own_boot, undecided: Vec::new() }
     }
 
-    /// Runs `condition` on the selected hosts, and keeps those where it exits with status 0. The others only count
-    /// towards quorums.
+    /// Runs the shell command `condition` on the selected hosts, and keeps a host selected only if the command exits
+    /// with status 0. Deselected hosts are not rebooted, but still count towards quorums.
     ///
     /// # Errors
-    /// No threads are available. A condition that fails is reported later as a failed check, which refuses the run.
+    /// No threads are available. If `condition` cannot be evaluated, that is reported later as a failed check, which
+    /// refuses the run.
     pub fn only_if(&mut self, condition: &str, run: &mut Run<'_>) -> Result<(), RunError> {
         let answers = run.on_all(|host| {
             let name = host.name().clone();

@@ -1,4 +1,4 @@
-//! The mission of `reset`: removes what earlier runs installed, and nothing else.
+//! The goal of the `reset` command: remove what earlier runs installed, and nothing else.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,17 +17,17 @@ use services::apps::reset;
 
 use crate::run::{HostRun, Mission, Run, RunError, Switches, Target};
 
-/// Removes everything listed in the receipts of earlier runs.
+/// Removes everything that earlier runs installed, as listed in each host's receipt.
 #[derive(Debug, Clone, Default)]
 pub struct Reset {
-    /// Data directories to delete as well, on the hosts whose services use or once used them. Top-level directories are
-    /// never deleted.
+    /// Data directories to delete as well. Each is deleted on the hosts whose services use it or once used it. A
+    /// directory directly below `/` is never deleted.
     pub purge: BTreeSet<HostPath>,
 }
 
 impl Reset {
-    /// The directories on a host that the operator wants deleted. Those of the host's former roles are known only from
-    /// the receipt.
+    /// The directories in `purge` that apply to this host: the data directories of its current roles, and those of its
+    /// former roles. The latter are known only from the host's receipt.
     fn requested(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
         let was_used =
             |directory| facts.receipt.as_ref().is_some_and(|receipt| receipt.data.contains_key(directory));
@@ -83,9 +83,11 @@ fn is_top_level(directory: &HostPath) -> bool {
     directory.relative().components().count() <= 1
 }
 
-/// Whether the disk for a data directory is not mounted. Deleting the directory would then only remove the mount point.
+/// Whether the disk that should hold a data directory is not mounted. Deleting the directory would then remove only the
+/// mount point, not the data.
 fn is_unmounted(desired: &DesiredHost, facts: &Facts, directory: &HostPath) -> bool {
-    // The facts include no mounts for the directories of the host's former roles.
+    // Check only the directories of the host's current roles, because no mount information is gathered for those of
+    // former roles.
     desired.data.contains(directory) && !facts.missing_mounts(directory).is_empty()
 }
 

@@ -1,4 +1,4 @@
-//! The mission of `restore`: make the hosts match the inventory, with their data taken from a backup.
+//! The goal of the `restore` command: make the hosts match the inventory, and take their data from a backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -47,8 +47,8 @@ impl Restore<'_> {
         run.input().cluster.hosts.iter().filter_map(refusal).collect()
     }
 
-    /// Detects members listed in the backup that are outside this run but still running, by probing their ports from a
-    /// current member.
+    /// Finds ensemble members that the backup lists, that are not part of this run, and that are still running. They
+    /// are detected by connecting to their ports from a current member.
     fn running_former_members(&self, run: &mut Run<'_>) -> Vec<Finding> {
         let planned = run.hosts.iter().filter(|host| host.steps().is_some());
         let former = self.restoration.former_members(&planned.map(HostRun::name).collect());
@@ -72,7 +72,8 @@ impl Mission for Restore<'_> {
         }
     }
 
-    /// A reachable host takes part even if the operator declared it powered off.
+    /// Drops the hosts that the operator declared powered off, but only if they really are unreachable. A reachable
+    /// host takes part regardless.
     fn choose_hosts(&self, run: &mut Run<'_>) -> Result<(), RunError> {
         run.refuse_any_locked()?;
         run.hosts.retain(|host| {
@@ -110,7 +111,8 @@ impl Mission for Restore<'_> {
         self.restoration.order(hosts, rollout)
     }
 
-    /// Unlike `apply`, does not wait for elections, because the services may be beyond repair.
+    /// Runs the checks for a restore. Unlike `apply`, does not wait for leader elections first, because the services
+    /// may be too damaged to elect a leader.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         let restoration = &self.restoration;
         let mut findings = Vec::new();

@@ -1,9 +1,12 @@
-//! The mission of `rollback`: return hosts to their state after an earlier run, using the records stored on the hosts.
+//! The goal of the `rollback` command: return hosts to their state after an earlier run, using the run records stored
+//! on the hosts.
 //!
-//! A host's records affect only that host, with three exceptions. First, all hosts share the choice of the latest run;
-//! a run counts for this choice only if more than one host has a record of it, or if this machine started it. Second,
-//! the records of quorum members determine whether the rollback can wait for restarted units to rejoin. Third, the
-//! network policy comes from whichever agent applied it last.
+//! A host's records affect only that host, with three exceptions:
+//!
+//! - The latest run is determined once for all hosts. A run is a candidate only if more than one host has a record of
+//!   it, or if this machine started it.
+//! - The records of quorum members determine whether the rollback can wait for restarted units to rejoin their cluster.
+//! - The network policy comes from the record of the agent that applied it last.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -43,10 +46,10 @@ pub struct EarlierRun {
     pub hosts: Vec<HostName>,
     /// The packages of these hosts after the run, each as name and version.
     pub packages: Vec<String>,
-    /// Whether this is the latest of the runs for which `counts` is true.
+    /// Whether this is the latest run. Only runs for which `counts` is true are considered.
     pub current: bool,
-    /// Whether the run is considered when choosing the latest run: more than one host has a record of it, or this
-    /// machine started it.
+    /// Whether this run can be chosen as the latest run. That is the case if more than one host has a record of it, or
+    /// if this machine started it.
     pub counts: bool,
     /// Why a host cannot return to this run, including the help text. Only the first such host is reported.
     pub error: Option<String>,
@@ -64,7 +67,7 @@ pub enum NoTarget {
         /// The requested run name.
         run: String,
     },
-    /// There is no earlier run than the latest.
+    /// No run is recorded before the latest one.
     #[error(
         "there is no earlier run to roll back to; nothing was changed\nEach host stores the last ten \
          runs; `rollback --list` shows them."
@@ -84,7 +87,7 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
             packages.extend(built.map(|built| format!("{} {}", built.nevra.name, built.nevra.evr())));
         }
     }
-    // If only one host has records, trusting them cannot affect any other host.
+    // If only one host has records, count all of its runs: wrong records could then affect no other host.
     let is_alone = histories.values().filter(|records| !records.is_empty()).count() == 1;
     let error = |name: &RunName| {
         histories.iter().find_map(|(host, records)| {
@@ -110,9 +113,9 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
 }
 
 impl Rollback {
-    /// Returns to the run `to`, by default to the one before the latest of `runs` that counts. `histories` are
-    /// the records of the reachable hosts. A package that is missing on a host is uploaded again if
-    /// `repository` has the identical build.
+    /// Prepares a rollback to the run named `to`. The default is the second most recent of the `runs` whose `counts` is
+    /// true. `histories` are the run records of the reachable hosts. A package that is missing on a host is uploaded
+    /// again if `repository` has the identical build.
     ///
     /// # Errors
     /// There is no such run.
@@ -131,15 +134,16 @@ impl Rollback {
         };
         let run = run.name.clone();
         let local: BTreeMap<Digest, BuiltPackage> = repository.into_iter().flat_map(local_packages).collect();
-        // The `rejoined` scripts query members on the inventory's ports, so they are usable only if the recorded ports
-        // are known to be the same.
+        // A unit's `rejoined` script checks that the unit is back in its cluster, and uses the ports of the current
+        // inventory. It can be used only if the target run is known to have used the same ports.
         let states = histories.values().filter_map(|records| as_of(records, &run)?.state.as_ref().ok());
         let has_same_ports = states.filter_map(|state| state.has_same_ports).min() == Some(true);
         let earlier = histories.values().flatten().filter(|record| record.run.order() <= run.order());
         let policies =
             earlier.filter_map(|record| Some((&record.run, record.state.as_ref().ok()?.policy.as_ref()?)));
-        // Prefer a non-empty policy within a run: the other agents record the inventory's empty policy even if that run
-        // was a rollback to a policy with groups.
+        // Take the policy of the latest run. If that run's records differ, prefer a non-empty policy. This happens if
+        // that run was itself a rollback: the agents that did not apply the policy record the inventory's policy, which
+        // may be empty.
         let policy =
             policies.max_by_key(|(run, policy)| (run.order(), !policy.is_empty())).map(|(_, policy)| policy);
         let (mut targets, mut origins, mut absent) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
@@ -151,7 +155,7 @@ impl Rollback {
                         if !has_same_ports {
                             state.desired.units.iter_mut().for_each(|unit| unit.rejoined = None);
                         }
-                        // If no record contains a policy, leave the current one unchanged.
+                        // If no run record contains a network policy, leave the cluster's current policy unchanged.
                         let known = state.desired.policy.take().zip(policy);
                         state.desired.policy =
                             known.map(|(now, then)| Arc::new(now.returning_to(then.clone())));
@@ -179,7 +183,8 @@ fn local_packages(repository: &Repository) -> impl Iterator<Item = (Digest, Buil
     })
 }
 
-/// Converts a recorded state to a target. Paths and sizes of packages come from the local repository only.
+/// Converts a host's recorded state into the target of the rollback. The file paths and sizes of packages are taken
+/// only from the `local` repository, never from the record.
 fn target(state: EarlierState, local: &BTreeMap<Digest, BuiltPackage>) -> Target {
     let packages = state.packages.into_iter().map(|built| match local.get(&built.sha256) {
         Some(BuiltPackage { file, size, .. }) => BuiltPackage { file: file.clone(), size: *size, ..built },
@@ -198,7 +203,8 @@ impl Mission for Rollback {
     fn desired(&self, inventory: &Arc<DesiredHost>) -> Option<Arc<DesiredHost>> {
         match self.targets.get(&inventory.host)? {
             Ok(target) => Some(Arc::clone(&target.desired)),
-            // Planning the host reports the error.
+            // The host's run record is unusable. Return the inventory's state as a placeholder; `plan` reports the
+            // error.
             Err(_) => Some(Arc::clone(inventory)),
         }
     }
@@ -228,8 +234,8 @@ impl Mission for Rollback {
         self.origins.get(host)
     }
 
-    /// Checks only what a rollback cannot undo: ensemble membership, and files that must not change while the members
-    /// run.
+    /// Checks only for changes that a rollback cannot make: changes to ensemble membership, and changes to files that
+    /// must stay the same while the ensemble's members run.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
         let mut input = run.input();

@@ -35,7 +35,7 @@ pub enum Stopped<R> {
     Refused(RunError),
     /// The operator declined before any change.
     Operator(R),
-    /// The run stopped after making changes. Every host has a report, and the reports contain the error.
+    /// The run stopped after making changes. Every host has a report, and the error is included in those reports.
     Incomplete(RunError),
 }
 

@@ -1,5 +1,5 @@
-//! The effect of a run on the cluster's applications: volumes that would be lost, drains that would be refused, and
-//! tasks that must come back.
+//! Evaluates how a run affects the cluster's applications: which volumes would be lost, which drains would be refused,
+//! and which tasks must restart after a drain.
 
 use std::time::{Duration, Instant};
 
@@ -18,8 +18,8 @@ use services::components::{OnHost, Procedure, Stop};
 /// The pause between polls of the applications' state.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The number of polls after which a problem is no longer considered transient. Tasks can start and exit while their
-/// hosts are being queried.
+/// The number of polls after which a problem is reported as real. A single poll can be misleading, because tasks can
+/// start and exit while the hosts are being queried.
 const MAX_POLLS: usize = 3;
 
 /// The time allowed for agents to register with a new master.
@@ -34,7 +34,8 @@ impl Run<'_> {
         self.ask_services(Duration::ZERO, View::questions, View::of)
     }
 
-    /// Returns the problems left by unfinished runs, followed by those of the applications.
+    /// Returns the problems that unfinished runs have left, followed by the failed checks and warnings about
+    /// applications.
     ///
     /// # Errors
     /// No threads are available.
@@ -58,7 +59,7 @@ impl Run<'_> {
         Ok(self.view()?.as_ref().map(View::owners))
     }
 
-    /// Reports the applications whose volumes the plans would lose.
+    /// Reports the applications that would lose persistent volumes if the plans were executed.
     pub(super) fn threatened_volumes(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
         if marathon_role(self.options.cluster).is_none() {
             return Ok(Vec::new());
@@ -86,10 +87,10 @@ impl Run<'_> {
         Ok(findings)
     }
 
-    /// Predicts which drains would be refused. Reports nothing if the applications' state is unavailable, because the
-    /// run may repair the services first.
+    /// Predicts which drains would be refused. Reports nothing if the applications' state cannot be queried, because
+    /// the run may repair the masters or Marathon before it drains an agent.
     pub(super) fn refused_drains(&mut self) -> Result<Vec<Finding>, RunError> {
-        // The applications are in a temporary state.
+        // An interrupted run has left temporary changes that are not undone yet, so a prediction would be unreliable.
         if !self.interrupted.is_empty() {
             return Ok(Vec::new());
         }
@@ -119,8 +120,8 @@ impl Run<'_> {
                 Ok(resident) => host.resident = resident,
                 Err(Stop::Host) => {}
                 Err(Stop::Because(Explanation { cause, help })) => {
-                    // If the run starts another agent, that may free capacity before this host is drained, so only
-                    // warn.
+                    // Only warn if the run starts or restarts another agent, because that agent may provide the missing
+                    // capacity before this host is drained.
                     let is_sure = renewed.iter().all(|other| other == host.name());
                     let level = if is_sure { Level::Failed } else { Level::Warned };
                     return Some(Finding {
@@ -134,8 +135,8 @@ impl Run<'_> {
         Ok(findings.into_iter().flatten().collect())
     }
 
-    /// Waits until the resident tasks of drained hosts are running again. A host whose tasks do not come back is marked
-    /// as failed.
+    /// Waits until the tasks with persistent volumes on drained hosts are running again. A host is marked as failed if
+    /// its tasks do not restart in time.
     pub(super) fn await_resident_tasks(&mut self) {
         let within: Duration = self.options.cluster.rollout.drain_within.into();
         let is_changed =

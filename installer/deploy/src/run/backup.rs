@@ -1,4 +1,5 @@
-//! The phases of a backup. A backup changes nothing, so it writes neither a receipt nor a run record.
+//! The phases of a backup. A backup changes nothing on the hosts, so it updates neither their receipts nor their run
+//! records.
 
 use std::time::Duration;
 
@@ -14,9 +15,10 @@ use planner::backup::{self, BackupPlan, Candidate, Source, copies};
 use planner::plan::{HostPlan, Step};
 
 impl Run<'_> {
-    /// Saves the data of the roles. Afterwards the run contains only the hosts that had something to save.
+    /// Saves the data of the cluster's roles to a backup file. Afterwards, the run contains only the hosts that had
+    /// something to save.
     ///
-    /// Returns `None`, and writes no file, if a host failed; its report gives the reason.
+    /// If a host fails, returns `None` and writes no file. That host's report gives the reason.
     ///
     /// # Errors
     /// The backup would be incomplete, or its file cannot be written.
@@ -38,7 +40,8 @@ impl Run<'_> {
         let BackupPlan { manifest, steps, findings } =
             backup::plan(self.options.cluster, &candidates, source, &writer);
         let manifest = Manifest { volumes, ..manifest };
-        // Warn that the backup captures the temporary state left by an unfinished run.
+        // If an unfinished run has left temporary changes, the backup will contain them. Report that as a warning, not
+        // as a failure.
         let unfinished =
             self.unfinished().into_iter().map(|finding| Finding { level: Level::Warned, ..finding });
         self.all_or_nothing(unfinished.chain(findings).collect(), operator)?;
@@ -51,7 +54,7 @@ impl Run<'_> {
         Ok(is_complete.then(|| writer.finish(&manifest)).transpose()?)
     }
 
-    /// Assigns the steps to their hosts, and drops all other hosts from the run.
+    /// Gives each host a plan with the backup steps that run on it, and drops the hosts without steps from the run.
     fn assign(&mut self, manifest: &Manifest, steps: &[Step]) {
         for host in &mut self.hosts {
             let own = manifest.parts.iter().zip(steps).filter(|(part, _)| part.host == *host.name());
@@ -61,7 +64,8 @@ impl Run<'_> {
         self.hosts.retain(HostRun::is_busy);
     }
 
-    /// Saves the parts, one at a time since each goes straight into the file. Returns whether all were saved.
+    /// Saves the parts of the backup one at a time, because each part is written directly to the backup file. Returns
+    /// whether all parts were saved.
     fn save(&mut self, manifest: &Manifest, writer: &mut Writer) -> Result<bool, RunError> {
         let events = &self.options.events;
         events.send(Event::Phase { phase: Phase::Save, hosts: self.hosts.len() });

@@ -13,11 +13,12 @@ use planner::checks::{self, Input, Subject, Surroundings};
 use planner::plan::{HostPlan, PlanError};
 use repository::{PackageSet, VerifiedPackages};
 
-/// Which hosts are queried about their surroundings, at the cost of another round trip.
+/// Which hosts run the extra queries of the checks, such as whether other hosts are reachable. These queries cost
+/// another round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ask {
-    /// Hosts with pending changes. On an unchanged host, the running services already show that it can reach the
-    /// others.
+    /// Only hosts with pending changes. An unchanged host needs no queries, because its running services already show
+    /// that it can reach the other hosts.
     Changing,
     /// All hosts.
     All,
@@ -32,7 +33,8 @@ impl Run<'_> {
         self.findings_without(ask, &[])
     }
 
-    /// The problems and warnings that the checks find for the changing hosts, except the `needless` checks.
+    /// Runs all checks except those in `needless`, and returns the problems and warnings. Only hosts with pending
+    /// changes are queried.
     pub(crate) fn problems(&mut self, needless: &[&str]) -> Result<Vec<Finding>, RunError> {
         let mut findings = self.findings_without(Ask::Changing, needless)?;
         findings.retain(|finding| !finding.ok);
@@ -55,7 +57,8 @@ impl Run<'_> {
         self.options.skip.contains(check)
     }
 
-    /// Whether the operator takes over hosts of other clusters.
+    /// Whether the operator allowed this run to take over hosts that were installed for another cluster or under
+    /// another name.
     pub(crate) fn adopts(&self) -> bool {
         self.options.adopt
     }
@@ -65,7 +68,8 @@ impl Run<'_> {
         checks::run_standing(&self.input()).into_iter().chain(self.unknown()).collect()
     }
 
-    /// Runs the mission's checks, shows their results, and refuses to continue if they fail.
+    /// Runs the command's own checks and the checks that all commands share, and shows the results. Refuses to continue
+    /// if the checks fail.
     pub(super) fn check(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
         self.report_orphans(operator);
         if self.options.cancel.is_cancelled() {
@@ -82,7 +86,8 @@ impl Run<'_> {
         self.all_or_nothing(findings, operator)
     }
 
-    /// Excludes the hosts with problems. Refuses to continue if the cluster has a problem, or no host remains.
+    /// Excludes the hosts for which `findings` report a problem. Refuses to continue if a problem affects the whole
+    /// cluster, or if no host remains.
     fn leave_out(&mut self, findings: Vec<Finding>, operator: &impl Operator) -> Result<(), RunError> {
         for finding in &findings {
             self.options.events.send(Event::Check(finding.clone()));
@@ -102,13 +107,14 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Reports commands of earlier runs that continued after the connection was lost.
+    /// Warns about commands that an earlier run left running on a host when it lost its connection.
     fn report_orphans(&mut self, operator: &impl Operator) {
         let remedy = "No action is needed: this run's plan contains the remaining steps.";
         self.warn(operator, "earlier-run", remedy, |host| host.connection.as_mut().ok()?.orphan.take());
     }
 
-    /// Reports the hosts whose packages were uploaded from the operator's machine although they have mirrors.
+    /// Warns about each host that could not download packages from its mirrors, so that they had to be uploaded from
+    /// the operator's machine.
     pub(super) fn report_missed_mirrors(&mut self, operator: &impl Operator) {
         let remedy = "Run `apply` for the mirrors, and check that the host can reach them. To upload a \
              damaged package to a mirror again, delete it from /var/cache/calico-mesos-install on that \
@@ -153,8 +159,8 @@ impl Run<'_> {
         self.hosts.iter().any(|host| host.steps().is_some())
     }
 
-    /// Refuses to continue if all remaining hosts belong to another cluster or were installed under another name. Each
-    /// such host already has a report.
+    /// Refuses to continue if no host has a plan and some hosts belong to another cluster or were installed under
+    /// another name. Each of those hosts already has a report with the error.
     pub(crate) fn refuse_foreign_hosts(&self) -> Result<(), RunError> {
         let foreign = |host: &HostRun<'_>| match &host.plan {
             Some(Err(CannotPlan::Plan(error @ PlanError::ForeignHost { .. }))) => {
@@ -169,7 +175,8 @@ impl Run<'_> {
         Err(RunError::ForeignHost(foreign.join("\n")))
     }
 
-    /// Looks up the listeners on hosts with unhealthy services, because another program may occupy one of their ports.
+    /// On hosts with an unhealthy service, looks up which processes listen on the services' ports, because another
+    /// program may have taken one of them.
     fn look_up_listeners(&mut self) -> Result<(), RunError> {
         let is_healthy = |host: &HostRun<'_>| {
             let facts = host.facts();
@@ -195,7 +202,8 @@ impl Run<'_> {
         looked.map(drop)
     }
 
-    /// Queries all selected hosts about their surroundings concurrently.
+    /// Runs the extra queries of the checks, such as whether other hosts are reachable, concurrently on the hosts that
+    /// `ask` selects.
     fn ask(&mut self, ask: Ask) -> Result<(), RunError> {
         let surroundings = Surroundings::new(self.options.cluster, &self.all_facts());
         self.on_all(|host| {
@@ -203,7 +211,7 @@ impl Run<'_> {
             let subject = host.subject().filter(|subject| subject.plan.map_or(ask == Ask::All, is_asked));
             host.questions = subject.map(|subject| surroundings.questions(&subject)).unwrap_or_default();
         })?;
-        // Verify the packages first: dnf will parse their headers as root.
+        // Verify the packages before their RPM headers are sent to the hosts, because dnf parses those headers as root.
         self.verify_packages(false)?;
         for host in &mut self.hosts {
             let mut questions = std::mem::take(&mut host.questions);
@@ -233,8 +241,8 @@ impl Run<'_> {
     }
 }
 
-/// Attaches the RPM headers of the repository's packages to the installation queries. A query about a file that is not
-/// an RPM is dropped; installing it will fail later.
+/// Adds the RPM headers of the repository's packages to each `Question::Install` query. If a package file is not an
+/// RPM, its query is dropped; the installation itself fails later.
 fn add_headers(questions: &mut Vec<Question>, set: Option<&PackageSet>, verified: &VerifiedPackages) {
     let complete = |NewPackage { name, header }: &mut NewPackage| {
         let (Some(header), Some(built)) = (header, set.and_then(|set| set.find(name))) else { return true };
@@ -248,8 +256,8 @@ fn add_headers(questions: &mut Vec<Question>, set: Option<&PackageSet>, verified
 }
 
 impl HostRun<'_> {
-    /// The host as input to the checks. `None` if it did not respond, was excluded, or the repository has no packages
-    /// for it.
+    /// The host's data as input to the checks. `None` if the host did not respond or was excluded, or if the repository
+    /// has no packages for it.
     fn subject(&self) -> Option<Subject<'_>> {
         let plan = match self.plan.as_ref()? {
             Ok(plan) => Ok(plan),

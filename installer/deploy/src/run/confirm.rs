@@ -18,13 +18,15 @@ use facts::history::{StoredRecord, digest_of_members};
 use facts::{Facts, FactsQuery, Question};
 use planner::plan::{self, HostPlan};
 
-/// The maximum number of times that a host is checked, so that a service that keeps failing does not block the run.
+/// The maximum number of times that a host's state is checked after execution. The limit keeps a service that fails
+/// repeatedly from blocking the run.
 const MAX_POLLS: usize = 4;
 
-/// The pause before the next check if the host has no service to wait for.
+/// The pause before a host is checked again if there is no particular service to wait for. It gives a leader election
+/// time to finish.
 const ELECTION: Duration = Duration::from_secs(5);
 
-/// The parameters of a confirmation.
+/// The parameters for checking the hosts after their plans were executed.
 struct Confirm<'x> {
     mission: &'x dyn Mission,
     cluster: &'x Cluster,
@@ -37,9 +39,11 @@ struct Confirm<'x> {
 }
 
 impl Run<'_> {
-    /// Confirms all hosts concurrently, and stores the receipt and the run record on each.
+    /// Checks concurrently that each host has reached its desired state, and stores the receipt and the run record on
+    /// the host.
     pub(super) fn confirm(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
-        // An interrupted run does not wait for hosts that it did not change.
+        // Hosts are checked again if they depend on a role whose services were started. After an interrupt, leave that
+        // set of roles empty, so that the run does not wait for hosts that it did not change.
         let started = match self.options.cancel.is_cancelled() {
             true => BTreeSet::new(),
             false => self.hosts.iter().flat_map(HostRun::started_roles).cloned().collect(),
@@ -60,10 +64,11 @@ impl Run<'_> {
 impl Confirm<'_> {
     /// Reports the result for one host, after gathering its facts again.
     fn host(&self, host: &mut HostRun<'_>) {
-        // Unreachable and unplanned hosts are reported already; hosts without a target are unchanged.
+        // Skip unreachable hosts and hosts without a plan, which already have a report. Also skip hosts without a
+        // target state, which the run leaves unchanged.
         let Some(target) = host.target.clone().filter(|_| host.steps().is_some()) else { return };
         let Executed { changes, failed, skipped } = std::mem::take(&mut host.executed);
-        // A host that was interrupted half-way has failed.
+        // A host that already has changes counts as failed, even if the error is only an interrupt.
         let outcome = |error: &HostError| if changes > 0 { Outcome::Failed } else { outcome_of(error) };
         if let Some((step, error)) = failed {
             let why = format!("{step}: {}", with_help(&error));
@@ -93,15 +98,16 @@ impl Confirm<'_> {
         }
     }
 
-    /// Describes the remaining steps as an error message, or returns `None` if the host matches its target. Waits for
-    /// services that recover by themselves after a restart on another host.
+    /// Plans the host again. Returns `None` if the host matches its target, or else an error message that lists the
+    /// remaining steps. First waits for services that recover by themselves after a restart on another host.
     fn left(
         &self,
         target: &Target,
         connected: &mut ConnectedHost<'_>,
         is_affected: bool,
     ) -> Result<Option<String>, HostError> {
-        // If another round follows, its checks need the full facts.
+        // If the run will plan again to add or remove more ensemble members, gather all facts, because the checks of
+        // that plan need them.
         let query = if self.is_last_round { FactsQuery::confirming } else { FactsQuery::about };
         let mut polls = 0;
         loop {
@@ -138,20 +144,21 @@ impl Confirm<'_> {
         let origin = self.mission.origin(&target.desired.host).unwrap_or(&self.cluster.origin);
         let before = facts.receipt.as_ref();
         let is_of_other_origin = before.is_some_and(|before| before.origin != *origin);
-        // Compare without the origin: a different origin alone does not warrant a rollback record.
+        // Compare the old and new receipts without their `origin` (the tool version and input digest). A change of
+        // origin alone does not warrant a run record for `rollback`.
         let earlier = before.map_or(origin, |before| &before.origin).clone();
         let mut receipt = Receipt { members: Some(self.members), origin: earlier, ..receipt };
         let is_new = before != Some(&receipt);
         receipt.origin = origin.clone();
-        // After a change, the stored receipt is marked as unconfirmed, so it must be replaced even if nothing else
-        // differs.
+        // If the host was changed, its stored receipt is still marked as unconfirmed. Replace that receipt, even if the
+        // contents are otherwise the same.
         let has_record = is_new || changes > 0;
         if has_record {
             host.keep_with_next_change(&receipt)?;
         } else if is_of_other_origin {
             host.keep(&receipt)?;
         }
-        // The run's next plan relies on the new receipt.
+        // Update the facts too, because the run's next plan must see the new receipt.
         facts.receipt = Some(receipt);
         if has_record {
             host.remember(&StoredRecord::new(

@@ -18,13 +18,13 @@ pub enum RunError {
     /// A package differs from what was built.
     #[error(transparent)]
     Packages(RepositoryError),
-    /// Rendering with the existing ensemble members failed.
+    /// The hosts' files could not be rendered for the ensemble members that currently exist.
     #[error("{0}")]
     Render(Diagnostics),
     /// Checks failed.
     #[error("checks failed, and nothing was changed")]
     Checks(Vec<Finding>),
-    /// Checks failed in a run that cannot leave hosts out.
+    /// Checks failed in an all-or-nothing run, which cannot continue without the affected hosts.
     #[error("checks failed, and nothing was changed")]
     Whole(Vec<Finding>),
     /// The file of a backup cannot be written.
@@ -46,7 +46,7 @@ pub enum RunError {
     /// Changes of an interrupted run could not be undone.
     #[error("cannot undo the changes of an interrupted run")]
     Unfinished(Vec<Finding>),
-    /// The operator has rejected the plan, after the changes of an interrupted run were undone.
+    /// The run undid the changes of an interrupted run and made a new plan, which the operator then rejected.
     #[error(
         "the new plan was not confirmed, or differs from the saved plan\nReview the plan, and run the \
          command again."

@@ -33,7 +33,7 @@ pub(super) fn gather<'a>(
     debug_assert_eq!(resolved_hosts.len(), hosts.len(), "the hosts are rendered from this cluster");
     options.events.send(Event::Phase { phase: Phase::Facts, hosts: resolved_hosts.len() });
     in_pool(options.forks, resolved_hosts.len(), || {
-        // One host per task, so that no host waits behind a slow one in the same chunk.
+        // Make each host a separate rayon job, so that a slow host does not delay others in the same chunk.
         let hosts = resolved_hosts.par_iter().with_max_len(1);
         hosts
             .map(|(resolved, desired)| HostRun::new(resolved, Arc::clone(desired), connect(desired, options)))
@@ -86,14 +86,15 @@ impl ConnectedHost<'_> {
 }
 
 impl HostRun<'_> {
-    /// The mission's desired state, if it differs from the inventory's and the host is connected.
+    /// The state that the mission wants for this host. `None` if it is the same as the inventory's, or if the host is
+    /// not connected.
     fn changed_target(&self, mission: &dyn Mission) -> Option<Arc<DesiredHost>> {
         let desired = mission.desired(&self.inventory)?;
         (self.connection.is_ok() && !Arc::ptr_eq(&desired, &self.inventory)).then_some(desired)
     }
 }
 
-/// Adds the stored network policy to the facts of the host that applies it.
+/// If this host applies the cluster's network policy, reads the currently stored policy and adds it to `facts`.
 fn read_policy(host: &mut dyn Host, facts: &mut Facts, desired: &DesiredHost) -> Result<(), HostError> {
     if let Some(question) = facts.policy_question(desired) {
         facts.policy = host.ask(&[question], Duration::ZERO)?.first().map(|answer| Arc::new(answer.policy()));
@@ -132,8 +133,8 @@ impl Run<'_> {
         Ok(histories?.into_iter().flatten().collect())
     }
 
-    /// Switches to the cluster as installed on the hosts if it differs from the inventory's, so that the hosts keep
-    /// their installed order.
+    /// If the hosts were installed with a different host order or certificate revocation list than the inventory
+    /// produces, switches the run to the installed one. Reordering the inventory thus does not change the hosts.
     pub(super) fn use_installed_cluster(&mut self) -> Result<(), RunError> {
         let RunOptions { cluster, render, .. } = self.options;
         let answered: Vec<_> =
@@ -152,18 +153,20 @@ impl Run<'_> {
         self.render()
     }
 
-    /// Decides the next membership round, and renders the hosts with its members and with the units of their former
-    /// roles. Gathers facts again from hosts whose desired state changed.
+    /// Decides which ensemble members the next plan uses; members join and leave in rounds, with one plan for each
+    /// round. Renders the hosts with those members and with the units of roles that the hosts no longer have. Then
+    /// gathers facts again from hosts whose desired state changed.
     pub(super) fn advance_round(&mut self) -> Result<(), RunError> {
         self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()))
     }
 
-    /// Switches to `round`, and renders the hosts again if necessary.
+    /// Switches to the ensemble members of `round`, and renders the hosts' desired state again if necessary.
     fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
         if self.set_round(round) { self.render() } else { Ok(()) }
     }
 
-    /// Makes `round` the current round. Returns whether the hosts must be rendered again.
+    /// Switches to the ensemble members of `round`, and updates the former roles and the host that applies the network
+    /// policy. Returns whether any of them changed, in which case the hosts must be rendered again.
     fn set_round(&mut self, round: ensemble::Round) -> bool {
         let cluster = self.options.cluster;
         let former = |host: &HostRun<'_>| {
@@ -204,8 +207,8 @@ impl Run<'_> {
         asked.map(drop)
     }
 
-    /// Gathers facts again from hosts whose target differs from the inventory, because facts cover only the desired
-    /// state that they were gathered for.
+    /// Gathers facts again from hosts for which the mission wants a different state than the inventory. The earlier
+    /// facts are not enough, because they cover only what the inventory's desired state contains.
     pub(super) fn gather_for_mission(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         if let Members::Replaced(ensembles) = mission.members() {
             self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()).replacing(ensembles))?;

@@ -47,15 +47,15 @@ pub struct HostRun<'a> {
     pub(super) target: Option<Target>,
     /// The result of executing the plan.
     pub(super) executed: Executed,
-    /// The number of changes made by earlier plans of this run.
+    /// The number of changes that this run made to the host before the current plan. A run can execute several plans.
     pub(super) earlier: usize,
     /// The host's steps, if they are deferred to the run's next plan.
     pub(super) deferred: Option<HostPlan>,
-    /// The unreadable settings that the plan leaves unchanged, each with the cause.
+    /// The settings whose current value could not be read, each with the cause. The plan leaves them unchanged.
     pub(super) unknown: Vec<String>,
-    /// Why the plan will not be completed, even if no step fails.
+    /// Why the host's plan would stop before its end even if no step fails, according to a simulation of the run.
     pub(super) stops_early: Option<String>,
-    /// The tasks that cannot move during the drain because their volumes are on this host.
+    /// The tasks that the host's drain cannot move to other agents, because their persistent volumes are on this host.
     pub(super) resident: Vec<String>,
 }
 
@@ -72,7 +72,7 @@ pub struct ConnectedHost<'a> {
 /// Why a host cannot be planned.
 #[derive(Debug, thiserror::Error)]
 pub enum CannotPlan {
-    /// The host or its desired state prevents it.
+    /// The host's current state or its desired state prevents planning.
     #[error(transparent)]
     Plan(#[from] PlanError),
     /// The repository has no packages for the host.
@@ -129,7 +129,8 @@ impl<'a> HostRun<'a> {
         &self.resolved.name
     }
 
-    /// The desired state: the mission's once planned, the inventory's before.
+    /// The host's desired state. Before planning, this is the state in the inventory. After planning, it is the state
+    /// that the run's mission chose.
     pub fn desired(&self) -> &Arc<DesiredHost> {
         self.target.as_ref().map_or(&self.inventory, |target| &target.desired)
     }
@@ -155,11 +156,12 @@ impl<'a> HostRun<'a> {
         Some(self.plan.as_ref()?.as_ref().map(|plan| self.deferred.as_ref().unwrap_or(plan)))
     }
 
-    /// The number of changes that are known to be pending. An unreadable setting does not count as drift, although
-    /// `apply` may write it after starting its service.
+    /// The number of changes that are known to be pending. A setting whose value cannot be read is not counted,
+    /// although `apply` may write that setting after starting its service.
     ///
     /// # Errors
-    /// The host has no plan, or no change is known to be pending but a setting is unreadable.
+    /// The host has no plan. Also fails if the count is zero but a setting is unreadable, because the host may then
+    /// still have drift.
     pub fn known_drift(&self) -> Result<usize, String> {
         let (Some(plan), Some(facts)) = (self.drift(), self.facts()) else {
             return Err("the host has no plan".to_owned());
@@ -172,7 +174,8 @@ impl<'a> HostRun<'a> {
         if changes == 0 && !unknown.is_empty() { Err(unknown.join("; ")) } else { Ok(changes) }
     }
 
-    /// Why the host may have more drift than its plan shows.
+    /// Describes the settings that could not be read, which may hide drift that the plan does not show. `None` if all
+    /// settings were read.
     pub(super) fn unknown_drift(&self) -> Option<String> {
         (!self.unknown.is_empty()).then(|| self.unknown.join("; "))
     }
@@ -218,14 +221,14 @@ impl<'a> HostRun<'a> {
         units.filter(move |unit| self.facts().is_some_and(|facts| !is_up(facts, unit)))
     }
 
-    /// Whether the host's services may need time to settle: its plan has steps, services that they depend on were
-    /// started, or a setting could not be read.
+    /// Whether the host's services may need time to settle after execution. That is the case if the host's plan has
+    /// steps, if its services depend on one of the `started` roles, or if one of its settings could not be read.
     pub(super) fn is_affected(&self, started: &BTreeSet<RoleName>) -> bool {
         self.is_busy() || self.steps().is_some() && (self.needs(started) || !self.unknown.is_empty())
     }
 
-    /// The files that the plan changes, provided that neither they nor anything else in the run can have affected the
-    /// host's services.
+    /// The files that the plan writes, if the plan only writes files that no service reads. `None` if the run may have
+    /// affected the host's services in any way, for example by starting a role that they depend on.
     pub(super) fn inert_files(&self, started: &BTreeSet<RoleName>) -> Option<Vec<model::HostPath>> {
         self.steps().filter(|_| !self.needs(started) && self.unknown.is_empty())?.inert_files(self.desired())
     }
@@ -235,8 +238,8 @@ impl<'a> HostRun<'a> {
         self.desired().units.iter().flat_map(|unit| &unit.needs).any(|role| roles.contains(role))
     }
 
-    /// Whether the host's plan was not completed. The run's next plan would then assume a state that the host is not
-    /// in.
+    /// Whether the host's plan was not completed. The run must then not continue with another plan, because that plan
+    /// would assume that this one was completed.
     pub(super) fn is_incomplete(&self) -> bool {
         self.report.as_ref().is_some_and(|report| match report.outcome {
             Outcome::Changed | Outcome::Unchanged => false,
@@ -249,12 +252,13 @@ impl<'a> HostRun<'a> {
         PlannedHost { desired: self.desired(), plan: self.steps() }
     }
 
-    /// Adds the host's ensemble members to `peers`, if the host responded. Members that the mission leaves unchanged
-    /// count as healthy.
+    /// Adds the ensemble members on this host to `peers`, if the host responded. If the mission leaves the host
+    /// unchanged, its members count as healthy.
     pub(super) fn add_to(&self, peers: &mut Peers, mission: &dyn Mission) {
         let Some(facts) = self.facts() else { return };
         let desired = mission.desired(&self.inventory);
-        // Only members of quorums are peers, and most hosts have none.
+        // Evaluate health only if the host runs a quorum member. Only quorum members become peers, and most hosts run
+        // none.
         let member = desired.as_ref().filter(|desired| desired.units.iter().any(|unit| unit.quorum));
         let unhealthy = member.map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
         peers.add(self.resolved.address, desired.as_ref().unwrap_or(&self.inventory), &unhealthy);
@@ -306,7 +310,8 @@ impl<'a> HostRun<'a> {
             self.report(Outcome::Failed, 0, Some(with_causes(error)));
         }
         self.plan = Some(match plan {
-            // The host is left unchanged, so other hosts can still depend on it.
+            // The host's run record is unusable for a rollback, so the host is left unchanged. Give it an empty plan,
+            // so that other hosts can still depend on it.
             Err(CannotPlan::Plan(PlanError::Record { .. })) => {
                 self.target = None;
                 Ok(HostPlan::new(self.resolved.name.clone(), Vec::new()))
@@ -315,7 +320,8 @@ impl<'a> HostRun<'a> {
         });
     }
 
-    /// Leaves the host unchanged in this plan, and keeps its steps for the operator to see.
+    /// Defers the host's steps to the run's next plan, and leaves the host unchanged for now. The steps are kept so
+    /// that they can be shown to the operator.
     pub(super) fn defer(&mut self) {
         if let Some(Ok(plan)) = &mut self.plan {
             self.deferred = Some(std::mem::replace(plan, HostPlan::new(plan.host.clone(), Vec::new())));
@@ -323,7 +329,7 @@ impl<'a> HostRun<'a> {
         }
     }
 
-    /// The task of executing the plan; `None` without a plan.
+    /// Builds the executor's task for the host's plan. `None` if the host has no plan.
     pub(super) fn task(&mut self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<HostTask<'_>> {
         let intent = self.intent(mission, cluster, run).filter(|_| mission.switches().installs);
         let plan = self.plan.as_ref()?.as_ref().ok()?;
@@ -336,7 +342,8 @@ impl<'a> HostRun<'a> {
         Some(HostTask { plan, intent, needed, state })
     }
 
-    /// The receipt to store during execution: the union of the old and the new receipt, marked as unconfirmed.
+    /// The receipt to store on the host while its plan is executed. It lists everything in the old receipt and
+    /// everything that the plan installs, and is marked as unconfirmed.
     fn intent(&self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<Receipt> {
         let facts = self.facts()?;
         let receipt = self.target.as_ref().and_then(|target| mission.receipt(cluster, target, facts));
@@ -370,7 +377,8 @@ impl<'a> HostRun<'a> {
             .unwrap_or_default()
     }
 
-    /// Calls `work` with the connection, if there is one. An error replaces the connection.
+    /// Calls `work` with the connection, if there is one. If `work` fails, the connection is dropped and the error is
+    /// stored in its place.
     pub(super) fn connected<T>(
         &mut self,
         work: impl FnOnce(&mut ConnectedHost<'_>) -> Result<T, HostError>,
@@ -398,8 +406,8 @@ impl<'a> HostRun<'a> {
         self.report(Outcome::Skipped, changes, Some(why.to_owned()));
     }
 
-    /// Sets the result for this host. An error that includes long output from the host is shortened; the help text is
-    /// at its start.
+    /// Sets the result for this host. An error message that includes long output from the host is shortened. The help
+    /// text is not lost, because it is at the start of the message.
     pub(super) fn report(&mut self, outcome: Outcome, changes: usize, error: Option<String>) {
         let changes = self.earlier + changes;
         let outcome = if outcome == Outcome::Unchanged && changes > 0 { Outcome::Changed } else { outcome };

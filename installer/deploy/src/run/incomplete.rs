@@ -9,7 +9,7 @@ use crate::event::Outcome;
 const STOPPED: &str = "the run stopped after it had already made changes";
 
 impl Run<'_> {
-    /// Gives every host a report, at least one of which is a failure.
+    /// Gives every host a report after `error` has stopped the run. At least one host is reported as failed.
     pub(super) fn report_incomplete(&mut self, error: &RunError) {
         let (findings, mut general) = match error {
             RunError::Checks(findings) | RunError::Whole(findings) | RunError::Unfinished(findings) => {

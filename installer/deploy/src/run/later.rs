@@ -1,4 +1,4 @@
-//! The plans that follow the first one of a run.
+//! The later plans of a run. A run needs several plans if ensemble members must join or leave in stages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,8 +10,10 @@ use model::HostName;
 use planner::plan;
 
 impl Run<'_> {
-    /// Defers the hosts of departing members while the plan repairs other members. If a remaining member has no plan,
-    /// nothing is deferred, so that the checks see the stop steps and refuse the run.
+    /// While the current plan repairs the ensemble members that stay, defers the steps of hosts whose members leave.
+    ///
+    /// Nothing is deferred if any member's host has no plan. The checks then see the steps that stop the leaving
+    /// members, and refuse the run.
     pub(super) fn defer_leaving(&mut self) {
         let is_member = |host: &&HostRun<'_>| host.inventory.units.iter().any(|unit| unit.quorum);
         if self.hosts.iter().filter(is_member).all(|host| host.steps().is_some()) {
@@ -19,10 +21,11 @@ impl Run<'_> {
         }
     }
 
-    /// Returns a warning for each later plan, listing its steps, so that the operator approves the whole change.
+    /// Returns a warning for each plan that will follow the current one, with that plan's steps. The operator thus sees
+    /// the whole membership change before approving it.
     ///
     /// # Errors
-    /// The hosts cannot be rendered with the members of a later round.
+    /// The hosts cannot be rendered with the ensemble members of a later plan.
     pub(crate) fn later_plans(&self) -> Result<Vec<Finding>, RunError> {
         let (cluster, mut found) = (self.options.cluster, Vec::new());
         let mut now: BTreeMap<HostName, Arc<DesiredHost>> =

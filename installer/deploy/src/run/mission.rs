@@ -1,5 +1,5 @@
-//! The interface between a run and its mission, which holds everything that differs between the commands that change
-//! hosts.
+//! The interface between a run and its mission. A mission is the goal of a command such as `apply` or `reset`, and
+//! contains everything that differs between the commands that change hosts.
 
 use std::sync::Arc;
 
@@ -25,25 +25,26 @@ pub struct Target {
     pub packages: Option<Arc<PackageSet>>,
 }
 
-/// How a mission changes ensemble membership.
+/// How a command changes the membership of ensembles, which are replicated services such as ZooKeeper and etcd.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Members {
     /// No member joins or leaves.
     Kept,
     /// Members join and leave in rounds, each with its own plan, until the membership matches the inventory.
     Changed,
-    /// The given ensembles get the given members at once, regardless of their current ones. The run has a single round.
+    /// The listed ensembles switch to the listed members in a single plan, regardless of their current members.
     Replaced(Ensembles),
 }
 
-/// The switches that select how a run treats a mission.
+/// Flags that adapt the behavior of a run to its command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Switches {
     /// Whether the run continues without the hosts that a check excludes. Otherwise the whole run is refused.
     pub leaves_hosts_out: bool,
-    /// Whether steps that result from an update of the tool give that as their reason.
+    /// Whether a step that is needed only because the tool was updated gives the update as its reason.
     pub explains_updates: bool,
-    /// Whether `rollback` can revert an unfinished run. Otherwise the command must be repeated to complete it.
+    /// Whether `rollback` can revert an unfinished run of this command. If not, the operator must repeat the command to
+    /// complete the run.
     pub can_be_taken_back: bool,
     /// Whether the run first undoes the temporary changes left by interrupted runs.
     pub finishes_interrupted_runs: bool,
@@ -51,7 +52,8 @@ pub struct Switches {
     pub installs: bool,
     /// Whether the mission kills tasks on purpose, in which case agents are not drained first.
     pub ends_tasks: bool,
-    /// Whether packages that are already in a host's upload directory may be missing on this machine.
+    /// Whether a package may be missing on the operator's machine, provided that it has already been uploaded to the
+    /// host that needs it.
     pub takes_uploaded: bool,
 }
 
@@ -74,7 +76,8 @@ pub trait Mission: Sync {
     /// The mission's switches, which are the same throughout a run.
     fn switches(&self) -> Switches;
 
-    /// Decides which hosts take part, before any is planned. By default all do, and one that fails does not affect the others.
+    /// Decides which hosts take part in the run, before any host is planned. By default all hosts take part, and a
+    /// failing host does not affect the others.
     ///
     /// # Errors
     /// The run cannot begin with these hosts.
@@ -87,7 +90,8 @@ pub trait Mission: Sync {
         Members::Kept
     }
 
-    /// The desired state of the host whose state in the inventory is `inventory`; `None` leaves the host unchanged.
+    /// The state that the mission wants for a host, given the host's state in the `inventory`. `None` leaves the host
+    /// unchanged.
     fn desired(&self, inventory: &Arc<DesiredHost>) -> Option<Arc<DesiredHost>> {
         Some(Arc::clone(inventory))
     }
@@ -119,12 +123,14 @@ pub trait Mission: Sync {
         rollout::graph(hosts, rollout)
     }
 
-    /// The host's receipt after the plan is executed; `None` if nothing of the tool remains.
+    /// The receipt that lists what the tool has installed on the host after the plan is executed. `None` if the plan
+    /// removes everything that the tool installed.
     fn receipt(&self, cluster: &str, target: &Target, facts: &Facts) -> Option<Receipt> {
         Some(plan::receipt(&target.desired, facts, target.packages.as_deref(), cluster))
     }
 
-    /// The origin of a host's desired state, if it is not the current inventory and tool version.
+    /// The tool version and inputs that produced a host's desired state. `None` if they are the running tool and the
+    /// current inventory.
     fn origin(&self, _host: &HostName) -> Option<&Origin> {
         None
     }
@@ -135,12 +141,14 @@ pub trait Mission: Sync {
     /// The plans must not be executed.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError>;
 
-    /// How a host's plan endangers its persistent volumes, unless the operator requested exactly that.
+    /// How `plan` endangers the host's persistent volumes. By default `None` for a command that kills tasks on purpose,
+    /// because the operator requested that.
     fn threat(&self, plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
         plan::threat(plan, desired).filter(|_| !self.switches().ends_tasks)
     }
 
-    /// The hosts whose tasks are lost unless they take part in the run, and the volume owners known to the mission.
+    /// Returns the hosts whose tasks are lost unless those hosts take part in the run, such as the powered-off hosts of
+    /// a restore. Also returns which applications had volumes on each agent, if the mission knows that from a backup.
     fn abandoned_hosts(&self) -> (Vec<&HostName>, Option<&Owners>) {
         (Vec::new(), None)
     }

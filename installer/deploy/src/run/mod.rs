@@ -1,5 +1,5 @@
-//! A run over the hosts of a cluster. `Run::phases` lists its phases; `plan`, `status`, `verify` and `validate
-//! --hosts` use the first half.
+//! A run over the hosts of a cluster. `Run::phases` lists its phases. `plan`, `status`, `verify` and `validate --hosts`
+//! use only the early phases, which change nothing.
 
 mod agree;
 mod applications;
@@ -42,23 +42,24 @@ use planner::ensemble::{Peers, Round};
 use planner::plan::{self, HostPlan, PlanError};
 use repository::VerifiedPackages;
 
-/// Renders hosts with the members of a round.
+/// Renders the desired state of the hosts, given the members of each ensemble.
 pub type Render = dyn Fn(&Cluster, &Ensembles) -> Result<Vec<Arc<DesiredHost>>, Diagnostics> + Sync;
 
 /// The parameters of a run.
 pub struct RunOptions<'a> {
     /// The cluster.
     pub cluster: &'a Cluster,
-    /// An empty cell. If the cluster that is installed on the hosts differs from `cluster`, the run stores it here and uses it instead.
-    /// The caller owns the cell because hosts and missions borrow from it.
+    /// An empty cell for the cluster as it is installed on the hosts. If that cluster differs from `cluster`, the run
+    /// stores it here and uses it instead of `cluster`. The caller owns the cell because the run's hosts and its
+    /// mission borrow from it.
     pub installed: &'a OnceLock<Cluster>,
-    /// Renders the hosts of the run again, with the existing members of ensembles.
+    /// Renders the hosts' desired state again, once the run knows which ensemble members actually exist.
     pub render: &'a Render,
     /// Connects to hosts.
     pub connect: &'a dyn Connect,
     /// The run's name, which identifies its backups and records on hosts.
     pub name: &'a str,
-    /// The holder recorded in the hosts' locks; `None` for read-only runs, which take no locks.
+    /// The description of this run that is written to each host's lock. `None` for read-only runs, which take no locks.
     pub lock: Option<&'a str>,
     /// The maximum number of hosts worked on at once.
     pub forks: usize,
@@ -77,13 +78,14 @@ pub struct Run<'a> {
     options: RunOptions<'a>,
     /// The hosts.
     pub hosts: Vec<HostRun<'a>>,
-    /// The ensemble members that the hosts are rendered with.
+    /// The ensemble members for the current plan, with which the hosts' desired state is rendered.
     round: Round,
-    /// The former roles that the hosts are rendered with.
+    /// The roles that hosts still have installed, but no longer have in the inventory. They are included when the
+    /// hosts' desired state is rendered.
     former_roles: FormerRoles,
     /// The host chosen to apply the network policy, if it differs from the cluster's default.
     policy_host: Option<policy::PolicyHost>,
-    /// The number of rounds that may follow.
+    /// How many more plans the run may execute to add or remove ensemble members.
     rounds_left: usize,
     verified: VerifiedPackages,
     /// The changes left by interrupted runs that this run has yet to undo.
@@ -153,8 +155,9 @@ impl<'a> Run<'a> {
                     self.announce();
                 } else {
                     self.agree(operator)?;
-                    // Allow two rounds per waiting host, because the members may have to restart before another one
-                    // joins. The limit stops a member that reports a false state from causing endless rounds.
+                    // Each round executes one plan. Allow two more rounds for each host that is waiting to join an
+                    // ensemble, because the existing members may have to restart before the host joins. Without a
+                    // limit, a member that reports a false state could cause endless rounds.
                     self.rounds_left = match mission.members() {
                         Members::Changed => 2 * self.round.waiting().len(),
                         Members::Kept | Members::Replaced(_) => 0,
@@ -196,15 +199,16 @@ impl<'a> Run<'a> {
         self.refuse_inputs()
     }
 
-    /// Runs the remaining phases before the operator's approval. A dry run stops after these, so every refusal belongs
-    /// here.
+    /// Runs the phases between planning and the operator's approval. A dry run stops after these phases, so any check
+    /// that can refuse a run must be here for the dry run to predict it.
     fn prepare(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
         self.check(mission, operator)?;
         self.verify_packages(mission.switches().takes_uploaded)?;
         self.simulate(mission)
     }
 
-    /// Prepares the next plan if more members of an ensemble can join or leave now.
+    /// Prepares another plan if more ensemble members can join or leave now. Returns whether the run continues with
+    /// that plan.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         let members_wait = !self.round.waiting().is_empty()
             && mission.members() != Members::Kept
@@ -222,7 +226,8 @@ impl<'a> Run<'a> {
         Ok(true)
     }
 
-    /// Reports the hosts that are waiting for a membership round that will not happen.
+    /// Reports the hosts that were waiting for a later plan to join their ensemble, when the run will make no further
+    /// plan.
     fn report_waiting(&mut self) {
         let waiting = self.round.waiting();
         // Hosts without a plan already have the reason in their reports.
@@ -247,8 +252,9 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Refuses to continue if the repository can serve none of the hosts, which is an operator error. A single host
-    /// without packages only fails by itself, because its distribution and architecture are self-reported.
+    /// Refuses to continue if no host could be planned and the repository is missing packages, which is an operator
+    /// error. If other hosts could be planned, a host without packages only fails by itself: hosts report their own
+    /// distribution and architecture, so one host must not stop the run.
     ///
     /// # Errors
     /// The repository has no packages for the hosts, or a package is missing.
@@ -268,8 +274,8 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Verifies the packages of all plans, or with `only_sent` only those to be uploaded. This must happen before their
-    /// headers are sent to hosts for the checks, and before any host is changed.
+    /// Verifies the packages of all plans. With `only_sent`, verifies only the packages that will be uploaded. This
+    /// must happen before any host is changed, and before the checks send the packages' RPM headers to hosts.
     fn verify_packages(&mut self, only_sent: bool) -> Result<(), RunError> {
         // `[packages] keys` is the same for all hosts.
         let first = self.hosts.first().map(|host| Arc::clone(&host.inventory));
@@ -308,7 +314,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// For a dry run, reports the pending changes and the hosts whose plans could not be completed.
+    /// Creates the host reports of a dry run: each host's number of pending changes, or why its plan could not be
+    /// completed.
     fn report_pending(&mut self) {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
             let changes = host.drift().and_then(Result::ok).map_or(0, HostPlan::changes);
@@ -339,14 +346,15 @@ impl<'a> Run<'a> {
         &mut self,
         work: impl Fn(&mut HostRun<'a>) -> T + Send + Sync,
     ) -> Result<Vec<T>, RunError> {
-        // One host per task, so that no host waits behind a slow one in the same chunk.
+        // Make each host a separate rayon job, so that a slow host does not delay others in the same chunk.
         in_pool(self.options.forks, self.hosts.len(), || {
             self.hosts.par_iter_mut().with_max_len(1).map(&work).collect()
         })
     }
 }
 
-/// Runs `work` with at most one thread for each host: idle threads spin before they sleep.
+/// Runs `work` in a pool of at most `forks` threads. The pool has no more threads than `hosts`, because idle threads
+/// waste CPU time by spinning before they sleep.
 fn in_pool<T: Send>(forks: usize, hosts: usize, work: impl FnOnce() -> T + Send) -> Result<T, RunError> {
     Ok(rayon::ThreadPoolBuilder::new().num_threads(forks.min(hosts).max(1)).build()?.install(work))
 }

@@ -9,7 +9,7 @@ use crate::execute::{Simulation, simulate};
 use planner::rollout::{Graph, Node, PlannedHost};
 
 impl Run<'_> {
-    /// The plans of all hosts in the mission's order.
+    /// Builds the dependency graph that orders the steps of all hosts, as the mission requires.
     pub(super) fn graph(&self, mission: &dyn Mission) -> Graph {
         let hosts: Vec<PlannedHost<'_>> = self.hosts.iter().map(HostRun::planned).collect();
         mission.order(&hosts, self.options.cluster.rollout)

@@ -17,13 +17,14 @@ const CHECK: &str = "policy-host";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct PolicyHost {
     pub(super) name: HostName,
-    /// The groups that the other agents have declared, which this agent takes over.
+    /// The netgroups and networks that other agents declared when they applied the policy in earlier runs. This agent
+    /// manages them from now on.
     pub(super) inherited: Applied,
 }
 
 impl Run<'_> {
-    /// Chooses the first agent that has applied a policy before, or else the first agent. Returns `None` if the
-    /// cluster's default needs no override.
+    /// Chooses the agent that applies the network policy: the first reachable agent that has applied a policy before,
+    /// or else the first reachable agent. Returns `None` if the cluster's default host can be used as it is.
     pub(super) fn choose_policy_host(&self) -> Option<PolicyHost> {
         let cluster = self.options.cluster;
         let role = cluster.role_of_policy()?;
@@ -45,9 +46,12 @@ impl Run<'_> {
         (!is_as_rendered).then_some(PolicyHost { name, inherited })
     }
 
-    /// Resolves the warning that `--limit` excludes every agent that could apply the policy. If the stored policy can
-    /// be read, the warning is dropped, and the run is refused if that policy differs. An unreachable agent is not
-    /// handled here: it already fails the run, and must not block the other hosts.
+    /// Follows up on the warning that `--limit` excludes every agent that could apply the network policy. If the
+    /// cluster's stored policy can be read, the warning is removed from `problems`. If that policy differs from the
+    /// inventory's, a failure is added instead, which refuses the run.
+    ///
+    /// An agent that is in the run but unreachable is not handled here: it already fails the run, and must not block
+    /// the other hosts.
     pub(crate) fn compare_policy(&mut self, problems: &mut Vec<Finding>) -> Result<(), RunError> {
         let cluster = self.options.cluster;
         let is_able =

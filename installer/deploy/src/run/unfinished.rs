@@ -1,4 +1,5 @@
-//! Temporary changes left by interrupted runs. Their records arrive with the facts. A run undoes them before its own
+//! Temporary changes left by interrupted runs, such as an application that a drain scaled down. The hosts store a
+//! record of each change, and the records are gathered with the facts. A run undoes these changes before its own
 //! checks, which would otherwise evaluate a temporary state.
 
 use std::collections::BTreeSet;
@@ -18,7 +19,8 @@ use planner::plan::{Action, PlanError};
 use services::apps::unfinished::{self, CHECK, Change, Record};
 use services::components::Undo;
 
-/// How long a run waits for a started agent, and then again for the tasks of scaled applications.
+/// After undoing an interrupted drain: the timeout for the restarted agent to become healthy, and the separate timeout
+/// for the tasks of the applications that were scaled back up.
 const RETURN: Duration = Duration::from_secs(60);
 
 impl Run<'_> {
@@ -27,8 +29,8 @@ impl Run<'_> {
         self.unfinished_except(|_| false)
     }
 
-    /// Like `unfinished`, but for `verify`. It takes locks only to launch test tasks, and then removes leftover test
-    /// tasks itself, so those are not reported.
+    /// Like `unfinished`, but for `verify`. If `verify` holds the hosts' locks, it is going to launch test tasks, and
+    /// removes any leftover test tasks while doing so. Leftover test tasks are not reported in that case.
     pub(super) fn unfinished_for_verify(&self) -> Vec<Finding> {
         self.unfinished_except(|record| {
             self.options.lock.is_some() && matches!(record.change, Change::Probes(_))
@@ -58,7 +60,8 @@ impl Run<'_> {
         findings
     }
 
-    /// Whether another run holds the lock of a host that has records.
+    /// Whether another run currently holds the lock of the host `name`, so that the host's temporary changes may still
+    /// be in use.
     fn is_in_use(&self, name: &HostName) -> bool {
         self.hosts.iter().filter(|host| host.name() == name).any(|host| match &host.connection {
             Ok(connected) => self.options.lock.is_none() && connected.facts.is_locked,
@@ -66,13 +69,14 @@ impl Run<'_> {
         })
     }
 
-    /// Finds what the mission has to undo first, and returns it as warnings.
+    /// Finds the temporary changes of interrupted runs that this run must undo first, and returns them as warnings.
     fn find_interrupted(&mut self, mission: &dyn Mission) -> Vec<Finding> {
         if !mission.switches().finishes_interrupted_runs || self.options.cancel.is_cancelled() {
             return Vec::new();
         }
         self.interrupted = self.unfinished();
-        // A drain depends on the whole cluster, even if `--limit` leaves out all hosts that have the records.
+        // A drain depends on the state of all applications. If this run drains an agent but `--limit` excludes all
+        // Marathon hosts, query those hosts anyway for records of scaled-down applications.
         let sees_all = self.hosts.iter().any(|host| unfinished::is_trusted(host.resolved));
         if !sees_all && self.hosts.iter().any(|host| host.own_record().is_some()) {
             let mut ask = ask_any(self.options.cluster, self.options.connect);
@@ -101,13 +105,15 @@ impl Run<'_> {
         owners(&warnings).iter().for_each(|owner| self.count_change(owner));
     }
 
-    /// Undoes what interrupted runs have left, and plans again. A failure does not stop the run, which may repair its cause.
+    /// Undoes the temporary changes of interrupted runs, and plans the hosts again. If a change cannot be undone, the
+    /// run continues, because its plan may fix the cause.
     pub(super) fn finish_interrupted<O: Operator>(
         &mut self,
         mission: &dyn Mission,
         operator: &O,
     ) -> Result<(), Stopped<O::Refusal>> {
-        // A run that was killed after it restarted a drained agent leaves a stale record.
+        // Remove the records of stopped agents that are running again. A run leaves such a record if it is killed just
+        // after restarting a drained agent.
         self.remove_records(|host| host.records().flatten().find(|record| host.is_undone(record)))?;
         let warnings = self.find_interrupted(mission);
         if warnings.is_empty() {
@@ -119,10 +125,11 @@ impl Run<'_> {
         Ok(self.plan_again(mission)?)
     }
 
-    /// Retries what could not be undone before the plans were executed.
+    /// After the plans were executed, tries again to undo the changes of interrupted runs that could not be undone
+    /// earlier.
     ///
     /// # Errors
-    /// Something is still unfinished.
+    /// A change still cannot be undone.
     pub(super) fn retry_interrupted(&mut self, operator: &impl Operator) -> Result<(), RunError> {
         self.undo(operator)?;
         match self.interrupted.is_empty() || self.options.cancel.is_cancelled() {
@@ -131,7 +138,8 @@ impl Run<'_> {
         }
     }
 
-    /// Removes the records of this run's drains from the hosts whose agents are running again.
+    /// A drain stores a record on the host that its agent is stopped. Removes those records from the hosts whose agents
+    /// this run has started again.
     pub(super) fn remove_own_records(&mut self) -> Result<(), RunError> {
         self.remove_records(|host| host.own_record().filter(|_| host.executed.is_done()))
     }
@@ -142,7 +150,7 @@ impl Run<'_> {
         }
         let removed = self.on_all(|host| {
             if let (Some(record), Ok(connected)) = (of(host), &mut host.connection) {
-                // Ignore errors: a leftover record has no effect while its unit is running.
+                // Ignore errors: the record of a stopped unit has no effect while that unit is running.
                 let _ = connected.host.ask(&[record.remove()], Duration::ZERO);
             }
         });
@@ -174,8 +182,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Undoes the changes of the run that held the lock of `owner`. The inner error is the reason for a failure, or `None` if that run
-    /// is still in progress.
+    /// Undoes the temporary changes of the interrupted run that held the lock of the host `owner`. The inner error is
+    /// `Some` with the reason if undoing failed, or `None` if that run is in fact still in progress.
     fn undo_on(
         &mut self,
         owner: &HostName,
@@ -184,7 +192,8 @@ impl Run<'_> {
         let (cluster, connect, cancel) = (self.options.cluster, self.options.connect, self.options.cancel);
         let is_outside =
             cluster.host(owner.as_str()).is_some() && self.hosts.iter().all(|host| host.name() != owner);
-        // The session holds the lock until the end of this function.
+        // If `owner` is not part of this run, connect to it and take its lock. The session keeps the lock until this
+        // function returns.
         let mut session = is_outside.then(|| connect.connect(owner).ok()).flatten();
         let locked =
             session.as_mut().zip(self.options.lock).map(|(host, by)| host.lock(by, &FactsQuery::default()));
@@ -236,7 +245,8 @@ impl Run<'_> {
         if !undone.apps.is_empty() {
             let (waits_for, reason) = ("the tasks of scaled applications".to_owned(), few(&undone.apps));
             events.send(Event::Settling { host: None, waits_for, reason });
-            // Wait for the tasks: a drain that started now could lose a task that is just being launched on its volume.
+            // Wait until the scaled-up tasks are running. If a drain started now, it could lose a task that is just
+            // being launched on its persistent volume.
             let begun = Instant::now();
             while !undo.are_running(&undone.apps, &mut ask) && !cancel.is_cancelled() {
                 if begun.elapsed() >= RETURN {
@@ -256,7 +266,8 @@ impl Run<'_> {
         Ok(Ok(()))
     }
 
-    /// Counts a change for a host, or for the run's first host if `--limit` excludes that one.
+    /// Adds one to the number of changes of the host `name`. If `--limit` excludes that host, the change is counted for
+    /// the run's first host instead.
     fn count_change(&mut self, name: &HostName) {
         let place = self.hosts.iter().position(|host| host.name() == name).unwrap_or_default();
         let Some(host) = self.hosts.get_mut(place) else { return };
@@ -271,7 +282,8 @@ impl Run<'_> {
 }
 
 impl HostRun<'_> {
-    /// The records stored on the host. Records about other hosts are accepted only from a trusted host.
+    /// The records of temporary changes that are stored on this host. Records about other hosts are accepted only if
+    /// this host runs Marathon, because only Marathon hosts are trusted with them.
     fn records(&self) -> impl Iterator<Item = Result<Record, Explanation>> {
         let is_foreign = matches!(self.plan, Some(Err(CannotPlan::Plan(PlanError::ForeignHost { .. }))));
         let texts = self.facts().filter(|_| !is_foreign).into_iter().flat_map(|facts| &facts.unfinished);
@@ -280,14 +292,15 @@ impl HostRun<'_> {
         texts.map(|text| Record::read(text)).filter(move |record| !record.as_ref().is_ok_and(is_forged))
     }
 
-    /// Whether a record is about a unit that is running again, or that was removed.
+    /// Whether `record` is about a stopped unit that no longer needs to be started, because it is running again or was
+    /// removed.
     fn is_undone(&self, record: &Record) -> bool {
         let Change::Stopped { unit } = &record.change else { return false };
         let now = self.facts().and_then(|facts| facts.units.get(unit));
         now.is_none_or(|now| now.is_running() || !now.is_enabled())
     }
 
-    /// The record that the host's drain step leaves for as long as the agent is stopped.
+    /// The record that the host's drain step stores while the agent is stopped. `None` if the plan has no drain step.
     fn own_record(&self) -> Option<Record> {
         self.steps()?.steps.iter().find_map(|step| match &step.action {
             Action::Drain(drain) => {
@@ -298,7 +311,7 @@ impl HostRun<'_> {
     }
 }
 
-/// The hosts whose locks the interrupted runs held.
+/// The hosts that `findings` are about. Each of them was locked by an interrupted run when it made a temporary change.
 fn owners(findings: &[Finding]) -> BTreeSet<HostName> {
     findings.iter().filter_map(|finding| finding.host.clone()).collect()
 }

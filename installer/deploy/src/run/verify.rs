@@ -1,4 +1,5 @@
-//! Verifies that a cluster works: hosts by their facts, and services by what they report about each other.
+//! Verifies that a cluster works. Hosts are checked against the facts gathered from them, and services against what
+//! they report about each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,35 +17,35 @@ use facts::{FactsQuery, Question, problems};
 use planner::plan::{Action, AwaitHealthy, HostPlan, Payload, Step};
 use services::verify::{self, Asked, Proof};
 
-/// How long after its start a service may still delay the readiness of services that depend on it.
+/// How long a service counts as recently started. During that time, services that depend on it may not be ready yet.
 const RECENT: Duration = Duration::from_secs(60);
 
-/// The time allowed for an election that was not caused by a start, such as when a busy leader misses heartbeats.
-/// Default election timeouts are a matter of seconds.
+/// The time allowed for a leader election when no service was just started, for example after a busy leader has missed
+/// heartbeats. The services' default election timeouts are a few seconds.
 const ELECTION: Duration = Duration::from_secs(10);
 
-/// The time allowed for a member to recover after exiting, as a leader does when it loses its connection. The longest
-/// `RestartSec` of the units is 20 s.
+/// The time allowed for an ensemble member to recover after its process exits, which a leader does when it loses its
+/// connection. This covers the restart by systemd: the longest `RestartSec` of the units is 20 s.
 const RECOVERY: Duration = Duration::from_secs(40);
 
 /// The pause between rounds of queries.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The maximum number of extra rounds for retrying checks that have failed only once.
+/// The maximum number of times that the checks are repeated to confirm a failure that was seen only once.
 const REPEATS: usize = 3;
 
 /// Builds the queries for a host.
 type Questions = fn(&Cluster, &ClusterHost, &DesiredHost) -> Vec<Question>;
 
-/// Builds a health wait with a timeout of at most `limit`. Nothing is being repaired meanwhile, so the wait fails early
-/// if the service keeps crashing.
+/// Builds a step that waits at most `limit` for `unit` to become healthy. The step fails early if the service keeps
+/// crashing, because the run repairs nothing during this wait.
 pub(super) fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     let brief = ManagedUnit { timeout: unit.timeout.min(limit), gives_up_on_crashes: true, ..unit.clone() };
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
 }
 
-/// The unit that `wait` is for, unless that unit is being removed from the host. In that case the wait is part of the
-/// removal, and is planned even for a healthy unit.
+/// The unit that `wait` waits for. `None` if that unit is being removed from the host: the wait is then part of the
+/// removal, so it does not indicate that the unit is unhealthy.
 fn staying<'h>(host: &'h HostRun<'_>, wait: &AwaitHealthy) -> Option<&'h ManagedUnit> {
     host.desired().units.iter().find(|unit| unit.name == wait.unit)
 }
@@ -54,8 +55,9 @@ fn is_up(host: &HostRun<'_>, _: &HostPlan, unit: &UnitName) -> bool {
 }
 
 impl Run<'_> {
-    /// Verifies all hosts, after they were planned for `mission`. Waits for services that were just started. If all are
-    /// healthy, also waits for checks that may fail briefly after a change, for example during an election.
+    /// Verifies all hosts, which must already be planned for `mission`. First waits for services that were just
+    /// started. If all services are healthy, also waits for checks that may fail briefly after a change, for example
+    /// during an election.
     ///
     /// # Errors
     /// No threads are available. Hosts that cannot be queried are reported as findings.
@@ -71,7 +73,8 @@ impl Run<'_> {
             let Some((check, _)) = settling.iter().find(|(_, within)| may_wait && begun.elapsed() < *within)
             else {
                 findings.extend(found.into_iter().chain(self.standing()).chain(self.unfinished_for_verify()));
-                // A reply may only have been slow, so a check must fail twice in a row.
+                // Report a failure only once the check has failed twice in a row, because the first failure may be just
+                // a slow response.
                 let failed = findings.iter().filter(|it| it.fails() && it.name != "reachable");
                 let failed: BTreeSet<_> = failed.map(|it| (it.name.clone(), it.host.clone())).collect();
                 if failed.is_subset(&failed_before)
@@ -95,20 +98,22 @@ impl Run<'_> {
         }
     }
 
-    /// Waits for running ensemble members, because an ensemble's state is unknown until its election finishes.
-    /// Ensembles with stopped members are not waited for, since they may need this run to recover.
+    /// Waits for running ensemble members to become healthy, because an ensemble's state is unknown until its leader
+    /// election finishes. Does not wait for an ensemble with stopped members, because it may recover only after this
+    /// run has started them.
     pub(crate) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
         self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))?;
-        // Members that appear to have no majority would all be restarted at once, so wait for a possible election
-        // first.
+        // If an ensemble appears to have no majority, the plan restarts all its members at once. An election in
+        // progress looks the same, so first wait for it to finish.
         let is_restarted =
             |_: &HostRun<'_>, plan: &HostPlan, unit: &UnitName| plan.restarts().any(|name| name == unit);
         self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_restarted).map(drop)
     }
 
-    /// Waits for the unhealthy services in `which` whose own role, or a role that they depend on, was just started.
-    /// Other quorum members are waited for briefly. Then plans all hosts again.
+    /// Waits for the unhealthy services that `which` selects, and then plans all hosts again. A service gets its full
+    /// timeout if its own role, or a role that it depends on, was just started. Otherwise, only quorum members are
+    /// waited for, and only briefly.
     fn await_started(
         &mut self,
         mission: &dyn Mission,
@@ -137,9 +142,9 @@ impl Run<'_> {
         }
     }
 
-    /// The unhealthy units in `which` that were not `awaited` yet and can recover, because each role that they depend
-    /// on is healthy on some host. A service that stays down thus costs one wait, instead of one for each dependent
-    /// service.
+    /// The unhealthy units to wait for next: those that `which` selects, that are not in `awaited`, and that can
+    /// recover. A unit can recover if each role that it depends on is healthy on some host. If a service stays down,
+    /// the run thus waits only for that service, and not again for each service that depends on it.
     fn next_to_await(
         &self,
         awaited: &BTreeSet<UnitName>,
@@ -160,8 +165,8 @@ impl Run<'_> {
         waiting.into_iter().map(|unit| unit.name.clone()).collect()
     }
 
-    /// Gathers facts once more from hosts with unknown settings or facts. Their service, often on another host, may have been busy
-    /// or in an election.
+    /// Gathers facts once more from hosts on which a setting or fact could not be read. The service that provides the
+    /// value, often on another host, may have been busy or electing a leader.
     fn ask_unknown_again(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let is_in_doubt = |host: &HostRun<'_>| {
             !host.unknown.is_empty() || host.facts().is_some_and(|facts| !facts.unanswered.is_empty())
@@ -188,8 +193,8 @@ impl Run<'_> {
         self.plan_again(mission)
     }
 
-    /// Waits for quorum members that may recover by themselves, even if the plan restarts them. Returns whether there
-    /// were any.
+    /// Waits for quorum members that are unhealthy but running or starting, because they may recover by themselves.
+    /// This includes members that the plan restarts. Returns whether any member was waited for.
     pub(crate) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         self.await_unhealthy(
             mission,
@@ -220,8 +225,8 @@ impl Run<'_> {
         })
     }
 
-    /// Performs the waits that `waits` returns for each host, each with its reason. If there were any, plans all hosts
-    /// again and returns `true`.
+    /// Calls `waits` for each host to get the services to wait for, each with a reason to show, and waits for them. If
+    /// any service was waited for, plans all hosts again and returns `true`.
     fn await_all(
         &mut self,
         mission: &dyn Mission,
@@ -310,7 +315,8 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
             None => (true, "packages, files and units match the inventory".to_owned()),
         },
         Some(Ok(plan)) => {
-            // The name of a setting alone does not explain what is wrong with it.
+            // For a step that writes a setting, or that results from an unreadable value, also show the step's reason.
+            // A setting's name alone does not explain what is wrong.
             let needs_reason = |step: &Step| {
                 matches!(step.action, Action::Set(_)) || step.unknown(&connected.facts).is_some()
             };
