@@ -1,8 +1,9 @@
 //! Compares the task addresses that Marathon lists with those that Calico routes.
 //!
-//! After the first health check of a Docker task, Marathon lists it with its agent's address (src/docker/executor.cpp
-//! of Mesos 0.28.2). Marathon also knows nothing about containers that were started by hand. An endpoint without a task
-//! therefore proves nothing; a leak can only be detected on the agent.
+//! A Calico endpoint that matches no Marathon task is not reported, because it need not be a leak. After the first
+//! health check of a Docker task, Marathon lists the task with its agent's address instead of its own
+//! (src/docker/executor.cpp of Mesos 0.28.2). Marathon also does not list containers that were started by hand. A
+//! leaked endpoint can therefore be detected only on the agent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -16,13 +17,15 @@ use model::diagnostic::{few, quantity, shortened};
 
 pub(super) const HELD: &str = "addresses-held";
 
-/// A task younger than this may be missing from etcd's response, because hosts are not all queried at the same moment.
+/// A task younger than this is not reported for a missing Calico endpoint. Hosts are not all queried at the same
+/// moment, so etcd may have responded before the endpoint existed.
 const NEW: Duration = Duration::from_secs(15);
 
 /// The maximum number of findings of one kind.
 const MOST: usize = 20;
 
-/// Checks that each running task with a pool address has an endpoint, and that no address is held twice.
+/// Checks that Calico has an endpoint for each running task whose address is in the IP pool, and that no address is
+/// assigned twice.
 pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> {
     let declared = &proof.cluster.policy;
     let Some(endpoints) = view.endpoints.as_ref().filter(|_| declared.host.is_some()) else {
@@ -61,8 +64,8 @@ pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Findi
     findings
 }
 
-/// Whether an endpoint's host is not in the inventory, in which case it could be any agent. Calico stores endpoints
-/// under the kernel's host name, which may differ from the inventory name.
+/// Whether the host name of a Calico endpoint is not in the inventory. Such an endpoint could belong to any agent,
+/// because Calico stores endpoints under the kernel's host name, which may differ from the inventory name.
 fn has_unknown_host(proof: &Proof<'_>, endpoint: &Endpoint) -> bool {
     proof.cluster.host(&endpoint.host).is_none()
 }

@@ -27,7 +27,8 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
             ));
         }
     }
-    // The executor sends the result of a check without the container's address (src/docker/executor.cpp of Mesos 0.28.2).
+    // In Mesos 0.x, the Docker executor omits the container's address when it reports a health check result, so the
+    // agent's address is used instead (src/docker/executor.cpp of Mesos 0.28.2).
     let has_command = items(&json["healthChecks"]).iter().any(|check| check["protocol"] == "COMMAND");
     let is_old = cluster.packages.get("mesos").is_some_and(|mesos| mesos.version.starts_with("0."));
     if has_command && is_old && networks(json).next().is_some() {

@@ -12,11 +12,12 @@ use config::resolve::Cluster;
 use facts::http_answer;
 use model::Version;
 
-/// The time for which an app may be locked without a deployment. Marathon does that while it counts or kills the app's tasks, and for
-/// ten seconds after a lost one is wiped (`KillTasks` in MarathonSchedulerActor.scala of 1.1.5).
+/// How long Marathon may keep an app locked although no deployment is in progress. Marathon locks an app while it
+/// counts or kills the app's tasks, and for ten seconds after a lost task is wiped (`KillTasks` in
+/// MarathonSchedulerActor.scala of 1.1.5).
 pub const LOCK: Duration = Duration::from_secs(25);
 
-/// A request to Marathon, independent of the instance.
+/// A request that can be sent to any Marathon instance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Call {
     /// The method.
@@ -67,7 +68,8 @@ impl Call {
         Self::get(&format!("/v2/apps{id}"))
     }
 
-    /// Creates an app, or changes the keys that `app` has; with `force`, even during a deployment.
+    /// Creates the app `id`. If the app exists, changes only the keys that are present in `app`. With `force`, the
+    /// request is accepted even during a deployment.
     pub fn put(id: &str, app: &Value, force: bool) -> Self {
         Self { method: "PUT", path: format!("/v2/apps{id}{}", query(force)), body: app.to_string() }
     }
@@ -111,13 +113,14 @@ impl Call {
         Self { method: "POST", path: format!("/v2/apps{id}/restart{}", query(force)), body: "{}".to_owned() }
     }
 
-    /// Requests the apps below a group; the response may include others. `/v2/groups/ID` is avoided because it means
-    /// something else if the ID ends in `apps` or `versions` (GroupsResource.scala of 1.1.5).
+    /// Requests the apps below a group. The response may include other apps too. This does not use `/v2/groups/ID`,
+    /// because Marathon interprets that path differently if the ID ends in `apps` or `versions` (GroupsResource.scala
+    /// of 1.1.5).
     pub fn apps_below(group: &str) -> Self {
         Self::get(&format!("/v2/apps?id={}/", group.trim_end_matches('/')))
     }
 
-    /// Removes an app with its tasks, even during a deployment: here `force` is Marathon's default.
+    /// Removes an app with its tasks, even during a deployment, because Marathon defaults to `force` for this request.
     pub fn remove(id: &str) -> Self {
         Self { method: "DELETE", path: format!("/v2/apps{id}"), body: String::new() }
     }
@@ -127,7 +130,7 @@ impl Call {
         Self::get(&format!("/v2/groups{id}"))
     }
 
-    /// Replaces all apps of a group in one deployment. The groups below it stay.
+    /// Replaces all apps of a group in one deployment. The group's subgroups are left unchanged.
     pub fn put_group(id: &str, apps: &[Value], force: bool) -> Self {
         let path = format!("/v2/groups{id}{}", query(force));
         Self { method: "PUT", path, body: json!({"apps": apps}).to_string() }
@@ -228,7 +231,7 @@ pub struct AppState {
     pub tasks: Vec<Task>,
     /// The host and message of the app's last task failure.
     pub failure: Option<String>,
-    /// Whether that failure was caused by the app itself, with its current definition.
+    /// Whether the last task failure was caused by the app itself, and happened with the app's current definition.
     #[serde(skip)]
     has_failed: bool,
     /// The number of running tasks that have not passed their health checks.
@@ -253,7 +256,8 @@ pub struct Task {
     pub reachable_at: Vec<String>,
     /// Whether the task passes its health checks. Null if there is no result.
     pub healthy: Option<bool>,
-    /// When the task was started or staged. Null if it only holds a volume.
+    /// When the task was started or staged. Null if the task is not launched and exists only to keep its persistent
+    /// volume.
     pub since: Option<String>,
     #[serde(skip)]
     ports: Vec<u16>,
@@ -292,7 +296,8 @@ impl AppState {
         {
             let agent = cluster.host(&task.host).map(|host| host.address);
             task.reachable_at = match (self.network, agent) {
-                // After a health check in Docker, Mesos reports the agent's address in place of the task's.
+                // Leave out the agent's address: after a Docker task's health check, Mesos reports that address in
+                // place of the task's own.
                 (Network::Own, _) => {
                     task.addresses.iter().filter(|it| Some(**it) != agent).map(ToString::to_string).collect()
                 }

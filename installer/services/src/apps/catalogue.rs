@@ -57,7 +57,7 @@ impl Sample {
         Ok(())
     }
 
-    /// Whether `wanted` selects this sample: by its name, with or without the containerizer.
+    /// Whether `wanted` is this sample's name, with or without the containerizer suffix such as `-docker`.
     pub(super) fn is(&self, wanted: &str) -> bool {
         let suffix =
             self.containerizer.as_ref().map(|containerizer| format!("-{containerizer}")).unwrap_or_default();
@@ -116,7 +116,7 @@ impl Catalogue {
         diagnostics.or(Self { samples: apps, templates, probe })
     }
 
-    /// The commands that tasks run to test their connections.
+    /// The shell command for the probe program, which sample tasks run to test their connections.
     pub fn probe_command(&self) -> String {
         super::probe_command(&self.probe)
     }
@@ -126,10 +126,11 @@ impl Catalogue {
         self.samples.iter()
     }
 
-    /// The samples selected by `names` for one of the containerizers; without names all of them.
+    /// The samples that `names` selects, or all samples if `names` is empty. Only samples that can run with one of the
+    /// `containerizers` are returned.
     ///
     /// # Errors
-    /// A name selects no sample; the error suggests one.
+    /// A name matches no usable sample. For an unknown name, the error suggests an alternative.
     pub fn pick(
         &self,
         names: &[String],

@@ -1,4 +1,5 @@
-//! The condition of an application, with its cause. `status`, `verify`, `apps list` and `apps launch` all take it from here.
+//! Classifies an application as running, waiting, stuck and so on, and determines the cause. `status`, `verify`,
+//! `apps list` and `apps launch` all use this classification.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -41,11 +42,11 @@ pub enum Condition {
 
 /// What keeps a task from being launched.
 pub(super) enum Obstacle {
-    /// The definition requires more than the cluster has.
+    /// The application's definition requires something that no agent can provide.
     Definition(String),
     /// A cluster problem, which may be temporary.
     Cluster(String),
-    /// The agent has dropped the task's volume.
+    /// The task is waiting for a persistent volume that its agent no longer has.
     Volume(String),
 }
 
@@ -114,7 +115,8 @@ impl View {
             return (Condition::Waiting, None);
         }
         match failure {
-            // Marathon backs off for longer after each failure, up to an hour.
+            // The failure is not recent, but still explains the missing tasks: Marathon delays each relaunch longer
+            // after a failure, up to an hour.
             Some(failure) => (Condition::Failing, Some(failure.cause())),
             None if app.unready() > 0 => {
                 let unready: Vec<&Task> = running.filter(|task| task.is_healthy() != Some(true)).collect();

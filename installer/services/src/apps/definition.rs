@@ -63,13 +63,15 @@ impl AppDefinition {
             );
             return Err(BadDefinition { app: format!("the app {}", self.id()), wrong: vec![wrong] });
         }
-        // `PUT` gives an app one host port by default, and then rejects that port in combination with `ipAddress`.
+        // If an app specifies no ports, Marathon's `PUT` gives it one host port by default, and then rejects the app
+        // for having both a host port and `ipAddress`. An empty `ports` list prevents that.
         let has_no_ports = self.0["ports"].is_null() && self.0["portDefinitions"].is_null();
         if has_no_ports && self.0["ipAddress"].is_object() && !is_from(marathon, "1.5") {
             self.0["ports"] = Value::Array(Vec::new());
         }
-        // These versions reject an app in a group if it depends on an app in another group (`validAppDefinition` of
-        // 1.1.5). Dropping those dependencies is safe, because the tool enforces them itself.
+        // Marathon before 1.1.7 rejects an app in a group if it depends on an app in another group
+        // (`validAppDefinition` of 1.1.5). Dropping those dependencies is safe, because the tool itself launches apps
+        // in dependency order.
         let (id, group) = (self.id(), self.group());
         let dependencies = self.0.get_mut("dependencies").and_then(Value::as_array_mut);
         if let Some(all) = dependencies.filter(|_| !group.is_empty() && !is_from(marathon, "1.1.7")) {
@@ -105,7 +107,7 @@ impl TryFrom<Value> for AppDefinition {
     }
 }
 
-/// Whether `other`, which is absolute or relative to the app `id`, is in the same group.
+/// Whether the app `other` is in the same group as the app `id`. `other` is an absolute ID, or one relative to `id`.
 fn is_sibling(id: &str, other: &str) -> bool {
     let other = if other.starts_with('/') { other.to_owned() } else { format!("{id}/{other}") };
     let group = |id| parts_of_id(id).split_last().map(|(_, group)| group.join("/"));
@@ -152,8 +154,8 @@ fn is_whole(value: &Value, most: i32) -> bool {
     value.as_f64().is_some_and(|number| number.fract() == 0.0 && (0.0..=f64::from(most)).contains(&number))
 }
 
-/// Collects validation errors by the rules of `Formats.scala` in Marathon 1.1.7, where null is equivalent to a missing
-/// field.
+/// Collects validation errors by the rules of `Formats.scala` in Marathon 1.1.7. As in Marathon, a null field counts as
+/// missing.
 struct Validator {
     wrong: Vec<String>,
 }
@@ -200,7 +202,7 @@ impl Validator {
             }
         }
         for key in ["env", "labels"] {
-            // Marathon 1.2 and later also accept an object that refers to a secret.
+            // Values must be strings. In `env`, Marathon 1.2 and later also accept an object that refers to a secret.
             let is_wrong = |value: &Value| !(value.is_string() || key == "env" && value.is_object());
             for (name, value) in
                 app[key].as_object().into_iter().flatten().filter(|(_, value)| is_wrong(value))
@@ -225,7 +227,8 @@ impl Validator {
             }
             (false, false, false) => {
                 self.wrong("/", "needs `cmd`, `args` or a `container`");
-                // One of the unknown keys was probably meant to be the missing one.
+                // Also report the unknown keys, because one of them was probably meant to be `cmd`, `args` or
+                // `container`.
                 ignored.iter().for_each(|key| self.wrong(&format!("/{key}"), "unknown key"));
             }
             _ => {}

@@ -1,8 +1,8 @@
 //! The order in which apps are launched.
 //!
-//! Marathon honours dependencies only within one deployment, but the tool sends a separate request for each app, so it
-//! enforces them itself. As in `applicationDependencies` of Marathon's Group.scala, a group stands for all apps below
-//! it.
+//! Marathon honours dependencies only within one deployment. The tool sends a separate request for each app, so the
+//! tool must enforce the dependencies itself. A group ID in a dependency stands for all apps below that group, as in
+//! `applicationDependencies` of Marathon's Group.scala.
 
 use super::AppDefinition;
 use super::definition::parts_of_id;

@@ -47,7 +47,8 @@ impl Definitions {
         if bad.is_empty() { Ok(()) } else { Err(bad) }
     }
 
-    /// Adds the apps in `value`. `is_group` is set for the entries of `groups`, which need neither apps nor groups of their own.
+    /// Adds the apps in `value`. `is_group` is true if `value` comes from a `groups` list. It is then treated as a
+    /// group even if it has neither an `apps` nor a `groups` key.
     fn collect(&mut self, value: Value, parent: &str, is_group: bool, bad: &mut Vec<BadDefinition>) {
         let mut fields = match value {
             Value::Array(items) => {
@@ -56,7 +57,7 @@ impl Definitions {
             Value::Object(fields) => fields,
             other => return bad.extend(AppDefinition::try_from(other).err()),
         };
-        // The response to `GET /v2/apps/ID`.
+        // An object whose only key is `app` is a response to `GET /v2/apps/ID`, so unwrap it.
         if let (1, Some(app)) = (fields.len(), fields.get_mut("app")) {
             return self.collect(app.take(), parent, false, bad);
         }
@@ -70,12 +71,14 @@ impl Definitions {
     }
 
     fn app(&mut self, mut fields: Map<String, Value>, parent: &str) -> Result<(), BadDefinition> {
-        // Make the dependencies absolute. Inside a group they are relative to the group (`toApp` in GroupUpdate.scala),
-        // but in a single-app request they would be relative to the app.
+        // Make the dependency IDs absolute. In a group definition they are relative to the group (`toApp` in
+        // GroupUpdate.scala). The tool sends each app in its own request, where Marathon would resolve them relative to
+        // the app.
         if let Some(Value::Array(ids)) = fields.get_mut("dependencies").filter(|_| !parent.is_empty()) {
             ids.iter_mut().for_each(|id| put_below(id, &format!("/{}", parent.trim_matches('/'))));
         }
-        // Marathon returns both `fetch` and `uris`, but accepts only one of them, even if they are empty.
+        // Marathon's responses contain both `fetch` and `uris`, but a request may contain only one of the two, even if
+        // they are empty. Drop the redundant key.
         if let (Some(fetch @ Value::Array(_)), Some(uris)) = (fields.get("fetch"), fields.get("uris")) {
             if is_empty(uris) || has_same_uris(&fields) {
                 fields.retain(|key, _| key != "uris");
@@ -135,8 +138,8 @@ pub(super) fn put_below(id: &mut Value, parent: &str) {
     }
 }
 
-/// Whether an unknown key of a group can be treated as a comment. Marathon ignores all unknown keys, but one that
-/// resembles a group or app key was probably meant to have an effect.
+/// Whether an unknown key of a group can be treated as a comment. A key that resembles a real group or app key cannot:
+/// Marathon would ignore it like any unknown key, although it was probably meant to have an effect.
 fn is_comment(key: &str) -> bool {
     closest(key, ["apps", "groups", "pods", "scaleBy"].into_iter().chain(KEYS.iter().copied())).is_none()
 }

@@ -1,7 +1,8 @@
-//! Marathon's registration with the elected master.
+//! Checks Marathon's registration with the elected master.
 //!
-//! A master keeps the role and the user with which a framework first registered (`updateFrameworkInfo` in src/master/master.hpp of
-//! 0.28.2), and only its successor takes new ones. Until then no volume can be reserved, and tasks run as the former user.
+//! A master keeps the role and the user with which a framework first registered (`updateFrameworkInfo` in
+//! src/master/master.hpp of 0.28.2). A changed role or user takes effect only when the next master is elected. Until
+//! then, Marathon cannot reserve volumes, and its tasks run as the former user.
 
 use config::resolve::Cluster;
 use facts::finding::{Finding, NamedCheck};

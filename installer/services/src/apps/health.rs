@@ -57,22 +57,22 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     if cluster.has("marathon") { questions } else { Vec::new() }
 }
 
-/// The query for the tasks that have a container on an agent.
+/// The query that lists the tasks that have a Docker container on this host. `None` if the host is not an agent.
 fn containers_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
     let list = desired.facts.iter().find(|fact| fact.name.as_str() == "docker_tasks")?;
     host.has("mesos-agent").then(|| Question::Script(list.script.to_string()))
 }
 
-/// How long a failed check may take to pass after a change. `None` if the check is not from this module, or waiting
-/// does not help.
+/// How long after a change the failed check in `finding` may take to pass by itself. `None` if the check is not from
+/// this module, or if waiting does not help.
 pub fn settles_within(finding: &Finding) -> Option<Duration> {
     let name = finding.name.as_str();
     ([TASKS, CONTAINERS, addresses::HELD].contains(&name) || name == APPLICATIONS && finding.fails())
         .then_some(SETTLES)
 }
 
-/// Evaluates the responses. Returns no findings if there are no applications or Marathon does not respond; Marathon's
-/// own checks report the latter.
+/// Evaluates the responses to the health queries. Returns no findings if there are no applications. Also returns none
+/// if Marathon does not respond, because the checks of Marathon itself report that.
 pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let Some(view) = View::of(proof) else { return Vec::new() };
     let mut findings = Vec::new();
@@ -195,8 +195,9 @@ fn unfinished_recovery(app: &str) -> Finding {
     .with_remedy(format!("Run `apps recover INVENTORY {app}` again."))
 }
 
-/// Reports the volumes of lost tasks, volumes that their agents have dropped, and orphaned volumes of a running
-/// application. The tool cannot know which data is wanted, so no help text suggests deleting any.
+/// Reports three kinds of unused volumes: those of lost tasks, those that their agent no longer has, and orphaned
+/// volumes of a running application, which no instance is waiting for. The help texts never suggest deleting data,
+/// because the tool cannot know which data is still wanted.
 fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     let finding = |task: &Task, level: Level, state: String, help: String| {
         let host = cluster.host(&task.host);

@@ -1,7 +1,7 @@
 //! The output of tasks, read from their sandboxes.
 //!
-//! The files are read directly, not through the agent's `/files/read`: that needs a running agent, forgets the sandboxes of earlier
-//! agent IDs, and does not show that a file was rotated.
+//! The files are read directly from disk, not through the agent's `/files/read` endpoint. That endpoint needs a running
+//! agent, does not serve the sandboxes of earlier agent IDs, and does not show that a file was rotated.
 
 use std::collections::BTreeMap;
 
@@ -47,11 +47,12 @@ pub struct TaskRun {
     pub host: String,
     /// Whether this run of the task has exited.
     pub is_over: bool,
-    /// The number of later runs under the same ID.
+    /// How many times the task was launched again under the same ID after this run.
     later: usize,
 }
 
-/// The query for the completed tasks known to a master. Marathon keeps only the last failure.
+/// The query for the completed tasks that a master knows. The master is queried because Marathon keeps only an
+/// application's last failure.
 pub fn exited_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
     master_question(host, desired, STATE)
 }
@@ -89,8 +90,9 @@ struct Status {
     timestamp: f64,
 }
 
-/// The runs of an application's tasks: the last one that died, then those that are alive. `exited` are the responses to
-/// [`exited_question`]. A task that was stopped on purpose counts only if there is no other.
+/// The task runs whose output is shown for an application: first the run that exited last, then the live runs. A task
+/// that was killed on purpose is included only if there is no other run to show. `exited` are the responses to
+/// [`exited_question`].
 pub fn runs(app: &App, exited: &[Answer]) -> Vec<TaskRun> {
     let mut dead: Vec<(bool, f64, String, String)> = Vec::new();
     if let Some(failure) = &app.last_task_failure {
@@ -134,7 +136,7 @@ pub struct Reader {
     pub run: TaskRun,
     /// The output.
     pub stream: Stream,
-    /// The sandbox, the file's inode and the offset in it, as the script has printed them.
+    /// The read position as `logs.sh` printed it: the sandbox, the file's inode, and the offset in the file.
     position: String,
     /// A partial line whose terminator has not been written yet.
     pending: Vec<u8>,

@@ -1,8 +1,9 @@
-//! Applications: their definitions, Marathon's API, and the [`view`] of what runs, from which their [`health`] is judged.
+//! Applications: their definitions, Marathon's API, a snapshot of what is running ([`view`]), and the [`health`] checks
+//! on that snapshot.
 //!
-//! Pure: [`Catalogue`] loads the templates, [`Samples::render`] creates definitions, [`AppDefinition`] validates
-//! them, [`api`] defines requests and responses. Sources: Marathon's REST API and AppDefinition schema of versions
-//! 1.1 to 1.5, and the networking documentation of the same versions.
+//! This module is pure. [`Catalogue`] loads the templates, [`Samples::render`] creates definitions, [`AppDefinition`]
+//! validates them, and [`api`] defines requests and responses. Sources: Marathon's REST API and AppDefinition schema of
+//! versions 1.1 to 1.5, and the networking documentation of the same versions.
 
 mod addresses;
 mod advice;

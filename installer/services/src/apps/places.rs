@@ -1,6 +1,7 @@
 //! Predicts whether Marathon can place more tasks of an application (`Constraints.scala` of Marathon 1.1.5).
 //!
-//! An unsupported constraint is assumed to be satisfiable, and is reported if the tasks do not start.
+//! A constraint that this module cannot evaluate is assumed to be satisfiable. If the tasks then do not start, the
+//! constraint is reported as a possible cause.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,8 @@ use serde_json::Value;
 
 use super::view::{Agent, App, Resources, Task};
 
-/// Why the tasks of `app` that match `ended` cannot all be placed on other agents, or `None` if they can.
+/// Why other agents cannot take over all tasks of `app` that are about to be killed, or `None` if they can. `ended`
+/// selects the tasks to be killed.
 pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent]) -> Option<String> {
     let (here, elsewhere): (Vec<&Task>, Vec<&Task>) = app.live_tasks().partition(|task| ended(task));
     let instances = usize::try_from(app.instances).ok()?;
@@ -25,8 +27,8 @@ pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent
     })
 }
 
-/// Why none of `agents`, active or not, can accept another task of `app`. `all` also includes the agents that run the
-/// app's other tasks.
+/// Why none of `agents` can accept another task of `app`, regardless of whether they are active. `None` if one can.
+/// `all` lists every agent, so that the app's existing tasks can be counted for its constraints.
 pub(super) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> Option<String> {
     let live: Vec<&Task> = app.live_tasks().collect();
     let rules = rules_beside(app, &live, all);
@@ -59,7 +61,8 @@ pub(crate) fn unknown_constraints(app: &App) -> impl Iterator<Item = String> {
     app.constraints.iter().filter(|words| Rule::read(words).is_none()).map(|words| words.join(" "))
 }
 
-/// How many of the `needed` tasks can be placed, in addition to the `staying` ones.
+/// How many of `needed` new tasks can be placed on the active agents that `is_open` accepts. The `staying` tasks keep
+/// running, and count for the app's constraints.
 fn places(
     app: &App,
     staying: &[&Task],
@@ -84,7 +87,7 @@ fn places(
     needed
 }
 
-/// The rules of `app`, with the tasks that are `staying` counted.
+/// The placement constraints of `app`, with the `staying` tasks already counted as placed on their agents.
 fn rules_beside<'a>(app: &'a App, staying: &[&Task], agents: &'a [Agent]) -> Vec<Rule<'a>> {
     let mut rules = rules(app);
     let by_name: BTreeMap<&str, &Agent> =
@@ -116,24 +119,25 @@ fn needs(app: &App) -> String {
     format!("{}{rules}", Resources::of(app))
 }
 
-/// A constraint, with the tasks that count for it.
+/// A Marathon placement constraint, with the counts of the tasks that are placed so far.
 struct Rule<'a> {
     text: String,
     field: &'a str,
     demand: Demand,
-    /// The number of tasks with each value of the field.
+    /// For each value of the constraint's field, the number of tasks on agents with that value.
     tasks: BTreeMap<&'a str, usize>,
 }
 
-/// What a constraint demands of the values of its field.
+/// What a constraint requires of its field, which is the agent's host name or one of its attributes.
 enum Demand {
     Like(regex::Regex),
     Unlike(regex::Regex),
-    /// At most this many tasks may share a value.
+    /// At most this many tasks may run on agents with the same value.
     AtMost(usize),
-    /// All tasks have the same value.
+    /// All tasks must run on agents with the same value.
     Together,
-    /// Tasks are spread evenly, and no value gets a second task until this many distinct values are in use.
+    /// Tasks are spread evenly over the field's values. No value gets a second task until this many distinct values
+    /// have a task.
     Spread(usize),
 }
 
@@ -150,7 +154,7 @@ impl<'a> Rule<'a> {
             regex::RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(1 << 18).build().ok()
         };
         let demand = match operator.as_str() {
-            // Regions and zones.
+            // Constraints on regions and zones cannot be evaluated here.
             _ if field.starts_with('@') => return None,
             "UNIQUE" => Demand::AtMost(1),
             "MAX_PER" => Demand::AtMost(value.parse().ok()?),

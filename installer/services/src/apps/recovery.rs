@@ -1,9 +1,11 @@
-//! Restores a task's data from a volume that Marathon no longer assigns to it.
+//! Restores a task's data from a volume that Marathon no longer assigns to that task.
 //!
-//! Marathon cannot be told to use a particular volume. Instead, the old task is released, the task on the replacement
-//! volume is stopped, and that volume's directory is replaced with a copy of the old data. The [`Recovery`] is recorded
-//! on Marathon's hosts before the first change, and [`Recovery::next`] derives each step from the record and the
-//! cluster's state, so a killed run can be resumed. Nothing is deleted.
+//! Marathon cannot be told to use a particular volume. Instead, the tool removes the old task from Marathon, so that a
+//! new task runs on a replacement volume. It then stops the new task, and replaces that volume's directory with a copy
+//! of the old data. No data is deleted.
+//!
+//! A killed run can be resumed: the [`Recovery`] is recorded on Marathon's hosts before the first change, and
+//! [`Recovery::next`] derives each step from that record and the cluster's state.
 
 mod plan;
 mod scripts;
@@ -57,7 +59,8 @@ impl Holder {
     }
 }
 
-/// The plan of a recovery, which is also its record.
+/// The plan for recovering an application's data. It is also stored on Marathon's hosts, so that an interrupted
+/// recovery can be resumed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
     format: u32,
@@ -67,9 +70,11 @@ pub struct Recovery {
     instances: u64,
     /// The tasks whose data is recovered.
     pub sources: Vec<Holder>,
-    /// For each source, the task that gets its data. Empty until Marathon has launched them all.
+    /// For each task in `sources`, the task that receives its data. Empty until Marathon has launched all receiving
+    /// tasks.
     pub targets: Vec<Holder>,
-    /// Other tasks whose volumes are released: Marathon could stop or start them in place of a target.
+    /// Tasks whose volumes are released without recovering their data. If they stayed, Marathon could stop or start one
+    /// of them in place of a task in `targets`.
     released: Vec<Holder>,
     /// The IDs of the tasks that keep running.
     untouched: BTreeSet<String>,
@@ -78,22 +83,24 @@ pub struct Recovery {
 /// The next step of a recovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// Replaces the stored record with this one.
+    /// Replaces the recovery record that is stored on Marathon's hosts with this updated one.
     Record(Recovery),
     /// Sends a request to Marathon.
     Send(Call),
     /// Waits for the described event.
     Wait(&'static str),
-    /// Completes all transfers.
+    /// Copies the data of all source volumes into their target volumes.
     Transfer,
-    /// Removes the record.
+    /// Removes the stored recovery record, because no step is left.
     Finish,
-    /// Removes the record and fails: a task runs again on a volume that was to be released.
+    /// Removes the stored recovery record and fails, because a task is running again on a volume that the recovery was
+    /// going to release.
     Obsolete,
 }
 
 impl Recovery {
-    /// The next step, given Marathon's application and whether all transfers are complete.
+    /// The next step of the recovery. `app` is the application's current state in Marathon, and `is_transferred` is
+    /// whether all data has been copied.
     pub fn next(&self, app: &App, is_transferred: bool) -> Step {
         let is_among = |holders: &[Holder], task: &Task| holders.iter().any(|it| it.task == task.id);
         let ids = |which: &dyn Fn(&Task) -> bool| -> Vec<&str> {
@@ -116,7 +123,8 @@ impl Recovery {
         }
         let is_new = |task: &Task| !self.untouched.contains(&task.id) && !task.local_volumes.is_empty();
         if self.targets.is_empty() {
-            // Count failed tasks too: a task that crashes on an empty volume is rarely seen running.
+            // A task that has failed also counts as launched, because a task that crashes on an empty volume is rarely
+            // seen running.
             let has_failed = |task: &Task| {
                 app.last_task_failure.as_ref().is_some_and(|it| it.task_id.as_ref() == Some(&task.id))
             };
@@ -131,8 +139,8 @@ impl Recovery {
         }
         let targets = ids(&|task| is_among(&self.targets, task) && !task.is_lost());
         if targets.len() < self.targets.len() {
-            // A target can be lost while a recovery is interrupted. The source data still exists, so choose a new
-            // target.
+            // A task that should receive data is gone, which can happen while a recovery is interrupted. The source
+            // data still exists, so choose a new task to receive it.
             let released = app.tasks.iter().filter(|task| is_among(&self.targets, task) && task.is_lost());
             let released = self.released.iter().cloned().chain(released.map(Holder::of)).collect();
             return match self.is_lowered(app) {
@@ -143,12 +151,14 @@ impl Recovery {
         }
         let is_running = app.live_tasks().any(|task| is_among(&self.targets, task));
         if is_transferred {
-            // Marathon can reserve twice for one instance, and would start the task on either volume.
+            // Marathon can reserve two volumes for one instance, and would then start the task on either of them.
+            // Release any extra volume before scaling back up.
             let extra = ids(&|task| is_new(task) && task.is_suspended() && !is_among(&self.targets, task));
             return match self.is_lowered(app) {
                 true if !extra.is_empty() => Step::Send(Call::release(&extra)),
                 true => Step::Send(Call::scale(&self.app, self.instances, false)),
-                // This also applies if someone has scaled the app in the meantime: keep their instance count.
+                // The app is no longer scaled down by the recovery. If someone else has scaled it in the meantime, keep
+                // their instance count.
                 false => Step::Finish,
             };
         }
@@ -157,7 +167,8 @@ impl Recovery {
         } else if !is_running {
             Step::Transfer
         } else if self.is_lowered(app) && !app.is_deploying() {
-            // Another replica has exited, and Marathon has started the target in its place.
+            // Another replica has exited, and Marathon has started the task that should receive the data in its place.
+            // Scale back up, so that this task can be stopped again.
             Step::Send(Call::scale(&self.app, self.instances, false))
         } else if self.is_lowered(app) || app.instances < targets.len() as u64 {
             Step::Wait("the task on the replacement volume to stop")
@@ -166,7 +177,7 @@ impl Recovery {
         }
     }
 
-    /// The recovery without its remaining transfers: it only starts the stopped tasks again.
+    /// Cancels the remaining data transfers. The returned recovery only starts the stopped tasks again.
     #[must_use]
     pub fn cancelled(mut self) -> Self {
         self.released.append(&mut self.sources);
@@ -177,7 +188,7 @@ impl Recovery {
         Some(app.instances) == self.instances.checked_sub(self.targets.len() as u64)
     }
 
-    /// A transfer for each volume; none while the targets are unknown.
+    /// One transfer for each volume to recover. Empty while the tasks that receive the data are not known yet.
     pub fn transfers(&self) -> impl Iterator<Item = Transfer<'_>> {
         self.sources.iter().zip(&self.targets).flat_map(|(from, to)| {
             from.volumes.iter().zip(&to.volumes).map(move |(old, new)| Transfer { from, to, old, new })
@@ -216,7 +227,7 @@ impl Recovery {
             && [0, self.sources.len()].contains(&self.targets.len())
     }
 
-    /// The command that prints the record of an application.
+    /// The command that prints the stored recovery record of an application.
     pub fn load(app: &str) -> Command {
         Command::script(r#"[ ! -e "$1" ] || head -c 1000000 -- "$1""#, [record_path(app)])
     }
@@ -228,7 +239,7 @@ mv -fT -- "$1.new" "$1" && dd if=/dev/null conv=fsync status=none 1<"${1%/*}""#;
         Command::script(STORE, [record_path(&self.app), serde_json::to_string(self).unwrap_or_default()])
     }
 
-    /// The command that removes the record of an application.
+    /// The command that removes the stored recovery record of an application.
     pub fn forget(app: &str) -> Command {
         const FORGET: &str =
             r#"[ ! -e "$1" ] || { rm -- "$1" && dd if=/dev/null conv=fsync status=none 1<"${1%/*}"; }"#;
@@ -240,7 +251,8 @@ fn record_path(app: &str) -> String {
     format!("{STATE_DIR}/{RECOVERIES}/{}.json", app.trim_start_matches('/').replace('/', "_"))
 }
 
-/// A target for each source, on the same agent where possible; `None` if there are too few.
+/// Chooses for each source task a candidate that will receive its data, on the same agent where possible. `None` if
+/// there are too few suitable candidates.
 fn paired(sources: &[Holder], mut candidates: Vec<Holder>) -> Option<Vec<Holder>> {
     candidates
         .retain(|it| it.is_valid() && sources.iter().all(|source| source.volumes.len() == it.volumes.len()));

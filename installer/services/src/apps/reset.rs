@@ -1,4 +1,4 @@
-//! The persistent volumes on an agent that is reset.
+//! Warns about the persistent volumes on an agent before `reset` uninstalls the agent.
 
 use facts::finding::{Finding, Level};
 use facts::{Answer, Question};

@@ -22,7 +22,7 @@ pub struct Samples<'a> {
     catalogue: &'a Catalogue,
     context: Context,
     marathon: Version,
-    /// A regular expression for the names of the agents with a containerizer, if not all agents have it.
+    /// For each containerizer that only some agents have, a regular expression that matches the names of those agents.
     agents: BTreeMap<ContainerizerName, String>,
 }
 
@@ -59,7 +59,7 @@ struct SampleCluster {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 struct SampleMarathon {
     version: String,
-    /// The key for a Docker container's network: `parameters`, `user` or `networks`.
+    /// How this Marathon version specifies a Docker container's network: `parameters`, `user` or `networks`.
     networks: String,
 }
 
@@ -98,7 +98,8 @@ fn agents(cluster: &Cluster) -> BTreeMap<ContainerizerName, String> {
     cluster.containerizers.iter().filter_map(of).collect()
 }
 
-/// Restricts an app to agents with matching names; on others its tasks would fail or have no address of their own.
+/// Constrains an app to the agents whose names match the regular expression `agents`. Other agents do not have the
+/// app's containerizer, so its tasks would fail there or get no address of their own.
 fn on(agents: &str, mut app: Value) -> Value {
     if let Some(fields) = app.as_object_mut() {
         let constraints = fields.entry("constraints").or_insert_with(|| json!([]));

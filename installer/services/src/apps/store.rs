@@ -62,7 +62,7 @@ fn endpoints_among(values: Vec<(String, String)>) -> Vec<Endpoint> {
     endpoints
 }
 
-/// The queries for the network policy. They do not require an agent.
+/// The queries that read the network policy from etcd. They work even if the run includes no agent.
 pub fn policy_questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     [PROFILES, DOCKER]
         .into_iter()
@@ -90,8 +90,8 @@ pub fn policy(proof: &Proof<'_>) -> Option<Stored> {
     .ok()
 }
 
-/// The query for all keys below an etcd directory. It runs on every etcd member or, with an external etcd, through the
-/// relay of the first Calico node.
+/// The query that reads all keys below an etcd directory, if `host` should run it. It runs on every etcd member. With
+/// an external etcd, it runs on the first Calico node instead, through that node's local etcd relay.
 fn question(
     cluster: &Cluster,
     host: &ClusterHost,

@@ -1,5 +1,6 @@
-//! Records of temporary changes. A run stores a record on the cluster before such a change and removes it after undoing
-//! the change, so that any later run can undo what a killed run left behind. See [`crate::components::Undo`].
+//! Records of temporary changes, such as an application that a drain scales down. A run stores a record on the cluster
+//! before it makes such a change, and removes the record after undoing the change. If the run is killed, any later run
+//! can use the record to undo the change. See [`crate::components::Undo`].
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -15,7 +16,7 @@ use model::diagnostic::{Explanation, few, quantity};
 use model::{Format, HostName, UnitName};
 use policy::Group;
 
-/// The check that reports the records.
+/// The check that reports temporary changes that were recorded but not undone.
 pub const CHECK: NamedCheck = NamedCheck {
     name: "unfinished-run",
     about: "no interrupted run has left an application scaled down, an agent stopped, or test tasks running",
@@ -32,7 +33,8 @@ pub const DONE: &str = "succeeded";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     format: u32,
-    /// The host whose lock the run holds. Only the holder of that lock may undo the change.
+    /// The host whose lock was held by the run that made the change. A run may undo the change only while it holds this
+    /// host's lock.
     pub host: HostName,
     /// The change.
     #[serde(flatten)]
@@ -43,17 +45,17 @@ pub struct Record {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "change", rename_all = "kebab-case")]
 pub enum Change {
-    /// A drain scales applications down. The record is on the agent and on Marathon's hosts.
+    /// A drain has scaled applications down. The record is stored on the drained agent and on the Marathon hosts.
     Scaled {
         /// The applications.
         apps: Vec<Scaled>,
     },
-    /// A drain stops the agent. The record is on the agent.
+    /// A drain has stopped the agent. The record is stored on that agent.
     Stopped {
         /// The agent's unit.
         unit: UnitName,
     },
-    /// `verify` launches test tasks. The record is on one of Marathon's hosts.
+    /// `verify` has launched test tasks. The record is stored on one Marathon host.
     Probes(Leftovers),
 }
 
@@ -63,14 +65,15 @@ pub struct Scaled {
     pub(crate) id: String,
     /// The number of instances before the drain.
     pub(crate) instances: u64,
-    /// The possible instance counts after the scale-down. It is a range because Marathon subtracts the tasks that it
-    /// kills, and one of them may be restarting.
+    /// The instance counts that the application may have after the scale-down. The exact count is not known in advance:
+    /// Marathon subtracts the number of tasks that it kills, and one of those tasks may be restarting at that moment.
     pub(crate) lowered: RangeInclusive<u64>,
     /// Marathon's version of the application before the drain.
     pub(crate) version: String,
 }
 
-/// What is created for test tasks besides their applications.
+/// The Docker images and groups that are created for test tasks, and that must be removed in addition to the Marathon
+/// applications.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leftovers {
     /// The agents that have the probe image.
@@ -79,8 +82,8 @@ pub struct Leftovers {
     pub(crate) groups: BTreeSet<(HostName, Group)>,
 }
 
-/// Whether a host's records are trusted to describe cluster-wide changes. Trusting an agent would let it change
-/// applications without Marathon's password.
+/// Whether the records stored on a host are trusted to describe cluster-wide changes. Only Marathon hosts are trusted:
+/// with a forged record, an agent could otherwise have applications changed without knowing Marathon's password.
 pub fn is_trusted(host: &ClusterHost) -> bool {
     host.has("marathon")
 }
@@ -123,7 +126,8 @@ impl Record {
     /// Parses a stored record.
     ///
     /// # Errors
-    /// It is damaged, or has a later format. The cause is worded to follow the name of the file.
+    /// The record is damaged, or has a newer format. The error's cause, such as "is damaged", is a fragment to be
+    /// appended to the file's name.
     pub fn read(text: &str) -> Result<Self, Explanation> {
         FORMAT.of_json(text.as_bytes()).map_err(|later| later.explanation())?;
         facts::json_as(text).ok_or_else(|| {
@@ -162,7 +166,7 @@ impl Record {
         })
     }
 
-    /// Whether this record explains why the application `id` has only `instances` instances.
+    /// Whether this record is about a drain that could have scaled the application `id` down to `instances`.
     pub(crate) fn explains(&self, id: &str, instances: u64) -> bool {
         let Change::Scaled { apps } = &self.change else { return false };
         apps.iter().any(|app| app.id == id && app.lowered.contains(&instances))

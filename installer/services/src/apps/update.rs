@@ -1,8 +1,8 @@
 //! Updates an application to match its definition file.
 //!
-//! A single-app request changes only the keys that it contains (`AppUpdate.apply` of Marathon 1.1.5), so a key that was
-//! removed from the file is sent with its default. Some keys cannot be unset by any value; removing those takes a
-//! request for the whole group.
+//! Marathon's request for a single app changes only the keys that the request contains (`AppUpdate.apply` of Marathon
+//! 1.1.5). A key that was removed from the file is therefore sent with its default value. Some keys have no value that
+//! unsets them. To remove such a key, the tool sends a request for the app's whole group.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,7 +22,7 @@ use model::diagnostic::{Explanation, few, shortened};
 const STICKY_KEYS: [&str; 7] =
     ["acceptedResourceRoles", "args", "cmd", "container", "ipAddress", "residency", "user"];
 
-/// The maps whose keys the operator chooses. They have no defaults.
+/// The fields that are maps with keys of the operator's choice. Marathon adds no default entries to them.
 const MAPS: [&str; 2] = ["env", "labels"];
 
 /// Marathon's defaults for the keys that are missing from a definition (AppDefinition.scala of 1.1.5).
@@ -53,7 +53,8 @@ fn defaults(app: &Value) -> Map<String, Value> {
     all
 }
 
-/// Whether this key and value are a default that Marathon itself adds to an object within an application.
+/// Whether `key` with this `value` is a default that Marathon itself fills in within an app's nested objects, such as a
+/// health check.
 fn is_added(key: &str, value: &Value) -> bool {
     let defaults = json!({
         "discovery": [{"ports": []}], "extract": [true], "gracePeriodSeconds": [300], "httpStatusCodesForReady": [[200]],
@@ -79,7 +80,8 @@ pub struct Update<'a> {
 }
 
 impl Update<'_> {
-    /// The definition, with defaults filled in for those missing keys that this Marathon version knows.
+    /// The wanted definition, with Marathon's defaults filled in for missing keys. A default is added only if the
+    /// current app has that key, which shows that this Marathon version supports it.
     fn whole(&self) -> Map<String, Value> {
         let mut whole = defaults(self.wanted.json());
         whole.retain(|key, _| !self.current[key].is_null());
@@ -94,9 +96,9 @@ impl Update<'_> {
         whole
     }
 
-    /// Converts the definition's `uris` to `fetch` entries, if the application already has the same URIs. For a file
-    /// that is not an archive, `extract` has no effect and depends on how the application was created (Formats.scala),
-    /// so it must not cause a restart.
+    /// If the app already has the same URIs as the definition's `uris`, converts them to `fetch` entries. Each entry
+    /// for a file that is not an archive keeps its current `extract` flag. For such a file the flag has no effect, and
+    /// its value depends on how the app was created (Formats.scala), so a difference must not restart the tasks.
     fn unchanged_fetch(&self) -> Option<Value> {
         const ARCHIVES: [&str; 7] = [".tgz", ".tar.gz", ".tbz2", ".tar.bz2", ".txz", ".tar.xz", ".zip"];
         let (uris, fetch) = (self.wanted.json()["uris"].as_array()?, self.current["fetch"].as_array()?);
@@ -119,13 +121,14 @@ impl Update<'_> {
             .any(|change| change.path != "instances" || !matches!(change.edit, Edit::Replaced(..)))
     }
 
-    /// The requests that stop tasks before the change itself is sent. Each locks the application until its tasks have stopped.
+    /// The requests that stop tasks before the update itself is sent. After each request, Marathon keeps the
+    /// application locked until those tasks have stopped.
     pub fn scale_down(&self, force: bool) -> Vec<Call> {
         let (id, app) = (self.wanted.id(), App::deserialize(self.current).unwrap_or_default());
         let live = app.live_tasks().count() as u64;
         match self.instances() {
-            // Scale to zero separately: combined with another change, Marathon would leave the tasks running
-            // (`restartApp` in DeploymentActor.scala).
+            // Scale to zero in a separate request. If the same request also changed the definition, Marathon would
+            // leave the tasks running (`restartApp` in DeploymentActor.scala).
             Some(0) if live > 0 && self.restarts() => vec![Call::scale(&id, 0, force)],
             Some(instances @ 1..) if instances < app.instances && !app.surplus(instances).is_empty() => {
                 let surplus: Vec<&str> = app.surplus(instances).iter().map(|task| task.id.as_str()).collect();
@@ -137,7 +140,8 @@ impl Update<'_> {
         }
     }
 
-    /// The [`Update::difference`], and a line for each task with volumes that stops.
+    /// Describes the update: the lines of [`Update::difference`], plus a line for each task with persistent volumes
+    /// that the update stops.
     pub fn changes(&self, cluster: &Cluster) -> Vec<String> {
         let app = App::deserialize(self.current).unwrap_or_default();
         let surplus = self.instances().filter(|count| *count < app.instances).map(|count| app.surplus(count));
@@ -162,15 +166,18 @@ impl Update<'_> {
             .filter(move |key| !whole.contains_key(*key) && !is_added(key, &self.current[key]))
     }
 
-    /// The request for the application alone; `None` if [`Update::in_group`] is needed.
+    /// The request that updates only this application. `None` if such a request cannot remove all keys that must be
+    /// removed; use [`Update::in_group`] then.
     pub fn alone(&self, force: bool) -> Option<Call> {
         let call = Call::put(&self.wanted.id(), &Value::Object(self.whole()), force);
         self.sticky_keys().next().is_none().then_some(call)
     }
 
-    /// Builds the request for the application's whole group, given the response to [`Call::apps_below`]. The group's
-    /// other applications stay unchanged. Returns `None` if the response does not include this application, because the
-    /// request would remove every application that it does not list.
+    /// Builds a request that replaces all applications of this application's group, with the other applications
+    /// unchanged. `group` is the response to [`Call::apps_below`].
+    ///
+    /// Returns `None` if that response does not include this application. Such a response is not safe to use, because
+    /// the request removes every application that it does not list.
     pub fn in_group(&self, group: &Value, force: bool) -> Option<Call> {
         let mut apps = group["apps"].as_array()?.clone();
         let parent = self.wanted.group();
@@ -178,7 +185,7 @@ impl Update<'_> {
             app["id"].as_str().and_then(|id| id.rsplit_once('/')).is_some_and(|(group, _)| group == parent)
         });
         for app in apps.iter_mut().filter_map(Value::as_object_mut) {
-            // Marathon returns both forms of each of these settings, but accepts only one.
+            // Marathon's responses contain both keys of each pair, but a request may contain only one of them.
             for (key, other) in [("fetch", "uris"), ("portDefinitions", "ports")] {
                 if app.contains_key(key) {
                     app.remove(other);
@@ -301,7 +308,7 @@ fn compare(path: &str, wanted: &Value, current: &Value, changes: &mut Vec<KeyCha
             }
         }
         (_, Value::Null) => changes.push(Edit::Added(shown(wanted)).at(path)),
-        // Marathon chooses a service port, and keeps it.
+        // A wanted port of 0 is not a difference: it lets Marathon choose a service port, which Marathon then keeps.
         _ if *wanted == 0 && (["port", "servicePort"].contains(&key) || path.starts_with("ports.")) => {}
         _ if is_same(wanted, current) => {}
         _ => changes.push(Edit::Replaced(shown(current), shown(wanted)).at(path)),

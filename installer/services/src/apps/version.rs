@@ -2,7 +2,7 @@
 
 use model::Version;
 
-/// The key that specifies a Docker container's network in this Marathon version.
+/// How this Marathon version specifies a Docker container's network: `networks`, `user` or `parameters`.
 pub(super) fn networks(marathon: &Version) -> &'static str {
     match () {
         () if is_from(marathon, "1.5") => "networks",

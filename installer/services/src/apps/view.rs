@@ -1,8 +1,8 @@
 //! A snapshot of the applications: Marathon's desired state, the tasks known to the elected master, and the addresses
 //! that Calico routes.
 //!
-//! It takes one request to each of these services and one for volumes, regardless of the number of tasks. Only the
-//! fields that the tool evaluates are kept.
+//! The snapshot takes one request each to Marathon, the master and etcd, plus one for volumes, regardless of the number
+//! of tasks. Only the fields that the tool evaluates are kept.
 
 mod app;
 mod master;
@@ -35,7 +35,8 @@ pub(crate) const STATE: &str = "/state";
 /// The only master endpoint that lists the agents' volumes.
 const AGENTS: &str = "/slaves";
 
-/// The directory, below the tool's state on Marathon's hosts, with a record of each unfinished recovery.
+/// The directory that has one record for each unfinished `apps recover`. It is below the tool's state directory on each
+/// Marathon host.
 pub(super) const RECOVERIES: &str = "recoveries";
 
 /// Prints the current time on Marathon's host, for comparison with Marathon's timestamps.
@@ -54,7 +55,7 @@ pub struct View {
     pub(crate) endpoints: Option<Vec<Endpoint>>,
     /// The IDs of the volumes on each registered agent; empty unless a master was queried for them and responded.
     pub(crate) volumes: BTreeMap<String, BTreeSet<String>>,
-    /// Whether Marathon has no role in which to reserve volumes.
+    /// Whether Marathon runs without a Mesos role, in which case it cannot reserve persistent volumes.
     pub(crate) has_no_role: bool,
     /// The applications with an unfinished `apps recover`.
     pub(crate) recovering: BTreeSet<String>,
@@ -121,12 +122,13 @@ impl View {
     /// The time elapsed since a Marathon timestamp.
     pub fn since(&self, time: &str) -> Option<Duration> {
         let passed = self.now?.duration_since(time.parse().ok()?);
-        // The leader's clock can be ahead.
+        // Treat a timestamp in the future as zero elapsed time, because the Marathon leader's clock can be ahead of the
+        // queried host's.
         Some(passed.try_into().unwrap_or_default())
     }
 }
 
-/// The role in which Marathon reserves resources. Without one there are no volumes.
+/// The Mesos role in which Marathon reserves resources. Without such a role, Marathon cannot create persistent volumes.
 pub fn marathon_role(cluster: &Cluster) -> Option<&str> {
     let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
     cluster.with_role("marathon").find_map(|host| {
@@ -188,8 +190,8 @@ pub(crate) fn app_of(task: &str) -> Option<String> {
 /// The maximum number of tasks accepted from one agent.
 const MOST_TASKS: usize = 5000;
 
-/// Parses a host's task list: a count followed by the task IDs. Returns `None` if the host could not list them, or if
-/// the list is invalid or too long.
+/// Parses a host's task list, which is a count followed by the task IDs. Returns `None` if the host could not list its
+/// tasks, or if the list is invalid or too long.
 pub(crate) fn task_names(answer: &Answer) -> Option<BTreeSet<String>> {
     let text = answer.text()?;
     let mut words = text.split_whitespace();

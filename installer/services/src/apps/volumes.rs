@@ -1,9 +1,9 @@
 //! Persistent volumes, and the changes that cause their loss.
 //!
-//! An agent keeps its volumes across reboots and identity changes. However, Marathon 1.1.5 gives a volume only to the
-//! task that it was created for, and only if it has seen that task exit. A task that is lost with its agent is replaced
-//! by one with an empty volume (`LaunchedOnReservation` in Task.scala), and a volume whose task Marathon does not know
-//! is destroyed (OfferMatcherReconciler.scala).
+//! An agent keeps its volumes across reboots and changes of its agent ID. However, Marathon 1.1.5 gives a volume only
+//! to the task that the volume was created for, and only if Marathon has seen that task exit. A task that is lost with
+//! its agent is replaced by a task with an empty volume (`LaunchedOnReservation` in Task.scala). If Marathon does not
+//! know a volume's task, it destroys the volume (OfferMatcherReconciler.scala).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,13 +20,14 @@ use facts::{Answer, Question};
 use model::HostName;
 use model::diagnostic::{Explanation, commas, shortened};
 
-/// The name of the check, which `--abandon-volumes` turns into a warning.
+/// The name of the check that fails if a run would lose persistent volumes. With `--abandon-volumes`, the check only
+/// warns.
 pub const CHECK: &str = "volumes";
 
 /// The file on an agent that specifies its work directory, which contains the volumes.
 pub const DIRECTORY_SETTING: &str = "/etc/mesos-slave/work_dir";
 
-/// The directory that is searched for volumes if that file is missing.
+/// The work directory that is searched for volumes if the file [`DIRECTORY_SETTING`] is missing.
 pub const DEFAULT_DIRECTORY: &str = "/var/lib/mesos";
 
 const LIST: &str = include_str!("volumes.sh");
@@ -34,7 +35,8 @@ const LIST: &str = include_str!("volumes.sh");
 /// Prints the time at which the agent got its ID.
 const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
 
-/// How long Marathon may list a volume that has not been created yet. A reservation times out after 20 s.
+/// How long Marathon may list a volume that the agent has not created yet. This is slightly more than the 20 s after
+/// which a reservation times out.
 const RESERVING: Duration = Duration::from_secs(25);
 
 /// The applications that have volumes on each agent.
@@ -43,13 +45,13 @@ pub type Owners = BTreeMap<String, BTreeSet<String>>;
 /// How a run endangers the volumes of an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Threat {
-    /// The agent's tasks are lost, because it reboots or gets a new identity without a drain.
+    /// The agent's tasks are lost, because the agent reboots or gets a new agent ID without being drained first.
     Undrained,
     /// The agent is removed permanently, or moves to another work directory.
     Left,
-    /// Marathon's state is reset to this time, so it forgets which tasks were created or have exited since. The master
-    /// reports an exit only if the task's agent still has the same ID (`_reconcileTasks` in master.cpp of 0.28.2);
-    /// otherwise the task is lost.
+    /// A restore resets Marathon's state to this time, so Marathon forgets the tasks that were created later, and the
+    /// exits that happened later. The master reports such an exit again only if the task's agent still has the same ID
+    /// (`_reconcileTasks` in master.cpp of 0.28.2). Otherwise the task counts as lost.
     Forgotten(Timestamp),
 }
 
@@ -104,8 +106,9 @@ pub fn left_by_removal(cluster: &Cluster, app: &Value) -> Vec<String> {
     App::deserialize(app).unwrap_or_default().tasks.iter().flat_map(of_task).collect()
 }
 
-/// Reports the applications that lose volumes because a restore continues without an agent. `known` holds the volume
-/// owners according to the backup and the running Marathon, where available.
+/// Reports the applications that lose volumes because a restore continues without the agent `host`. `known` lists the
+/// applications with volumes on each agent from two sources: the backup, and the running Marathon. An entry is `None`
+/// if its source is unavailable.
 pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: bool) -> Option<Finding> {
     let apps = known.into_iter().flatten().filter_map(|owners| owners.get(host.name.as_str())).flatten();
     let apps: BTreeSet<&String> = apps.collect();
@@ -132,8 +135,9 @@ fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Findi
     }
 }
 
-/// Why an application can be neither changed nor removed: a deployment would wait forever for a lost task to exit
-/// (`StoppingBehavior` of Marathon 1.1.5). Only lost tasks with volumes stay listed.
+/// Why an application can be neither changed nor removed, or `None` if it can. The cause is a lost task: a deployment
+/// would wait forever for that task to exit (`StoppingBehavior` of Marathon 1.1.5). Only lost tasks with volumes
+/// matter, because Marathon stops listing other lost tasks.
 pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
     let app = App::deserialize(app).ok()?;
     let task = app.tasks.iter().find(|task| task.has_lost_volumes())?;
@@ -147,7 +151,8 @@ pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
     ))
 }
 
-/// Why the tasks of Marathon's application cannot be restarted as `instances` new ones: one could start on another task's volume.
+/// Why it is unsafe to restart `app` with `instances` tasks, or `None` if it is safe. A restart is unsafe if it leaves
+/// more volumes than tasks, because a restarted task could then be given another task's volume.
 pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<Explanation> {
     let app = App::deserialize(app).ok()?;
     let leaves_a_volume =
@@ -173,7 +178,8 @@ pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<Explanation>
     ))
 }
 
-/// Why a rolling restart of Marathon's application would not finish, or could give a task another volume.
+/// Why a rolling restart of `app` would never finish, or could give a task another task's volume. `None` if the restart
+/// is safe.
 pub fn blocks_rolling_restart(app: &Value) -> Option<Explanation> {
     blocks_deployment(app).or_else(|| blocks_restart(app, app["instances"].as_u64()?))
 }
@@ -186,8 +192,9 @@ impl Task {
 }
 
 impl App {
-    /// The tasks with volumes that stop if only `instances` remain: those with the newest volumes. Marathon would choose those that
-    /// started last, which are the original ones once they have restarted (ScalingProposition.scala of 1.1.5).
+    /// The tasks with volumes to stop when the app is scaled down to `instances`: those with the newest volumes. The
+    /// tool chooses them itself, because Marathon would stop the tasks that started last (ScalingProposition.scala of
+    /// 1.1.5). After a restart, those can be the tasks with the oldest volumes.
     pub(super) fn surplus(&self, instances: u64) -> Vec<&Task> {
         let mut tasks: Vec<&Task> = self.live_tasks().filter(|task| !task.local_volumes.is_empty()).collect();
         tasks.sort_by_key(|task| task.volumes_created());
@@ -203,7 +210,8 @@ pub(super) fn directory(cluster: &Cluster, agent: Option<&ClusterHost>, volume: 
 }
 
 impl Threat {
-    /// The queries for an agent's volumes, its tasks and the age of its ID. They work even while the masters are down.
+    /// The queries for an agent's volumes, its tasks, and the time at which it got its agent ID. These queries work
+    /// even while the masters are down.
     pub fn questions(desired: &DesiredHost) -> Vec<Question> {
         let tasks = desired.facts.iter().filter(|fact| fact.name.as_str() == "mesos_agent_tasks");
         let scripts = [LIST.to_owned()].into_iter().chain(tasks.map(|fact| fact.script.to_string()));
@@ -245,8 +253,8 @@ impl Threat {
         Some(loss(host, seen, remedy, is_accepted))
     }
 
-    /// The applications that would lose one of the listed `volumes`. `tasks` are the agent's tasks, if it reported
-    /// them.
+    /// The applications that would lose one of the listed `volumes`. `tasks` are the IDs of the agent's tasks, if the
+    /// agent reported them. `id_since` is when the agent got its current ID.
     fn affected_apps(
         self,
         volumes: &str,

@@ -17,8 +17,9 @@ use facts::{HttpRequest, Question, json};
 
 const NAME: &str = "marathon-lb-apps";
 
-/// How long marathon-lb may take to notice a change. It reads Marathon's events in blocks of 512 bytes, so the latest
-/// one can stay unread. Without an event, it reloads all applications after 300 s.
+/// How long marathon-lb may take to notice a change. marathon-lb reads Marathon's event stream in blocks of 512 bytes,
+/// so the latest event can stay unread. In that case it notices the change only when it reloads all applications, after
+/// 300 s without an event.
 const READS_AGAIN: Duration = Duration::from_secs(315);
 
 pub(super) struct MarathonLb;
@@ -88,10 +89,11 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
     }
 }
 
-/// Whether the application belongs to one of the groups and has a port for a backend.
+/// Whether marathon-lb must have a backend for the application: the application is in one of the load balancer's
+/// `groups`, and has a port and a task.
 fn is_served(app: &Value, groups: &[&str]) -> bool {
     let labels = app["labels"].as_object();
-    // A port can have a group of its own: `HAPROXY_0_GROUP`.
+    // Match both the label `HAPROXY_GROUP` and the labels for single ports, such as `HAPROXY_0_GROUP`.
     let of_app = labels.into_iter().flatten().filter(|(key, _)| {
         let number = key.strip_prefix("HAPROXY_").and_then(|key| key.strip_suffix("GROUP"));
         number.is_some_and(|number| number.chars().all(|c| c.is_ascii_digit() || c == '_'))
@@ -101,8 +103,9 @@ fn is_served(app: &Value, groups: &[&str]) -> bool {
     let some = |list: &Value| list.as_array().is_some_and(|items| !items.is_empty());
     let has_port =
         some(&app["ports"]) || some(&app["portDefinitions"]) || some(&app["ipAddress"]["discovery"]["ports"]);
-    // Skip applications with health checks, whose tasks may be unhealthy, and those in a deployment that marathon-lb
-    // merges under another name.
+    // Two kinds of applications may have no backend under their own name, so skip them. With health checks, all tasks
+    // may be unhealthy. With `HAPROXY_DEPLOYMENT_GROUP`, marathon-lb merges the application with others under another
+    // name.
     let settled = !some(&app["healthChecks"]) && app["labels"]["HAPROXY_DEPLOYMENT_GROUP"].is_null();
     let has_address = |task: &Value| app["ipAddress"].is_null() || some(&task["ipAddresses"]);
     in_group
@@ -111,7 +114,7 @@ fn is_served(app: &Value, groups: &[&str]) -> bool {
         && app["tasks"].as_array().is_some_and(|tasks| tasks.iter().any(has_address))
 }
 
-/// The names in the configuration's lines `backend NAME_PORT`.
+/// Extracts `NAME` from each `backend NAME_PORT` line of an HAProxy configuration.
 fn backends(config: &str) -> BTreeSet<&str> {
     let backends = config.lines().filter_map(|line| line.trim().strip_prefix("backend ")?.rsplit_once('_'));
     backends.filter(|(_, port)| port.parse::<u16>().is_ok()).map(|(name, _)| name.trim()).collect()

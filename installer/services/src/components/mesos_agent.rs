@@ -63,8 +63,8 @@ impl Component for MesosAgent {
     }
 }
 
-/// A lock that serializes the drains of a run. Concurrent drains could count on the same free capacity, or each rely on
-/// a task that the other is about to kill.
+/// A lock that makes the drains of a run execute one at a time. Two concurrent drains could both count on the same free
+/// capacity. Each could also rely on a task that the other drain is about to kill.
 #[derive(Debug, Default)]
 pub struct Drains(Mutex<()>);
 
@@ -73,14 +73,15 @@ struct Move {
     host: HostName,
     address: IpAddr,
     unit: UnitName,
-    /// The scripts that list the tasks that the restart would kill. If there are no scripts, it kills all tasks.
+    /// Scripts that list the tasks that the agent's restart would kill. If there are no scripts, the restart kills all
+    /// of the agent's tasks.
     lists: Vec<String>,
     /// The script that lists all tasks of the agent.
     tasks: String,
     /// Whether the agent comes back with its volumes.
     returns: bool,
-    /// Whether the host is about to reboot. If so, the agent leaves even if it has no tasks, and tasks that cannot move
-    /// wait for its return.
+    /// Whether the host is about to reboot. If so, the agent leaves the cluster even if it has no tasks. Tasks that
+    /// cannot run on other agents then stay down until this agent is back.
     reboots: bool,
     within: Duration,
     access: Access,
@@ -90,14 +91,16 @@ struct Move {
 #[derive(Default)]
 struct Load {
     tasks: BTreeSet<String>,
-    /// Whether the master considers the agent active. The tasks of a disconnected agent do not count as serving.
+    /// Whether the master considers the agent active. If the agent is disconnected, its tasks are not counted as
+    /// keeping their applications available.
     is_active: bool,
-    /// The applications of those tasks. Tasks of other frameworks have no application, and are left to their
-    /// frameworks.
+    /// The Marathon applications that the agent's tasks belong to. Tasks of other frameworks are not included;
+    /// relaunching them is left to those frameworks.
     apps: Vec<App>,
     /// The applications whose tasks cannot all run on other agents, each with the reason.
     pinned: Vec<(String, String)>,
-    /// The applications whose tasks wait for the agent, because their volumes are on it.
+    /// The applications with persistent volumes on this agent. Their tasks cannot move, and restart when the agent is
+    /// back.
     resident: Vec<App>,
 }
 
@@ -112,7 +115,8 @@ impl Procedure for Move {
         if load.tasks.is_empty() && !self.reboots {
             return Ok(());
         }
-        // Do not wait for pinned applications: their tasks come back with the agent.
+        // Do not wait for applications whose tasks cannot run on other agents. Those tasks restart when this agent is
+        // back.
         load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
         self.leave(on, &load)
     }
@@ -154,7 +158,8 @@ impl Move {
         })
     }
 
-    /// Determines what has to be moved. No task is killed until it is known that other agents can take over.
+    /// Determines which tasks the drain must move, and checks that other agents can take them. This runs before any
+    /// task is killed.
     fn survey(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let tasks = self.tasks_to_kill(on)?;
         if tasks.is_empty() {
@@ -163,7 +168,8 @@ impl Move {
         self.load(tasks, &self.access.view(on)?)
     }
 
-    /// All tasks of the agent, or none if the restart would not kill any.
+    /// The tasks that a drain would kill. If the agent's restart would kill any task, these are all of the agent's
+    /// tasks. Otherwise no drain is needed, and the set is empty.
     fn tasks_to_kill(&self, on: &mut dyn OnHost) -> Result<BTreeSet<String>, Stop> {
         let scripts: Vec<_> = self.lists.iter().chain([&self.tasks]).cloned().map(Question::Script).collect();
         let lists: Option<Vec<_>> = on.ask(&scripts, Duration::ZERO)?.iter().map(task_names).collect();
@@ -177,8 +183,8 @@ impl Move {
         Ok(if ends_none { BTreeSet::new() } else { tasks })
     }
 
-    /// Classifies the tasks by what will happen to them, and checks that the other agents have enough free resources
-    /// for them.
+    /// Groups the agent's tasks by whether they can move to other agents, and checks that the other agents have enough
+    /// free resources for the tasks that move.
     fn load(&self, tasks: BTreeSet<String>, view: &View) -> Result<Load, Stop> {
         if tasks.is_empty() {
             return Ok(Load::default());
@@ -199,8 +205,8 @@ impl Move {
             apps.iter().filter_map(|app| Some((app.id.clone(), places::obstacle(app, is_here, agents)?)));
         let pinned: Vec<_> = pinned.collect();
 
-        // If the master has lost the agent, for example after an address change, it does not report the agent's
-        // resource usage.
+        // The master may not list this agent, for example after its address has changed. The agent's resource usage is
+        // then unknown, and counts as zero.
         let (own, others): (Vec<&Agent>, Vec<&Agent>) = agents.iter().partition(|agent| self.is(agent));
         let mut used = own.first().map(|agent| agent.used_resources).unwrap_or_default();
         let mut staying = 0;
@@ -219,8 +225,8 @@ impl Move {
         Ok(Load { tasks, is_active: own.iter().any(|agent| agent.active), apps, pinned, resident })
     }
 
-    /// Whether `agent` is the one being drained. Either the name or the address may match, because the run may be about
-    /// to change the other.
+    /// Whether `agent` is the agent being drained. It is enough that either the host name or the address matches,
+    /// because this run may be changing one of the two.
     fn is(&self, agent: &Agent) -> bool {
         agent.hostname == self.host.as_str() || agent.pid.contains(&format!("@{}:", self.address))
     }
@@ -243,7 +249,7 @@ impl Move {
     fn leave(&self, on: &mut dyn OnHost, load: &Load) -> Result<(), Stop> {
         let until = on.elapsed() + self.within;
         let seconds = self.within.as_secs().to_string();
-        // Bound the command, because other drains are waiting for this one.
+        // Give the command a timeout, because other drains cannot start until this one finishes.
         let limit = self.within + SETTLES;
         let leave = Command::script(LEAVE, [self.unit.as_str(), &seconds]).limit(limit);
         self.access.record(on, &self.stopped())?;
@@ -253,13 +259,15 @@ impl Move {
         });
         let moved = left.and_then(|()| self.wait(on, load, until));
         if moved.is_err() {
-            // Restart the agent so that the tasks can run here again. Ignore its result, to report the original error.
+            // The drain failed, so start the agent again to let the tasks return to it. Ignore any error from the
+            // start, so that the drain's error is reported.
             let _ = self.start(on);
         }
         moved
     }
 
-    /// The record of the stopped agent. After a successful drain, the run removes it once its later steps have started the agent.
+    /// The record that the drain has stopped the agent, which lets a later run start the agent if this run is killed.
+    /// After a successful drain, this run removes the record once its later steps have started the agent.
     fn stopped(&self) -> Record {
         Record::new(&self.host, Change::Stopped { unit: self.unit.clone() })
     }
@@ -271,7 +279,7 @@ impl Move {
         Ok(())
     }
 
-    /// Waits until as many tasks of each application run elsewhere as ran before.
+    /// Waits until each application has as many running tasks as before the drain, all of them on other agents.
     fn wait(&self, on: &mut dyn OnHost, load: &Load, until: Duration) -> Result<(), Stop> {
         loop {
             // Marathon may be briefly unresponsive during an election.
@@ -307,7 +315,7 @@ impl Move {
     }
 }
 
-/// Checks that `others` have as many free resources as are `used`.
+/// Checks that the active agents among `others` together have at least `used` resources free.
 fn has_room(used: Resources, others: &[&Agent]) -> Result<(), String> {
     let mut active = others.iter().filter(|agent| agent.active).peekable();
     if active.peek().is_none() {

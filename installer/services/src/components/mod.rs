@@ -1,7 +1,7 @@
-//! Component-specific logic, one file per component: `verify` checks that no rule in a role file can express, and host
-//! procedures that depend on the services' responses.
+//! Logic for individual components, with one file per component. It covers `verify` checks that a role file's rules
+//! cannot express, and procedures such as drains, whose steps depend on the responses of services.
 //!
-//! Everything else about a component is in its role file, its templates and its spec.
+//! Everything else about a component is defined in its role file, its templates and its RPM spec.
 
 mod marathon_lb;
 mod mesos_agent;
@@ -23,7 +23,7 @@ use facts::{Answer, Question};
 use model::diagnostic::Explanation;
 use model::{HostName, RoleName};
 
-/// A component with its own algorithms.
+/// A component, such as the Mesos agent, that needs custom code in addition to its role file.
 pub trait Component: Sync {
     /// The role of the component.
     fn role(&self) -> &'static str;
@@ -38,14 +38,16 @@ pub trait Component: Sync {
         Vec::new()
     }
 
-    /// Evaluates the responses.
+    /// Evaluates the responses to the component's queries, and returns the results of its checks.
     fn prove(&self, _proof: &Proof<'_>) -> Vec<Finding> {
         Vec::new()
     }
 
-    /// Returns the procedure that moves the service's tasks to other hosts. `lists` are scripts that list tasks, in the
-    /// form of [`Tasks::listed_by`](config::desired::Tasks::listed_by): if all lists are empty, no task has to be
-    /// moved. If the service `returns` with its volumes, tasks that have a volume wait for it.
+    /// Returns the procedure that moves the service's tasks to other hosts.
+    ///
+    /// `lists` are scripts that list tasks in the format of [`Tasks::listed_by`](config::desired::Tasks::listed_by). If
+    /// all of them list no tasks, nothing has to be moved. `returns` means that the service comes back with its
+    /// volumes. Tasks with a volume then wait for the service instead of moving.
     fn move_tasks(
         &self,
         _on: &ServiceOnHost<'_>,
@@ -73,7 +75,7 @@ pub struct ServiceOnHost<'a> {
     pub unit: &'a ManagedUnit,
 }
 
-/// A procedure whose steps depend on the responses of services.
+/// An operation such as a drain, whose steps are not planned in advance but depend on the responses of services.
 pub trait Procedure: Send + Sync {
     /// Executes the procedure on its host.
     ///
@@ -87,10 +89,11 @@ pub trait Procedure: Send + Sync {
     /// The services do not respond.
     fn view(&self, on: &mut dyn OnHost) -> Result<View, Stop>;
 
-    /// Performs a dry run, and returns the tasks that would wait for the host's return.
+    /// Checks whether the procedure could start, without changing anything. Returns the tasks that cannot move and
+    /// would stay down until the host is back.
     ///
     /// # Errors
-    /// Given `view`, the procedure would refuse to start.
+    /// The procedure would refuse to start if the applications were in the state `view`.
     fn dry_run(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop>;
 }
 
@@ -128,7 +131,7 @@ pub trait OnHost {
     /// Reports to the operator what the procedure is waiting for, and why.
     fn waits(&mut self, _for: &str, _reason: &str) {}
 
-    /// The drain lock, which is shared with the run's other procedures.
+    /// The lock that makes drains execute one at a time. All procedures of the run share it.
     fn drains(&self) -> Arc<Drains>;
 
     /// The time since the procedure began.
@@ -144,7 +147,7 @@ pub enum Stop {
     Because(Explanation),
 }
 
-/// All components with their own algorithms.
+/// All components that have custom code.
 pub const ALL: &[&dyn Component] = &[&marathon_lb::MarathonLb, &mesos_agent::MesosAgent];
 
 /// The components whose role is present in the cluster.
@@ -152,8 +155,9 @@ pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {
     ALL.iter().copied().filter(|component| cluster.has(component.role()))
 }
 
-/// The display name of a role's service, if the service is known to have the limits of its ensemble protocol. The
-/// ensembles of other roles may allow more.
+/// The display name of a role's service, if it is etcd, ZooKeeper or Mesos. These services are known to have the limits
+/// that the tool assumes for their kind of ensemble. Returns `None` for other roles, whose ensembles may be less
+/// restricted.
 pub fn with_known_limits(role: &RoleName) -> Option<&'static str> {
     let known = [("etcd", "etcd"), ("zookeeper", "ZooKeeper"), ("mesos-master", "Mesos")];
     known.into_iter().find(|(name, _)| *name == role.as_str()).map(|(_, service)| service)

@@ -22,7 +22,8 @@ pub(super) const AGENT_UNIT: &str = include_str!("agent_unit.sh");
 const ATTEMPTS: usize = 5;
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The number of an application's versions that are read. Marathon keeps 25 by default.
+/// The maximum number of an application's definition versions that are read from Marathon. Marathon keeps 25 by
+/// default.
 const VERSIONS: usize = 50;
 
 /// Marathon's statuses for an unknown application and for an invalid definition.
@@ -58,14 +59,16 @@ impl Undo {
         Self { marathons: marathons.collect() }
     }
 
-    /// The hosts that get a copy of a record. The run's own host comes first.
+    /// The hosts that store a copy of `record`. The host that the record is about comes first. A record of scaled
+    /// applications is also stored on all Marathon hosts.
     fn holders<'a>(&'a self, record: &'a Record) -> impl Iterator<Item = &'a HostName> {
         let is_shared = matches!(record.change, Change::Scaled { .. });
         let others = self.marathons.iter().map(|(host, _)| host);
         [&record.host].into_iter().chain(others.filter(move |host| is_shared && **host != record.host))
     }
 
-    /// Stores a record on its own host and, if it is about applications, on at least one Marathon host.
+    /// Stores a record on the host that it is about. A record of scaled applications must also be stored on at least
+    /// one Marathon host.
     pub(super) fn record(&self, record: &Record, ask: &mut Ask<'_>) -> Result<(), String> {
         let (mut stored, mut error) = (Vec::new(), None);
         for host in self.holders(record) {
@@ -79,15 +82,16 @@ impl Undo {
         error.filter(|_| !is_trusted).map_or(Ok(()), Err)
     }
 
-    /// Removes all copies of a record, the one on its own host last. A leftover copy is harmless, and the next run
-    /// removes it.
+    /// Removes all copies of a record. The copy on the host that the record is about is removed last. Errors are
+    /// ignored, because a leftover copy is harmless and the next run removes it.
     pub(super) fn forget(&self, record: &Record, ask: &mut Ask<'_>) {
         for host in Vec::from_iter(self.holders(record)).into_iter().rev() {
             ask(host, record.remove(), Duration::ZERO);
         }
     }
 
-    /// The records on the hosts that are [trusted](unfinished::is_trusted), and whether all of those have responded.
+    /// Returns the records on the Marathon hosts, which are the [trusted](unfinished::is_trusted) hosts, and whether
+    /// all of those hosts responded.
     pub fn trusted_records(&self, ask: &mut Ask<'_>) -> (Vec<Record>, bool) {
         let (mut records, mut is_complete) = (Vec::new(), true);
         for (host, _) in &self.marathons {
@@ -102,10 +106,11 @@ impl Undo {
         (records, is_complete)
     }
 
-    /// Undoes the recorded changes of the run that held the lock of `host`. The caller holds that lock, unless the host is unreachable.
+    /// Undoes the recorded temporary changes of the interrupted run that held the lock of `host`. The caller must hold
+    /// that lock now, unless the host is unreachable.
     ///
     /// # Errors
-    /// The first change that could not be undone; its record stays.
+    /// Describes the first change that could not be undone. The record of that change is kept.
     pub fn finish(&self, host: &HostName, ask: &mut Ask<'_>) -> Result<Undone, String> {
         let (mut trusted, is_complete) = self.trusted_records(ask);
         trusted.retain(|record| record.host == *host && !matches!(record.change, Change::Stopped { .. }));
@@ -120,7 +125,8 @@ impl Undo {
             Change::Probes(leftovers) => self.remove_probes(leftovers, ask),
             Change::Stopped { .. } => Ok(()),
         });
-        // If only the agent has a record, the run was killed while it stored or removed the copies.
+        // A record that only the agent has normally means that the run was killed while it stored or removed the
+        // copies, so there is nothing to undo. That is certain only if all Marathon hosts have responded.
         if !own.is_empty() && !is_complete {
             result =
                 result
@@ -137,7 +143,7 @@ impl Undo {
         result.map(|()| undone)
     }
 
-    /// Whether these applications have all their tasks, after a pause.
+    /// After a pause, checks whether each of `apps` has all its tasks running and no deployment in progress.
     pub fn are_running(&self, apps: &[String], ask: &mut Ask<'_>) -> bool {
         let mut pause = PAUSE;
         apps.iter().all(|id| {
@@ -146,7 +152,8 @@ impl Undo {
         })
     }
 
-    /// Restores the numbers of instances, except for applications that someone has scaled since.
+    /// Scales `apps` back to their instance counts from before the drain. Skips applications that someone else has
+    /// scaled since.
     pub(super) fn scale_back(
         &self,
         apps: &[Scaled],
@@ -170,7 +177,8 @@ impl Undo {
         }
     }
 
-    /// Whether the application has its former number of instances now; `None` if a request has failed.
+    /// Makes one attempt to scale an application back to its count from before the drain. Returns `true` on success,
+    /// `false` if someone else has scaled or removed the application, and `None` if a request failed.
     fn try_scale_back(&self, app: &Scaled, pause: Duration, ask: &mut Ask<'_>) -> Option<bool> {
         let (status, json) = self.call(&Call::app(&app.id), pause, ask)?;
         if status == UNKNOWN {
@@ -180,15 +188,16 @@ impl Undo {
         if now != app.instances && !(app.lowered.contains(&now) && self.is_scaled_once(app, now, ask)?) {
             return Some(false);
         }
-        // Send the request even if the count is unchanged: a scale-down that timed out may still be in Marathon's
-        // queue.
+        // Send the request even if the application still has its original instance count. The drain's scale-down
+        // request may have timed out and still be in Marathon's queue.
         let (status, _) = self.call(&Call::scale(&app.id, app.instances, true), Duration::ZERO, ask)?;
         if status != INVALID || now == app.instances {
             return (status != UNKNOWN).then_some(true);
         }
-        // Marathon 1.1.5 validates the whole definition when scaling, and rejects a dependency in another group that
-        // `/v2/groups` accepted. Reverting to a version skips validation (`updateOrCreate` in AppsResource.scala), so
-        // do that instead, provided that it would not revert any other change.
+        // Marathon 1.1.5 validates the whole definition when it scales an app. That validation rejects a dependency on
+        // another group, even though `/v2/groups` accepted it. Reverting to an earlier version skips the validation
+        // (`updateOrCreate` in AppsResource.scala). So revert to the version from before the drain, unless that would
+        // also undo another change to the definition.
         let changed = json["app"]["versionInfo"]["lastConfigChangeAt"].as_str()?;
         let revert =
             (*changed <= *app.version).then(|| Call::put(&app.id, &json!({"version": app.version}), true))?;
@@ -196,16 +205,17 @@ impl Undo {
         (status < 300).then_some(true)
     }
 
-    /// Whether the drain's scale-down to `now` is the only one in the application's history since the record.
+    /// Whether the drain's scale-down to `now` instances is the only change of the instance count since the drain was
+    /// recorded, according to Marathon's version history.
     fn is_scaled_once(&self, app: &Scaled, now: u64, ask: &mut Ask<'_>) -> Option<bool> {
         let path = format!("{}/versions", app.id);
         let (_, json) = self.call(&Call::app(&path), Duration::ZERO, ask)?;
         let versions = json["versions"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        // Marathon's timestamps sort lexicographically.
+        // Versions are timestamps, which can be compared as strings.
         let (mut later, earlier): (Vec<&str>, Vec<&str>) =
             versions.partition(|version| **version > *app.version);
         if earlier.is_empty() && !later.is_empty() {
-            // The application was removed and created again.
+            // The history has no version from before the drain, so the application was removed and created again.
             return Some(false);
         }
         later.sort_unstable();
@@ -218,8 +228,8 @@ impl Undo {
         Some(numbers.into_iter().skip_while(|number| *number == app.instances).all(|number| number == now))
     }
 
-    /// Tries each Marathon instance until one gives a definitive response: success, 404 or 422. Other statuses may
-    /// reflect only that instance's state.
+    /// Sends the request to each Marathon instance until one responds with success, 404 or 422. Any other status may be
+    /// a problem of that instance alone, so the next instance is tried.
     fn respond(&self, call: &Call, pause: Duration, ask: &mut Ask<'_>) -> Option<(u16, String)> {
         self.marathons.iter().find_map(|(host, marathon)| {
             let text = ask(host, request(marathon, call), pause).text()?;
@@ -255,7 +265,7 @@ pub(super) fn request(marathon: &HttpRequest, call: &Call) -> Question {
 struct ForProbes<'a, 'b> {
     undo: &'a Undo,
     ask: &'a mut Ask<'b>,
-    /// The sum of the pauses.
+    /// The elapsed time, approximated as the sum of all pauses so far.
     elapsed: Duration,
 }
 

@@ -1,5 +1,5 @@
-//! Runs the `verify` rules against the members of external services, querying their state by HTTP or with a line of
-//! text.
+//! Runs the `verify` rules against external services, which are services that the tool does not install. Each member of
+//! such a service is queried over HTTP, or by sending a line of text to its port.
 
 use serde_json::Value as Json;
 
@@ -14,7 +14,8 @@ use facts::{HttpRequest, Question};
 use model::HostPath;
 use model::diagnostic::commas;
 
-/// The number of hosts that query each service. It is more than one because a host may be cut off from the service.
+/// The number of hosts that query each external service. Several hosts do so, because a single host may be unable to
+/// reach the service.
 const QUERYING_HOSTS: usize = 2;
 
 /// The external services with their roles.
@@ -35,7 +36,8 @@ fn asks(cluster: &Cluster, role: &Role, host: &ClusterHost) -> bool {
     uses(&host) && cluster.hosts.iter().filter(uses).take(QUERYING_HOSTS).any(|other| other.name == host.name)
 }
 
-/// A rule's query for a member. `None` if the rule needs a program on the member's own host.
+/// The query that evaluates `rule` for a member of an external service. `None` if the rule needs a program on the
+/// member's own host.
 fn question(
     rule: &VerifyRule,
     member: &Member,

@@ -27,8 +27,8 @@ const OF_HOSTS: [NamedCheck; 4] = [
     crate::apps::unfinished::CHECK,
 ];
 
-/// All checks of `verify` by name, including those of test tasks, with what they prove. docs/troubleshooting.md
-/// describes each one of the built-in roles.
+/// The name of every `verify` check, including those that use test tasks, with a description of what it verifies.
+/// docs/troubleshooting.md describes each check of the built-in roles.
 pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
     let of_roles = roles
         .iter()
@@ -58,7 +58,8 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     questions
 }
 
-/// The failed checks that may pass later without intervention, each with how long that may take after a change.
+/// The failed checks that may pass later without intervention. Each comes with the time after a change within which it
+/// should pass.
 pub fn settling<'f>(cluster: &Cluster, findings: &'f [Finding]) -> Vec<(&'f Finding, Duration)> {
     let of_finding = |finding: &'f Finding| {
         let within = rules::settles_within(cluster, finding)

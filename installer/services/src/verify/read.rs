@@ -43,8 +43,8 @@ pub(super) fn label(rule: &VerifyRule, host: &ClusterHost) -> String {
     }
 }
 
-/// Extracts the value from a response. A list with an entry for each host becomes an object keyed by host name, for
-/// [`of_host`].
+/// Extracts the value that `rule` reads from a response. If the value is a list with an entry for each host, it is
+/// converted to an object keyed by host name, which [`of_host`] expects.
 ///
 /// # Errors
 /// The response is invalid or reports an error.
@@ -70,7 +70,7 @@ pub(super) fn read_answer(rule: &VerifyRule, answer: &Answer) -> Result<Json, St
             match (host, found) {
                 (Some(name), Json::Array(entries)) => {
                     let named = |entry: Json| Some((entry.pointer(name)?.as_str()?.to_owned(), entry));
-                    // Reversed, so that a host's first entry wins.
+                    // Collect in reverse order, so that the first entry is kept if a host is listed more than once.
                     entries.into_iter().rev().filter_map(named).collect()
                 }
                 (_, found) => found,

@@ -23,7 +23,8 @@ fn all(roles: &Catalogue) -> impl Iterator<Item = (&Role, &VerifyRule)> {
     roles.iter().flat_map(|role| role.verify.iter().map(move |rule| (role, rule)))
 }
 
-/// The role whose hosts are queried: the rule's own role, or that of the check in `at`.
+/// The role whose hosts are queried for `rule`. This is the role that defines the rule, unless the rule's `at` refers
+/// to another check. In that case it is the role that defines that check.
 fn queried_role<'a>(roles: &'a Catalogue, role: &'a Role, rule: &VerifyRule) -> Option<&'a Role> {
     match &rule.at {
         None => Some(role),
@@ -31,7 +32,8 @@ fn queried_role<'a>(roles: &'a Catalogue, role: &'a Role, rule: &VerifyRule) -> 
     }
 }
 
-/// Finds a rule that exactly one host must match, by its check's name.
+/// Finds the rule of the check named `check`, if it is a rule that exactly one host must match, such as being the
+/// leader.
 fn single_host_rule<'a>(roles: &'a Catalogue, check: &str) -> Option<(&'a Role, &'a VerifyRule)> {
     all(roles).find(|(_, rule)| rule.name.as_str() == check && rule.on_one_host().is_some())
 }
@@ -58,7 +60,7 @@ fn concerns(host: &ClusterHost, rule: &VerifyRule) -> bool {
         && rule.beside.as_ref().is_none_or(|role| host.has(role.as_str()))
 }
 
-/// Evaluates all rules; those with the same name in one role form one check.
+/// Evaluates the rules of all roles. Rules of one role that share a name are merged into one check.
 pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
     for role in proof.cluster.roles.iter() {
@@ -68,7 +70,7 @@ pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
                 let same = |other: &&mut Finding| other.name == finding.name && other.host == finding.host;
                 match findings[of_role..].iter_mut().find(same) {
                     None => findings.push(finding),
-                    // The first failed part determines the text.
+                    // If several rules of a check fail, report the message of the first one.
                     Some(other) if other.ok && !finding.ok => *other = finding,
                     Some(other) if other.ok => other.seen = format!("{}, {}", other.seen, finding.seen),
                     Some(_) => {}
@@ -93,7 +95,7 @@ pub(super) fn settles_within(cluster: &Cluster, finding: &Finding) -> Option<Dur
 }
 
 fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
-    // Hosts on which the script renders to white space only are skipped.
+    // Skip the hosts that do not have the rule's script, which is the case if its template renders to white space only.
     let is_there =
         |asked: &&Asked<'_>| rule.script().is_none_or(|name| asked.desired.scripts.contains_key(&name.value));
     let name = rule.name.as_str();
@@ -201,13 +203,13 @@ fn value(rule: &VerifyRule, asked: &Asked<'_>) -> Result<Json, String> {
     read_answer(rule, asked.answer(&question))
 }
 
-/// The part of the value that is about the responding host itself.
+/// Reads the rule's value from a host's response, and selects the part that is about that same host.
 fn own_value(rule: &VerifyRule, asked: &Asked<'_>) -> Result<Json, String> {
     of_host(rule, &value(rule, asked)?, asked.host).cloned()
 }
 
-/// Checks the host `about` against all expectations, and describes what was observed. `said` is the value in the
-/// response from `asked`.
+/// Checks the host `about` against all expectations of `rule`, and describes what was observed. `said` is the value in
+/// the response from the host `asked`, which may be a different host.
 fn on_host(
     proof: &Proof<'_>,
     rule: &VerifyRule,
@@ -238,8 +240,8 @@ fn on_host(
     (Level::Passed, format!("{label}: {}", seen.join(", ")))
 }
 
-/// The hosts that must have a line in the output. Only queried hosts count, because with `--limit` others may not be
-/// installed yet.
+/// The other hosts for which the output from `host` must contain a line. Only hosts that this run queried are included,
+/// because hosts that `--limit` excludes may not be installed yet.
 fn others<'p>(
     proof: &'p Proof<'_>,
     lines: &'p LineForEach,
@@ -248,7 +250,8 @@ fn others<'p>(
     proof.with_role(lines.role.as_str()).map(|asked| asked.host).filter(|other| other.name != host.name)
 }
 
-/// Whether a value meets an expectation; the text describes the value or the violation.
+/// Checks whether a value meets an expectation. Returns a description of the value if it does, or a description of the
+/// mismatch as the error.
 fn holds(
     proof: &Proof<'_>,
     expected: &Expectation,
@@ -285,7 +288,8 @@ fn holds(
         Some(HostProperty::Attributes) => {
             for (key, wanted) in &host.attributes {
                 let has = value.get(key).map_or_else(|| "nothing".to_owned(), text);
-                // The template engine may have converted a text into a number.
+                // Also compare the values as numbers, because the template engine may have converted a string into a
+                // number.
                 let same = has == *wanted
                     || has.parse::<f64>().ok().zip(wanted.parse::<f64>().ok()).is_some_and(|(a, b)| a == b);
                 if !same {

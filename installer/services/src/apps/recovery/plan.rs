@@ -6,14 +6,15 @@ use crate::apps::volumes::directory;
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, few};
 
-/// What the operator has chosen.
+/// The options that the operator has passed to `apps recover`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Choice<'a> {
-    /// The task whose data is recovered. By default, the data of all lost tasks is.
+    /// The task whose data is recovered. By default, the data of all lost tasks is recovered.
     pub from: Option<&'a str>,
-    /// The task that gets the data. By default, the one with the newest volume does.
+    /// The task that receives the data. The default is the task with the newest volume.
     pub into: Option<&'a str>,
-    /// Whether the volumes are only released, and the application keeps its present data.
+    /// Whether to only release the unused volumes instead of recovering their data. The application then keeps its
+    /// current data.
     pub release: bool,
 }
 
@@ -133,8 +134,8 @@ impl Recovery {
     }
 }
 
-/// Removes from `used` and returns the tasks that have replaced `sources`. There are fewer of them than sources if
-/// Marathon has not launched them all yet.
+/// Finds the tasks that Marathon launched to replace `sources`, removes them from `used`, and returns them. The result
+/// is shorter than `sources` if Marathon has not launched all replacements yet.
 fn replacements<'a>(
     app: &App,
     sources: &[&Task],

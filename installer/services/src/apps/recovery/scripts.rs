@@ -1,11 +1,12 @@
-//! The commands that copy a volume's data and put it in place. Each can be repeated; `volume.sh` describes them.
+//! The commands that copy a volume's data into another volume. Each command can safely be repeated. `volume.sh`
+//! describes them in detail.
 
 use transport::Command;
 
 use super::Holder;
 use config::shell::joined;
 
-/// The number of bytes that pass through the operator's machine at a time.
+/// The chunk size in bytes for copying data between two agents. Each chunk passes through the operator's machine.
 pub const CHUNK: usize = 4 << 20;
 
 fn command<const N: usize>(operation: &str, volume: &str, arguments: [&str; N]) -> Command {
@@ -15,7 +16,8 @@ fn command<const N: usize>(operation: &str, volume: &str, arguments: [&str; N]) 
 }
 
 impl Holder {
-    /// For each volume, the command on its agent that prints its size in KiB. It fails if the data is gone or still in use.
+    /// For each of the task's volumes, a command to run on the task's agent that prints the volume's size in KiB. The
+    /// command fails if the data is gone or still in use.
     pub fn measure(&self) -> impl Iterator<Item = Command> {
         self.volumes.iter().map(|volume| command("measure", volume, [&self.task]))
     }
@@ -26,56 +28,60 @@ impl Holder {
 pub struct Transfer<'a> {
     /// The task that had the data.
     pub from: &'a Holder,
-    /// The task that gets it.
+    /// The task that receives the data.
     pub to: &'a Holder,
     pub(super) old: &'a str,
     pub(super) new: &'a str,
 }
 
 impl Transfer<'_> {
-    /// On the target's agent: prints `swapped`, `copied` or `pending`.
+    /// The command for the receiving agent that prints the state of the transfer: `swapped`, `copied` or `pending`.
     pub fn state(&self) -> Command {
         command("state", self.new, [self.old])
     }
 
-    /// On the source's agent: prints the size in KiB.
+    /// The command for the source agent that prints the size of the source volume in KiB.
     pub fn measure(&self) -> Command {
         command("measure", self.old, [&self.from.task])
     }
 
-    /// On the target's agent: fails unless `size` KiB are free.
+    /// The command for the receiving agent that fails unless `size` KiB of disk space are free.
     pub fn require_room(&self, size: u64) -> Command {
         command("require_room", self.new, [&size.to_string()])
     }
 
-    /// On the target's agent: starts to copy the data from the same host, or to unpack the chunks that follow.
+    /// The command for the receiving agent that starts the transfer. If the source volume is on the same agent, it
+    /// copies the data directly. Otherwise it unpacks the chunks that are written afterwards.
     pub fn begin(&self, run: &str, size: u64) -> Command {
         let how = if self.from.host == self.to.host { "copy" } else { "unpack" };
         command("begin", self.new, [self.old, run, &size.to_string(), how])
     }
 
-    /// On the source's agent: prints a chunk, counted from 0, or nothing after the last one.
+    /// The command for the source agent that prints chunk `number` of the data, counted from 0. It prints nothing after
+    /// the last chunk.
     pub fn read(&self, run: &str, number: u64) -> Command {
         command("read_chunk", self.old, [run, &number.to_string()]).long_answer()
     }
 
-    /// On the source's agent: removes the chunks.
+    /// The command for the source agent that removes the temporary chunk files.
     pub fn end_reading(&self, run: &str) -> Command {
         command("end_reading", self.old, [run])
     }
 
-    /// On the target's agent: writes a chunk. An empty chunk marks the end of the data.
+    /// The command for the receiving agent that writes a chunk of the data. An empty chunk marks the end of the data.
     pub fn write(&self, run: &str, number: u64, chunk: Vec<u8>) -> Command {
         command("write_chunk", self.new, [self.old, run, &number.to_string(), &chunk.len().to_string()])
             .stdin(chunk)
     }
 
-    /// On the target's agent: waits some seconds for the copy, and prints the state.
+    /// The command for the receiving agent that waits a few seconds for the copy to finish, and prints the state of the
+    /// transfer.
     pub fn await_copy(&self, run: &str) -> Command {
         command("await_copy", self.new, [self.old, run])
     }
 
-    /// On the target's agent: puts the copy in place, and prints the directory with the newer data.
+    /// The command for the receiving agent that replaces the volume's directory with the copy. It moves the volume's
+    /// previous contents aside, and prints the directory that now has them.
     pub fn swap(&self) -> Command {
         command("swap", self.new, [self.old, &self.to.task])
     }

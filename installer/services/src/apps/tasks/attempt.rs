@@ -1,4 +1,4 @@
-//! Tests connections between probes, and compares the results with the policy.
+//! Tests connections between probe tasks, and compares the results with the network policy.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -10,8 +10,8 @@ use facts::{HttpRequest, Question, json};
 use model::HostName;
 use policy::{Decision, Declared, Packet, Party, Ports, Reason, Service, Verdict};
 
-/// The maximum number of rounds while a result is unexpected. Retries follow a pause, because a policy takes a moment
-/// to become effective.
+/// The maximum number of times that the connections are tested while any result differs from the policy. Each retry
+/// follows a pause, because a policy takes a moment to become effective.
 const ROUNDS: usize = 5;
 const PAUSE: Duration = Duration::from_secs(3);
 
@@ -39,8 +39,8 @@ pub struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    /// Creates an untested connection. Returns `None` unless both probes are running and the policy has a definite
-    /// verdict for it.
+    /// Creates a connection that is not tested yet. Returns `None` if either probe is not running, or if the policy
+    /// does not definitely allow or deny the connection.
     pub fn new(
         declared: &Declared,
         running: &Running<'_>,
@@ -101,8 +101,8 @@ impl<'a> Attempt<'a> {
     }
 }
 
-/// Tests all connections, and retries while any result is unexpected. Correctly blocked connections are retested too,
-/// because their receivers may not have been ready.
+/// Tests all connections, and retries while any result is unexpected. A retry includes the connections that were
+/// blocked as expected, because they may have failed only because the receiver was not ready.
 pub fn try_all(access: &mut dyn Access, attempts: &mut [Attempt<'_>]) {
     for round in 0..ROUNDS {
         if attempts.iter().all(Attempt::agrees) {
@@ -125,8 +125,8 @@ pub fn try_all(access: &mut dyn Access, attempts: &mut [Attempt<'_>]) {
 /// Connections by the addresses of their senders.
 type BySender<'x, 'a> = BTreeMap<Ipv4Addr, Vec<&'x mut Attempt<'a>>>;
 
-/// Tests the next batch of connections for each probe on an agent. The requests are sent from that agent, because only
-/// a probe's own host can reach it regardless of the rules.
+/// Tests the next batch of connections for each probe on `agent`. The control requests to the probes are sent from that
+/// agent, because the policy could block them from any other host.
 fn try_some(access: &mut dyn Access, agent: &HostName, senders: &mut BySender<'_, '_>, pause: Duration) {
     let (mut taken, mut questions) = (Vec::new(), Vec::new());
     for (address, open) in senders.iter_mut() {

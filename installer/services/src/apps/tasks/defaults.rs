@@ -1,4 +1,5 @@
-//! `verify --tasks`: tests addresses, Calico's default policy and DNS names, with probes in groups of their own.
+//! `verify --tasks`: tests task addresses, Calico's default policy and DNS names. The test uses probe tasks in
+//! temporary netgroups and networks.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +11,12 @@ use facts::finding::{Edge, Finding};
 use policy::Kind::{Netgroup, Network};
 use policy::{Declared, Group, Kind, Profile, Service, Verdict};
 
-/// Name, agent number and groups. The tasks include every kind of pair: on the same and on different agents; in a common group, in
-/// different groups, in several, in `public`, in none; in the same and in different containerizers.
+/// The test tasks, each with its name, the index of its agent, and the kind and names of its groups. Together they
+/// cover every kind of pair:
+///
+/// - on the same agent, and on different agents;
+/// - in a common group, in different groups, in several groups, in `public`, and in no group;
+/// - with the same containerizer, and with different ones.
 const TASKS: [(&str, usize, Kind, &[&str]); 12] = [
     ("one-a", 0, Netgroup, &["verify-one"]),
     ("one-b", 1, Netgroup, &["verify-one"]),
@@ -29,7 +34,8 @@ const TASKS: [(&str, usize, Kind, &[&str]); 12] = [
 
 const SERVICE: Service = Service::Tcp(PORT);
 
-/// The tasks of the cluster's containerizers, on the first two agents of each.
+/// The test tasks for the containerizers that the cluster has. The tasks of each containerizer are placed on the first
+/// two agents that support it.
 pub fn plan(setup: &Setup<'_>) -> Vec<Task> {
     let has = &setup.cluster.containerizers;
     // If the cluster has no containerizer, keep all tasks so that they are reported as skipped.
@@ -43,7 +49,8 @@ pub fn plan(setup: &Setup<'_>) -> Vec<Task> {
     tasks.collect()
 }
 
-/// Launches the tasks, reports the checks to `access`, and removes the tasks in any case.
+/// Launches the test tasks, and reports the check results to `access`. The tasks are removed afterwards, even after a
+/// failure.
 pub fn run(setup: &Setup<'_>, access: &mut dyn Access) {
     let (tasks, mut declared) = (plan(setup), Declared::clone(&setup.cluster.policy));
     let is_temporary = |group: &&Group| !group.is_public() && !declared.policy.profiles.contains_key(group);
@@ -60,7 +67,8 @@ pub fn run(setup: &Setup<'_>, access: &mut dyn Access) {
 
 struct Test<'a> {
     setup: &'a Setup<'a>,
-    /// The inventory's policy, which may have rules for `public`, with the temporary groups.
+    /// The policy that the test expects: the inventory's policy, which may have rules for the `public` group, plus the
+    /// test's temporary groups.
     declared: Declared,
     tasks: &'a [Task],
 }
@@ -90,7 +98,7 @@ impl Test<'_> {
         access.report(named);
     }
 
-    /// The edge for a connection that is not tested.
+    /// Describes a connection that is not tested, with the result that the policy requires.
     fn edge(&self, from: &Task, to: &Task) -> Edge {
         let Declared { policy, site, .. } = &self.declared;
         let verdict =
@@ -132,7 +140,8 @@ fn not_tried(from: &Task, to: &Task, running: &Running<'_>) -> Finding {
     }
 }
 
-/// The checks that Marathon's app definitions do not support.
+/// Findings that report two address checks as skipped, because a Marathon app definition cannot request several
+/// addresses or a static address.
 fn unsupported_address_checks() -> [Finding; 2] {
     [("several addresses", "one address per task"), ("static address", "any free address")].map(
         |(what, gets)| {

@@ -22,7 +22,7 @@ const FUNCTIONS: &str = include_str!("agent.sh");
 /// What an agent prints when all its commands have succeeded.
 const DONE: &str = "completed";
 
-/// The pause on the host between two requests.
+/// The pause between two requests. The sleep runs on the remote host.
 const PAUSE: Duration = Duration::from_secs(2);
 /// The timeout for removing the tasks.
 const REMOVAL: Duration = Duration::from_secs(90);
@@ -41,8 +41,8 @@ pub struct Probes {
 }
 
 impl Probes {
-    /// Why the probes cannot run in this cluster, if there is a reason. An unresponsive Marathon is not reported here,
-    /// because the launch fails in that case.
+    /// Why the probes cannot run in this cluster, or `None` if they can. Also `None` if Marathon does not respond,
+    /// because the launch then fails and reports that.
     pub(super) fn obstacle(&self, access: &mut dyn Access) -> Option<String> {
         if self.tasks.iter().all(|task| task.agent.is_none()) {
             return Some("none of the queried hosts is an agent".to_owned());
@@ -53,7 +53,8 @@ impl Probes {
             .then(|| format!("Marathon {} no longer supports netgroups", info.version))
     }
 
-    /// Launches the probes, calls `test` with their addresses, and removes them in any case.
+    /// Launches the probes and calls `test` with their addresses. The probes are removed afterwards, even after a
+    /// failure.
     pub fn run(
         &self,
         setup: &Setup<'_>,
@@ -100,7 +101,8 @@ impl Probes {
         access
             .marathon(&Call::put_group(GROUP, &apps, false), Duration::ZERO)
             .map_err(|error| error.to_string())?;
-        // Without the network module, a task shares its host's address, which probes must not send traffic to.
+        // Treat a task that has a host's address as failed, because probes must not send traffic to hosts. A task
+        // shares its host's address if the agent has no network module.
         let own = |address: Ipv4Addr| match setup
             .cluster
             .hosts
@@ -157,8 +159,8 @@ impl Probes {
     }
 }
 
-/// Records what the probes could leave behind, on the first Marathon host. Leftovers that an interrupted test recorded
-/// there are merged into `leftovers`.
+/// Stores a record of what the probes could leave behind (Docker images and temporary groups) on the first Marathon
+/// host. If that host has such a record from an interrupted test, its entries are added to `leftovers`.
 fn record(
     setup: &Setup<'_>,
     access: &mut dyn Access,
@@ -185,7 +187,8 @@ pub(crate) fn remove_leftovers(access: &mut dyn Access, leftovers: &Leftovers) -
     clear(access).and_then(|()| clean_up(access, leftovers))
 }
 
-/// Removes the containers and the image from all agents, and then the temporary groups.
+/// Removes the probes' containers and Docker image from the agents, and then removes the temporary netgroups and
+/// networks.
 fn clean_up(access: &mut dyn Access, Leftovers { images, groups }: &Leftovers) -> Result<(), String> {
     let images = images.iter().map(|agent| (agent, [format!("remove_image {IMAGE}")]));
     let groups =
@@ -204,8 +207,9 @@ fn clean_up(access: &mut dyn Access, Leftovers { images, groups }: &Leftovers) -
     }
 }
 
-/// Waits until Calico has released `addresses`. Marathon forgets a task before Calico does, and until then the task's
-/// group counts as in use. A timeout is not a failure, since another task may have the address by now.
+/// Waits until Calico has released `addresses`. Calico removes a task's endpoint later than Marathon removes the task,
+/// and the task's group counts as in use until then. A timeout is not a failure, because another task may have been
+/// given the address by now.
 fn await_release(access: &mut dyn Access, agent: &HostName, addresses: &BTreeSet<Ipv4Addr>) {
     let question = [Question::Script(format!("{FUNCTIONS}\nendpoints"))];
     for pause in [Duration::ZERO].into_iter().chain([PAUSE; CLEANUPS]) {
@@ -252,7 +256,8 @@ fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> R
 fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4Addr, String> {
     let answer = access.marathon(&Call::app(&task.id()), pause).map_err(|error| error.to_string())?;
     let app = AppState::read(&answer["app"]).ok_or("Marathon's response is not a valid app")?;
-    // Do not use `is_done`: all apps share one deployment, which any one of them can delay.
+    // Check `running` instead of `is_done`. All probe apps share one deployment, so `is_done` would stay false while
+    // any other probe is delayed.
     if app.running == 0 {
         return Err(app.sentence());
     }
@@ -264,7 +269,7 @@ fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4
     found.ok_or_else(|| "the task is running, but Marathon does not report its address".to_owned())
 }
 
-/// Removes the group with all its apps, and waits until the removal is complete.
+/// Removes the Marathon group of the test tasks with all its apps, and waits until the removal is complete.
 fn clear(access: &mut dyn Access) -> Result<(), String> {
     let left = |why: String| {
         format!(

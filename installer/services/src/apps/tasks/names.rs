@@ -25,8 +25,11 @@ pub(super) fn has_dns(setup: &Setup<'_>) -> bool {
     setup.cluster.with_role("mesos-dns").next().is_some()
 }
 
-/// Resolves the name of the first running task: with Mesos-DNS itself on its hosts, with the resolver on the
-/// hosts that are configured to use it, and inside each task on an agent with the role `task-dns`.
+/// Tests that the DNS name of the first running task resolves to its address. The name is looked up in three ways:
+///
+/// - directly from Mesos-DNS, on each Mesos-DNS host;
+/// - with the system resolver, on each host that is configured to use Mesos-DNS;
+/// - inside each task on an agent with the role `task-dns`.
 pub(super) fn checks(
     setup: &Setup<'_>,
     access: &mut dyn Access,
@@ -67,7 +70,8 @@ pub(super) fn checks(
     checks
 }
 
-/// The app `/a/b` has the name `b-a`, followed by the framework's name and the domain.
+/// The DNS name of a test task. Mesos-DNS names the app `/a/b` as `b-a`, followed by the framework's name and the
+/// domain.
 fn name_of(task: &Task, setup: &Setup<'_>) -> String {
     format!("{}-{}.{}", task.name, GROUP.trim_start_matches('/'), domain(setup.cluster))
 }

@@ -14,11 +14,12 @@ use policy::{Decision, Declared, Direction, Group, Rule, Service, Verdict};
 const REACH: &str = "policy-reach";
 const RULES: &str = "policy-rules";
 
-/// The maximum number of characters of a group's name that are used in a probe's name, which also becomes part of
-/// directory names.
+/// The maximum number of characters of a group's name that are used in a probe's name. The probe's name must stay
+/// short, because it becomes part of directory names.
 const LONGEST_NAME: usize = 24;
 
-/// Launches probes in the declared groups, reports the checks to `access`, and removes the probes in any case.
+/// Launches probes in the inventory's netgroups and networks, and reports the check results to `access`. The probes are
+/// removed afterwards, even after a failure.
 pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
     let declared = &*setup.cluster.policy;
     if declared.policy.is_empty() {
@@ -41,7 +42,8 @@ pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
     access.report(test.rules());
 }
 
-/// Two probes in each group: on two agents, or both on the only one.
+/// Two probe tasks for each group in `batch`. They run on two different agents, or on the same agent if only one is
+/// suitable.
 fn tasks(setup: &Setup<'_>, batch: &BTreeSet<&Group>) -> Vec<Task> {
     let mut tasks = Vec::new();
     for group in batch {
@@ -54,7 +56,8 @@ fn tasks(setup: &Setup<'_>, batch: &BTreeSet<&Group>) -> Vec<Task> {
             .collect();
         let agents = || setup.agents(group.kind());
         for agent in [agents().next(), agents().take(2).last()] {
-            // The number keeps names unique if they differ only in characters that Marathon does not allow.
+            // Append a number, because two group names may be equal once the characters that Marathon does not allow
+            // are removed.
             let name = format!("{}-{name}-{}", group.kind(), tasks.len() + 1);
             tasks.push(Task { name, groups: vec![Group::clone(group)], agent: agent.cloned() });
         }
@@ -95,8 +98,8 @@ impl Test<'_> {
         access.report(overview(&attempts, ports).into_iter().chain(of_pairs).collect());
     }
 
-    /// Marks the rules behind a decision as tested. A rule at one end affects the result only if the other end allows
-    /// the connection.
+    /// Marks the sender's outbound rule and the receiver's inbound rule of a decision as tested. Each rule counts only
+    /// if the other side allows the connection, because the rule does not affect the result otherwise.
     fn note_rules(&mut self, Decision { outbound, inbound }: &Decision) {
         for (direction, own, other) in
             [(Direction::Outbound, outbound, inbound), (Direction::Inbound, inbound, outbound)]

@@ -7,16 +7,16 @@ use policy::{Declared, Group, Policy, Ports, Profile, Rule, WrittenRule};
 /// The maximum number of groups tested at once. Each group has one probe on each of two agents.
 const GROUPS_AT_ONCE: usize = 12;
 
-/// The maximum number of ports that are tested between all pairs. Above that, each pair tests only the ports in its own
-/// rules.
+/// The maximum number of ports that are tested between every pair of probes. If a batch's rules mention more ports,
+/// each pair tests only the ports in the rules of its own two groups.
 const COMMON_PORTS: usize = 24;
 
-/// The first candidate for a port that no rule mentions. It is below the ephemeral range, because the executor uses a
-/// port from that range.
+/// The first candidate for a test port that no policy rule mentions. It is below the ephemeral range, to avoid the port
+/// that the Mesos executor takes from that range.
 const UNNAMED: u16 = 29999;
 
-/// Splits the groups into batches that are tested one after another. Each group shares a batch with every group that
-/// its rules refer to, directly or by a tag.
+/// Splits the groups into batches that are tested one after another. If a group's rules refer to another group,
+/// directly or by a tag, the two groups appear together in some batch.
 pub(super) fn batches(policy: &Policy) -> Vec<BTreeSet<&Group>> {
     let mut batches: Vec<BTreeSet<&Group>> = Vec::new();
     for (group, profile) in &policy.profiles {
@@ -41,7 +41,8 @@ pub(super) fn batches(policy: &Policy) -> Vec<BTreeSet<&Group>> {
 
 /// The ports for one batch.
 pub(super) struct TriedPorts {
-    /// The ports that the batch's rules mention, including both ends of each range, plus `unnamed`.
+    /// The ports that the batch's rules mention, plus the port in `unnamed`. For a port range, its first and last port
+    /// are included.
     pub(super) all: BTreeSet<u16>,
     /// A port that no rule mentions, outside all ranges if possible.
     unnamed: Option<u16>,
@@ -49,7 +50,8 @@ pub(super) struct TriedPorts {
 
 impl TriedPorts {
     pub(super) fn new(declared: &Declared, batch: &BTreeSet<&Group>) -> Self {
-        // Parse the rule texts, because a rule whose selector matches no host appears in no profile.
+        // Take the ports from the rules as written in the inventory, not from the Calico profiles. The profiles omit
+        // any rule whose selector matches no host.
         let texts = declared
             .lists
             .iter()

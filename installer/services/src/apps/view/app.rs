@@ -35,8 +35,8 @@ pub struct App {
     pub(crate) tasks_staged: u64,
     pub(crate) tasks: Vec<Task>,
     pub(crate) last_task_failure: Option<Failure>,
-    /// Whether an unfinished drain has scaled the application down. If so, the volumes of its suspended tasks are still
-    /// in use.
+    /// Whether an unfinished drain has scaled the application down. If so, the volumes of its stopped tasks are not
+    /// orphaned: they are needed again once it is scaled back up.
     #[serde(skip)]
     pub is_drained: bool,
 }
@@ -44,7 +44,7 @@ pub struct App {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct VersionInfo {
-    /// The last version that changed more than `instances`.
+    /// The version of the last change to the definition, not counting changes to `instances` alone.
     last_config_change_at: Option<String>,
 }
 
@@ -146,18 +146,18 @@ impl App {
         usize::try_from(self.instances).unwrap_or(usize::MAX).saturating_sub(self.live_tasks().count())
     }
 
-    /// The number of running tasks that have not passed their health checks, or not yet.
+    /// The number of running tasks that are failing their health checks or have no result yet.
     pub(crate) fn unready(&self) -> usize {
         let is_unready = |task: &&Task| task.is_running() && task.is_healthy() != Some(true);
         if self.health_checks.is_empty() { 0 } else { self.tasks.iter().filter(is_unready).count() }
     }
 
-    /// Whether its tasks keep data in persistent volumes of their agents.
+    /// Whether any task of the application has a persistent volume.
     pub(crate) fn has_volumes(&self) -> bool {
         self.tasks.iter().any(|task| !task.local_volumes.is_empty())
     }
 
-    /// The sizes in MiB of the persistent volumes in its definition.
+    /// The sizes in MiB of the persistent volumes in the application's definition.
     pub(crate) fn volume_sizes(&self) -> impl Iterator<Item = f64> {
         let mounts = self.container.iter().flat_map(|container| container.volumes.iter().flatten());
         mounts.filter_map(|mount| Some(mount.persistent.as_ref()?.size))
@@ -180,9 +180,10 @@ impl App {
         }
     }
 
-    /// The suspended tasks with orphaned volumes, which no instance is waiting for. Scaling down leaves such tasks
-    /// behind, and Marathon 1.1.5 can reserve twice for one instance. The next task that starts gets whichever volume
-    /// is offered first (PersistentVolumeMatcher.scala).
+    /// The stopped tasks that hold an orphaned volume, which is a volume that no instance is waiting for. Scaling down
+    /// leaves such tasks behind, and so does Marathon 1.1.5 when it reserves twice for one instance. An orphaned volume
+    /// is a risk, because the next task that starts gets whichever volume is offered first
+    /// (PersistentVolumeMatcher.scala).
     pub(crate) fn orphaned_tasks(&self) -> impl Iterator<Item = &Task> {
         let is_settled = !self.is_deploying() && !self.is_drained;
         self.tasks.iter().filter(move |task| task.is_suspended() && is_settled).skip(self.missing())
@@ -196,18 +197,18 @@ impl App {
             || self.require_ports && defined.any(|port| port.port > Some(0))
     }
 
-    /// The last failure, if the application itself caused it with its current definition.
+    /// The last task failure, if the application itself caused it and the definition has not changed since.
     pub(crate) fn own_failure(&self) -> Option<&Failure> {
         let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
         let is_own = |last: &Failure| match last.message.as_str() {
             // An agent reports this for a task that was killed by a reboot of its host.
             "Abnormal executor termination" => false,
-            // A task with volumes restarts under the same ID, and its first attempt can collide with the old executor,
-            // which is still exiting.
+            // A task with volumes restarts under the same ID, so its first attempt can collide with the old executor,
+            // which is still exiting. Ignore that failure once no task is missing.
             "Executor terminated" if self.has_volumes() && self.missing() == 0 => false,
             _ => last.state != "TASK_LOST",
         };
-        // Marathon's timestamps sort lexicographically.
+        // Versions are timestamps, which can be compared as strings.
         self.last_task_failure.as_ref().filter(|last| is_own(last) && last.version >= *defined)
     }
 }
@@ -282,7 +283,7 @@ impl Task {
         !self.is_lost() && !self.is_suspended()
     }
 
-    /// Whether it passes its health checks; `None` while there is no result.
+    /// Whether the task passes its health checks; `None` while there is no result.
     pub(crate) fn is_healthy(&self) -> Option<bool> {
         let passes = |result: &Option<Health>| result.as_ref().is_some_and(|result| result.alive);
         (!self.health_check_results.is_empty()).then(|| self.health_check_results.iter().all(passes))

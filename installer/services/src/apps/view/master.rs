@@ -17,7 +17,8 @@ use model::diagnostic::parse_duration;
 #[derive(Debug, Clone)]
 pub struct Master {
     pub(crate) agents: Vec<Agent>,
-    /// The registered frameworks, with their task lists moved to `tasks`.
+    /// The registered frameworks. Their own task lists are empty, because the task IDs are collected in the `tasks`
+    /// field below.
     pub(crate) frameworks: Vec<Framework>,
     /// The IDs of the tasks of all frameworks.
     pub(crate) tasks: BTreeSet<String>,
@@ -37,8 +38,8 @@ pub(crate) struct Agent {
     pub(crate) attributes: BTreeMap<String, Value>,
     pub(crate) version: Option<String>,
     resources: Resources,
-    /// The resources in use according to the master, which determine what it offers. Unlike the agent's own metrics,
-    /// they exclude the agent's overhead for each executor.
+    /// The resources in use according to the master. The master bases its offers on these numbers. Unlike the agent's
+    /// own metrics, they exclude the overhead that the agent adds for each executor.
     pub(crate) used_resources: Resources,
     pub(crate) reserved_resources: Option<BTreeMap<String, IgnoredAny>>,
 }
@@ -55,7 +56,8 @@ impl Agent {
 pub(crate) struct Resources {
     pub(crate) cpus: f64,
     pub(crate) mem: f64,
-    /// Disk space is checked only for waiting tasks; a drain considers only CPUs and memory.
+    /// The disk space in MiB. It is checked only to explain why a task is waiting; a drain considers only CPUs and
+    /// memory.
     pub(crate) disk: f64,
 }
 
@@ -75,7 +77,7 @@ impl Resources {
     }
 
     pub(crate) fn holds(self, other: Self) -> bool {
-        // Mesos counts in thousandths.
+        // Mesos stores amounts with three decimal places, so allow half a thousandth for rounding errors.
         other.cpus < self.cpus + 0.0005 && other.mem < self.mem + 0.0005
     }
 }

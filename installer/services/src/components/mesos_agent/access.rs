@@ -24,7 +24,8 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// `agent` is the agent's health check: masters use TLS if their agents do.
+    /// Creates the queries from `agent`, which is the agent's health check. If that check uses TLS, so do the queries,
+    /// because masters use TLS whenever their agents do.
     pub(super) fn new(cluster: &Cluster, agent: &HealthCheck) -> Self {
         let path = STATE.to_owned();
         let probe = match &agent.probe {
@@ -36,8 +37,8 @@ impl Access {
         let masters = cluster.with_role("mesos-master");
         let masters = masters.filter_map(|host| Some((host.address, host.port("mesos_master_port")?)));
         let masters: Vec<(IpAddr, u16)> = masters.collect();
-        // Also query the agent's own host: a master whose role was removed there may still be the leader, because it is
-        // stopped after the agent.
+        // Also query a master on the agent's own host. If this run removes the master role from that host, the master
+        // there may still be the leader, because it is stopped only after the agent.
         let own_master = masters.first().map(|(_, port)| (agent.address, *port));
         let own_master = own_master.filter(|own| !masters.contains(own));
         let masters = masters
@@ -54,7 +55,7 @@ impl Access {
         Ok(View { apps: self.apps(on, Duration::ZERO)?, master: Some(master), ..View::default() })
     }
 
-    /// The applications, after a pause; none in a cluster without Marathon.
+    /// Queries Marathon's applications, after sleeping for `pause`. The list is empty if the cluster has no Marathon.
     pub(super) fn apps(&self, on: &mut dyn OnHost, pause: Duration) -> Result<Vec<App>, Stop> {
         for (host, marathon) in &self.undo.marathons {
             let answers =
@@ -107,7 +108,7 @@ impl Access {
         Ok(Reply::Failed)
     }
 
-    /// Records a change before it is made.
+    /// Stores the record of a temporary change before the change is made, so that a later run can undo it.
     pub(super) fn record(&self, on: &mut dyn OnHost, record: &Record) -> Result<(), Stop> {
         self.undo.record(record, &mut undoing(on)).map_err(|why| {
             because(
@@ -122,7 +123,8 @@ impl Access {
         self.undo.forget(record, &mut undoing(on));
     }
 
-    /// Runs `work`, which scales these applications down, and then scales them back, even after an error or an interruption.
+    /// Runs `work`, which scales `apps` down. Afterwards, restores their instance counts, even if `work` failed or the
+    /// run was interrupted.
     pub(super) fn while_scaled(
         &self,
         on: &mut dyn OnHost,
@@ -156,7 +158,7 @@ impl Access {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reply {
     Accepted,
-    /// The application's definition does not pass the validation.
+    /// Marathon rejected the change because the application's definition is invalid.
     Invalid,
     Failed,
 }

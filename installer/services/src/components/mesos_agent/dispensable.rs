@@ -1,9 +1,11 @@
-//! Prepares a drain, so that every application with several instances keeps a serving task.
+//! Prepares a drain, so that every application with several instances keeps a serving task (one that is running and
+//! healthy).
 //!
-//! A departing agent kills all its tasks at once, and earlier drains may have concentrated all tasks of an application
-//! on it. Half of those are moved first: the application is scaled down, and scaled up again while the agent is
-//! stopped. The master makes no offers for a disconnected agent, whose tasks keep running (`Master::exited` of 0.28.2),
-//! so Marathon has to launch the new tasks elsewhere.
+//! An agent that leaves the cluster kills all its tasks at once, and earlier drains may have moved all tasks of an
+//! application to this agent. In that case, half of the application's tasks are moved first. The application is scaled
+//! down, the agent's service is stopped, and the application is scaled up again. The stopped agent's remaining tasks
+//! keep running, but the master offers none of its resources (`Master::exited` of 0.28.2). Marathon therefore has to
+//! launch the new tasks on other agents.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,14 +22,17 @@ use crate::components::undo::AGENT_UNIT;
 use crate::components::{OnHost, Stop};
 use model::diagnostic::{beginning, few};
 
-/// How long the agent may stay stopped. After 75 s, the master would remove it and its tasks.
+/// How long the agent may stay stopped while new tasks are launched on other agents. This must be below 75 s, after
+/// which the master would remove the agent and its tasks.
 const STOPPED: Duration = Duration::from_secs(30);
 
-/// The seconds after which the host itself starts the agent, if the run was killed.
+/// The number of seconds after which the host starts the stopped agent by itself. This is a fallback in case the run is
+/// killed.
 const STOPPED_AT_MOST: &str = "50";
 
 impl Move {
-    /// Returns once no application depends on the agent.
+    /// Waits, and moves tasks if necessary, until the agent can leave without taking down an application that has
+    /// several instances. Returns the agent's tasks at that point.
     pub(super) fn prepare_drain(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let begun = on.elapsed();
         let mut split_before = BTreeSet::new();
@@ -55,7 +60,8 @@ impl Move {
         }
     }
 
-    /// Retries the survey for a while, because the masters or Marathon may be in an election.
+    /// Calls `survey` to examine the agent's tasks, and retries for a while if it fails, because the masters or
+    /// Marathon may be electing a leader.
     fn survey_with_retries(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let until = on.elapsed() + SETTLES.min(self.within);
         loop {
@@ -69,8 +75,8 @@ impl Move {
         }
     }
 
-    /// Moves half of each application's tasks to other agents. Even after a failure, the applications are scaled back
-    /// and the agent is started.
+    /// Moves half of each application's tasks to other agents, by scaling the applications down and stopping the agent
+    /// temporarily. Even after a failure, the applications are scaled back up and the agent is started again.
     pub(super) fn split(
         &self,
         on: &mut dyn OnHost,
@@ -96,7 +102,8 @@ impl Move {
     fn halve(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &[&App]) -> Result<(), Stop> {
         for app in apps {
             let mut reply = self.access.change(on, &Call::scale(&app.id, half(app, tasks), false))?;
-            // Marathon does not validate the definition when it scales down by killing tasks (TaskKiller.scala of 1.1.5).
+            // If Marathon rejects the definition as invalid, scale down by killing tasks instead, because that request
+            // skips the validation (TaskKiller.scala of 1.1.5).
             if let Some(call) = kill_half(app, tasks).filter(|_| reply == Reply::Invalid) {
                 reply = self.access.change(on, &call)?;
             }
@@ -112,8 +119,8 @@ impl Move {
         self.watch(on, tasks, apps, SETTLES, |now| !now.is_deploying && now.here <= now.instances)
     }
 
-    /// Waits at most `limit` until all applications are ready. A timeout is not an error, because the next survey
-    /// evaluates the result.
+    /// Waits at most `limit` until `is_ready` is true for all `apps`. A timeout is not an error, because the drain
+    /// examines the tasks again before it continues.
     fn watch(
         &self,
         on: &mut dyn OnHost,
@@ -134,8 +141,9 @@ impl Move {
         Ok(())
     }
 
-    /// Waits until the agent has re-registered. An agent that receives the signal to leave before it has found its
-    /// master aborts, and its tasks keep running (`Slave::shutdown` of 0.28.2).
+    /// Waits until the agent has re-registered with the master. The signal to leave the cluster must not be sent
+    /// earlier: an agent that has not found its master yet would abort and leave its tasks running (`Slave::shutdown`
+    /// of 0.28.2).
     fn await_registered(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
         let is_active = |master: Master| master.agents.iter().any(|agent| self.is(agent) && agent.active);
         let until = on.elapsed() + SETTLES;
@@ -167,13 +175,14 @@ impl Move {
     }
 }
 
-/// The number of instances that an application keeps while the others move.
+/// The instance count that an application is temporarily scaled down to: half of its serving tasks on this agent,
+/// rounded up.
 fn half(app: &App, tasks: &BTreeSet<String>) -> u64 {
     Spread::of(app, tasks).here.div_ceil(2)
 }
 
-/// The request that kills the surplus half of the tasks and scales down accordingly. `None` if the application is
-/// missing tasks.
+/// The request that kills half of the application's tasks and lowers its instance count accordingly. `None` if the
+/// application has fewer live tasks than instances.
 fn kill_half(app: &App, tasks: &BTreeSet<String>) -> Option<Call> {
     let surplus = usize::try_from(app.instances.checked_sub(half(app, tasks))?).ok()?;
     let mut live: Vec<_> = app.live_tasks().collect();

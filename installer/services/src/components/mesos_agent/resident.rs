@@ -1,9 +1,9 @@
-//! Preserves tasks with persistent volumes until their agent returns.
+//! Lets tasks with persistent volumes keep those volumes while their agent is drained.
 //!
-//! Such a task must exit before its agent leaves: see [`crate::apps::volumes`]. Marathon would relaunch it immediately,
-//! so its application is scaled down to exclude it. Once the agent has left, the application is scaled back up.
-//! Marathon then waits for the existing volume instead of creating a replacement (`inferForResidents` in
-//! TaskOpFactoryImpl.scala of 1.1.5).
+//! Such a task must exit before its agent leaves the cluster, or it loses its volume: see [`crate::apps::volumes`].
+//! Marathon would relaunch a killed task immediately, so the task is killed by scaling its application down. Once the
+//! agent has left, the application is scaled back up. Marathon then waits for the existing volume instead of creating a
+//! replacement (`inferForResidents` in TaskOpFactoryImpl.scala of 1.1.5).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,7 +19,8 @@ use model::diagnostic::few;
 
 /// Fails if one of the application's tasks might not get its own volume back.
 pub(super) fn can_return(app: &App) -> Result<(), Stop> {
-    // When scaling down, Marathon counts a lost task and kills a running one in its place (ScalingProposition.scala).
+    // A lost task makes scaling down unsafe: Marathon counts it as an instance, and kills a running task in its place
+    // (ScalingProposition.scala).
     let (task, why) = if let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) {
         (lost, "was lost with its agent, so scaling down would make Marathon kill other tasks too")
     } else if let Some(spare) = app.orphaned_tasks().next() {
@@ -34,8 +35,8 @@ pub(super) fn can_return(app: &App) -> Result<(), Stop> {
     ))
 }
 
-/// The applications whose tasks on this agent must not be killed yet, because another task is still starting, perhaps
-/// after the previous drain.
+/// The applications with volumes on this agent that the drain must wait for before it kills their tasks. Each has a
+/// deployment in progress or a task that is still starting on another agent, perhaps after the previous drain.
 pub(super) fn awaited(load: &Load) -> Vec<&str> {
     let is_awaited = |app: &&App| {
         let spread = Spread::of(app, &load.tasks);
@@ -44,7 +45,7 @@ pub(super) fn awaited(load: &Load) -> Vec<&str> {
     load.resident.iter().filter(is_awaited).map(|app| app.id.as_str()).collect()
 }
 
-/// The scale-downs that [`suspend`] will perform.
+/// The applications that [`suspend`] will scale down, each with its current and its expected instance count.
 pub(super) fn scale_downs(load: &Load) -> Vec<Scaled> {
     let of_app = |app: &App| {
         let here = app.live_tasks().filter(|task| load.tasks.contains(&task.id));
@@ -55,8 +56,8 @@ pub(super) fn scale_downs(load: &Load) -> Vec<Scaled> {
     load.resident.iter().map(of_app).collect()
 }
 
-/// Kills the tasks with volumes, and waits until Marathon has registered their exit. The caller scales their
-/// applications back up.
+/// Kills the agent's tasks that have persistent volumes by scaling their applications down, and waits until Marathon
+/// has registered their exit. The caller scales the applications back up.
 pub(super) fn suspend(
     access: &Access,
     on: &mut dyn OnHost,

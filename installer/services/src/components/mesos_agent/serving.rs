@@ -1,22 +1,24 @@
-//! What an application needs in order to keep serving while an agent leaves.
+//! Decides what must happen before an agent leaves, so that an application keeps a serving task (one that is running
+//! and healthy).
 
 use std::collections::BTreeSet;
 
 use crate::apps::view::{App, Task};
 
-/// The tasks of an application, as seen from one agent.
+/// Counts of an application's tasks on the agent being drained and on other agents.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Spread {
     /// The desired number of instances.
     pub(super) instances: u64,
-    /// The number of serving tasks on this agent.
+    /// The number of running, healthy tasks on the agent being drained.
     pub(super) here: u64,
-    /// The number of serving tasks on other agents.
+    /// The number of running, healthy tasks on other agents.
     pub(super) elsewhere: u64,
-    /// The number of tasks on other agents that are not serving yet.
+    /// The number of tasks on other agents that are not yet running and healthy.
     pub(super) starting: u64,
     pub(super) is_deploying: bool,
-    /// Whether Marathon still lists lost tasks. When it scales down, it counts them and kills running ones instead.
+    /// Whether Marathon still lists lost tasks of the application. A scale-down counts lost tasks as instances, and
+    /// kills running tasks in their place.
     has_lost: bool,
 }
 
@@ -35,7 +37,8 @@ pub(super) enum Need {
 impl Spread {
     /// Counts the tasks of an application. `own` holds the IDs of the tasks on this agent.
     pub(super) fn of(app: &App, own: &BTreeSet<String>) -> Self {
-        // Ignore health checks that no task passes, since they do not distinguish the tasks.
+        // If no task passes its health checks, ignore health and count every running task as serving. The checks would
+        // not distinguish between the tasks.
         let has_health = app.live_tasks().any(|task| task.is_healthy() == Some(true));
         let mut spread =
             Self { instances: app.instances, is_deploying: app.is_deploying(), ..Self::default() };
@@ -51,8 +54,9 @@ impl Spread {
         spread
     }
 
-    /// What the application needs before the agent can leave. `is_pinned` means that other agents cannot take all of
-    /// its tasks. `is_early` means that missing tasks may still come back on the agent that was rebooted last.
+    /// What must happen for this application before the agent can leave. `is_pinned` means that other agents cannot
+    /// take all of the application's tasks. `is_early` means that the drain has only just begun, so missing tasks may
+    /// still restart on the previously rebooted agent.
     pub(super) fn need(self, is_pinned: bool, is_early: bool) -> Need {
         let is_short = self.here + self.elsewhere < self.instances;
         match self {
@@ -61,7 +65,8 @@ impl Spread {
             Self { elsewhere: 1.., .. } => Need::Nothing,
             Self { starting: 1.., .. } => Need::Wait,
             _ if is_pinned => Need::Capacity,
-            // Running a second task of a single-instance application might be unsafe, so accept the interruption.
+            // Accept downtime for an application with a single instance, because running a second task at the same time
+            // might be unsafe.
             Self { instances: ..=1, .. } => Need::Nothing,
             Self { is_deploying: true, .. } | Self { here: 1, .. } => Need::Wait,
             Self { has_lost: true, .. } if is_early => Need::Wait,
