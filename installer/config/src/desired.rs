@@ -38,25 +38,27 @@ pub struct DesiredHost {
     pub files: BTreeMap<HostPath, ManagedFile>,
     /// Units in start order.
     pub units: Vec<ManagedUnit>,
-    /// Ensemble units and task-running units that belong to none of the host's roles. If an earlier run left one on the
-    /// host, it must be stopped in the right order. Once the receipt has been read, this also lists every other unit
-    /// that was removed from the host, and each unit has its cleanup script.
+    /// Units that belong to none of the host's current roles, but that an earlier run may have left on the host. At
+    /// first this lists only ensemble (quorum) members and units that run tasks, which must be stopped in the right
+    /// order. Once the host's receipt, the record of earlier runs, has been read, it also lists every other removed
+    /// unit, and each unit has its cleanup script.
     pub left: Vec<ManagedUnit>,
     /// The network policy, if this host applies it for the cluster.
     pub policy: Option<Arc<DesiredPolicy>>,
-    /// The address that its services listen on.
+    /// The address that the host's services listen on.
     pub address: std::net::IpAddr,
-    /// The managed blocks in shared files, by file path.
+    /// The blocks of lines that the tool manages inside shared files such as `/etc/hosts`, by file path.
     pub blocks: BTreeMap<HostPath, ManagedBlock>,
     /// Settings of the operating system, in the order in which they are applied.
     pub system: Vec<SystemSetting>,
     /// Flag directories, in which a program reads every file as an option.
     pub flag_folders: Vec<FlagDirectory>,
-    /// The facts that its roles define, for their requirements.
+    /// The values to gather from the host by running scripts ("facts"). The host's roles define these scripts, and
+    /// their requirements are checked against the values.
     pub facts: Vec<HostFact>,
     /// Packages whose versions are queried to check role requirements, whether or not they are to be installed.
     pub looked_at: Vec<PackageName>,
-    /// Its roles' scripts for `verify`, `backup` and `restore`, by template name.
+    /// The scripts that the host's roles provide for the `verify`, `backup` and `restore` commands, by template name.
     pub scripts: BTreeMap<String, Text>,
     /// The trusted package signing keys. If empty, signatures are not verified.
     pub keys: Vec<PackageKey>,
@@ -75,7 +77,7 @@ pub struct FlagDirectory {
     pub path: HostPath,
     /// The program that reads the directory.
     pub program: String,
-    /// The map in the inventory that defines additional options: `host.attributes` or `vars.NAME`.
+    /// The inventory map from which additional option files are written: `host.attributes` or `vars.NAME`.
     pub given_by: String,
 }
 
@@ -122,7 +124,7 @@ impl DesiredHost {
         check
     }
 
-    /// The unit that runs tasks, even if it is about to be removed from the host.
+    /// The unit that runs Mesos tasks on this host, even if that unit is about to be removed.
     pub fn unit_with_tasks(&self) -> Option<&ManagedUnit> {
         self.units.iter().chain(&self.left).find(|unit| unit.tasks.is_some())
     }
@@ -131,18 +133,19 @@ impl DesiredHost {
 /// A package to be installed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DesiredPackage {
-    /// Its name.
+    /// The package name.
     pub name: PackageName,
-    /// The roles that require it.
+    /// The roles that require the package.
     pub roles: Vec<RoleName>,
-    /// Whether the host's own repositories provide it in any version (`[packages] provided`).
+    /// Whether the package comes from the host's own repositories, in which case any version is accepted
+    /// (`[packages] provided`).
     pub provided: bool,
-    /// Whether it is installed only if the repository has it.
+    /// Whether the package is installed only if the repository has it.
     pub optional: bool,
 }
 
 impl DesiredPackage {
-    /// The origin of the requirement, for messages.
+    /// Describes why the package is required, for messages: the first role that needs it, or "an earlier run".
     pub fn required_by(&self) -> String {
         self.roles.first().map_or_else(|| "an earlier run".to_owned(), |role| format!("role `{role}`"))
     }
@@ -159,7 +162,7 @@ pub struct ManagedFile {
     pub group: String,
     /// Its permissions.
     pub mode: Mode,
-    /// The roles that require it.
+    /// The roles that require the file.
     pub roles: Vec<RoleName>,
     /// Whether its content is secret and must not appear in plans, diffs or logs.
     pub secret: bool,
@@ -168,7 +171,7 @@ pub struct ManagedFile {
     pub note: Option<String>,
     /// A system unit that must be running for the file to be written. The unit is reloaded when the file changes.
     pub only_with: Option<UnitName>,
-    /// Whether it is written right before the restart of the unit that reads it, and not earlier.
+    /// Whether writing the file is delayed until right before the unit that reads it restarts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_restart: bool,
     /// Matches the parts of the content that can be added or removed without restarting the units that read the file.
@@ -211,7 +214,7 @@ impl ManagedFile {
 pub struct ManagedBlock {
     /// Its lines.
     pub content: Text,
-    /// The roles that require it.
+    /// The roles that require the block.
     pub roles: Vec<RoleName>,
 }
 
@@ -219,8 +222,8 @@ pub struct ManagedBlock {
 pub const MODULES_FILE: &str = "/etc/modules-load.d/calico-mesos-install.conf";
 /// The file that sets kernel parameters at boot.
 pub const SYSCTL_FILE: &str = "/etc/sysctl.d/90-calico-mesos-install.conf";
-/// The name of the drop-in that makes a unit wait for its mounts. It only affects startup, so changing it triggers no
-/// restart.
+/// The file name of the systemd drop-in that makes a unit wait for its mounts. The drop-in only affects startup, so
+/// changing it triggers no restart.
 pub const MOUNTS_DROP_IN: &str = "calico-mesos-install-mounts.conf";
 
 /// A unit that must be enabled, running and healthy.
@@ -228,24 +231,25 @@ pub const MOUNTS_DROP_IN: &str = "calico-mesos-install-mounts.conf";
 pub struct ManagedUnit {
     /// Its name.
     pub name: UnitName,
-    /// The role that it belongs to.
+    /// The role that defines the unit.
     pub role: RoleName,
-    /// The packages whose changes restart it; the first one's version is shown as the service's.
+    /// The unit restarts when one of these packages changes. The first package's version is shown as the service
+    /// version.
     pub packages: Vec<PackageName>,
     /// The managed files that the unit reads. Changing one restarts the unit.
     pub reads: Vec<HostPath>,
     /// Roles that must be healthy in the whole cluster before this unit starts.
     pub needs: Vec<RoleName>,
-    /// Whether it is a member of a quorum.
+    /// Whether the unit is a member of a quorum.
     pub quorum: bool,
-    /// How the unit's ensemble tracks its membership.
+    /// How the unit's ensemble, the hosts that run the service together, tracks its membership.
     #[serde(skip)]
     pub protocol: Protocol,
-    /// Set if this member is leaving its ensemble but must keep running until the other members have dropped it from
-    /// their lists.
+    /// Set if this member is leaving its ensemble, but must keep running until the remaining members have removed it
+    /// from their member lists.
     #[serde(skip)]
     pub leaves_last: Option<LeavesLast>,
-    /// The number of hosts that may restart it at the same time.
+    /// The number of hosts that may restart the unit at the same time.
     #[serde(default)]
     pub rolling: Rolling,
     /// A string that appears only in the leader's health check response.
@@ -272,25 +276,27 @@ pub struct ManagedUnit {
     /// The timeout for the unit to become healthy after it starts.
     #[serde(rename = "patience")]
     pub timeout: Duration,
-    /// Whether to stop waiting for the service after its second crash, because nothing will fix the cause during the
-    /// wait.
+    /// Whether to stop waiting for the service to become healthy after its second crash. This is set if nothing will
+    /// fix the cause of the crashes during the wait.
     #[serde(skip)]
     pub gives_up_on_crashes: bool,
-    /// The identity that the service persists, if any.
+    /// The configuration that the service stores on its first start and cannot change later, if any.
     #[serde(default)]
     pub identity: Option<Identity>,
     /// Set if the service runs tasks, as a Mesos agent does.
     #[serde(default)]
     pub tasks: Option<Tasks>,
-    /// The fact that lists the tasks of other services on the host that restarting this unit kills.
+    /// Set if restarting this unit kills tasks that other services run on the host. The value is the name of the fact
+    /// (a script output gathered from the host) that lists those tasks.
     #[serde(default)]
     pub ends_tasks: Option<FactName>,
-    /// The image that it runs, if it is a container.
+    /// The container image, if the unit runs a container.
     #[serde(default)]
     pub image: Option<UnitImage>,
 }
 
-/// How an ensemble tracks its membership. This determines how members are added and removed; see `planner::ensemble`.
+/// How an ensemble, a group of hosts that run one service together, tracks its membership. This determines how members
+/// are added and removed; see `planner::ensemble`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Protocol {
     /// The service stores one shared member list, as etcd does.
@@ -321,13 +327,13 @@ pub struct LeavesLast {
     pub preparation: Option<Preparation>,
 }
 
-/// What the member that leaves last does before the remaining members restart.
+/// How the last member to leave an ensemble prepares for the restart of the remaining members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preparation {
-    /// It follows the current leader, which stays in the ensemble.
+    /// The leaving member keeps following the current leader, because that leader stays in the ensemble.
     Follow,
-    /// It stops until a remaining member is elected leader, because a member only follows a leader that is in its own
-    /// member list.
+    /// The leaving member stops until one of the remaining members has been elected leader. This is necessary because a
+    /// member only follows a leader that is in its own member list.
     StepDown,
 }
 
@@ -335,18 +341,20 @@ pub enum Preparation {
 /// changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tasks {
-    /// The fact that lists the tasks: the count followed by the names, separated by spaces.
+    /// The name of the fact (a script output gathered from the host) that lists the tasks. Its value is the number of
+    /// tasks followed by the task names, separated by spaces.
     pub listed_by: FactName,
-    /// Files, and directories with a trailing `/`, whose change makes the next restart kill the tasks.
+    /// If one of these paths changes, the next restart of the service kills the tasks. Directories have a trailing `/`.
     pub ended_by: Vec<String>,
 }
 
 /// The image that a unit runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnitImage {
-    /// Its name, which can contain a digest.
+    /// The image name, which can contain a digest.
     pub name: String,
-    /// The fact that reports the digest of the image on the host, followed by the recorded digest if the two differ.
+    /// The name of the fact (a script output gathered from the host) that reports the image's current digest. If a
+    /// different digest was recorded earlier, that digest follows.
     pub digest: FactName,
 }
 
@@ -364,13 +372,14 @@ pub enum Rolling {
 /// How to start a unit on a host that is not yet a member of the ensemble.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FirstStart {
-    /// The fact that reports whether the host is a member.
+    /// The name of the fact (a script output gathered from the host) that reports whether the host is an ensemble
+    /// member.
     pub fact: FactName,
     /// A shell script that starts the unit by calling `start`.
     pub script: String,
     /// The names of the existing members; empty for a new ensemble.
     pub joins: Vec<HostName>,
-    /// Whether the host joins as a new member even if it has data, because that data is stale.
+    /// Whether the host joins as a new member even if it still has ensemble data, because that data is stale.
     #[serde(default)]
     pub anew: bool,
 }
@@ -381,7 +390,7 @@ pub struct FirstStart {
 pub struct Identity {
     /// The files, and directories with a trailing `/`, that configure the identity.
     pub files: Vec<String>,
-    /// Files that change the identity if their content is replaced, but not if they are new.
+    /// Files that change the identity only when their existing content is replaced. Creating one of them does not.
     pub replaced: Vec<String>,
     /// The stored state to delete, so that the service starts with a new identity.
     pub kept_in: HostPath,
@@ -400,13 +409,16 @@ impl FirstStart {
 pub struct Setting {
     /// Its name.
     pub name: SettingName,
-    /// The output of the read script when the setting is correct, trimmed.
+    /// The desired value: what the `read` script prints when the setting is correct, without surrounding white space.
     pub wanted: String,
-    /// The shell script that prints the current value, and fails if it is unknown. `$wanted` is the desired value.
+    /// The shell script that prints the current value, or fails if it cannot determine the value. The script gets the
+    /// desired value in `$wanted`.
     pub read: Text,
-    /// The shell script that applies `$wanted`. Its first argument is the value of an earlier run, or empty.
+    /// The shell script that applies the desired value, `$wanted`. Its first argument is the value that an earlier run
+    /// applied, or empty.
     pub write: Text,
-    /// Whether the setting is stored by the unit itself, which must therefore be running.
+    /// Whether the unit's own service stores the setting. The unit must then be running before the setting can be
+    /// applied.
     #[serde(default)]
     pub stored_by_unit: bool,
     /// A role whose units must have started or restarted on all hosts before the setting is applied.
@@ -421,7 +433,7 @@ pub struct Setting {
 }
 
 impl Setting {
-    /// Prepends the definition of `$wanted` to the read or write script.
+    /// Prepends the shell assignment of `$wanted`, the desired value, to the read or write script in `text`.
     pub fn script(&self, text: &str) -> String {
         // Quoting fails only for a NUL byte, which no setting contains.
         let wanted = shlex::try_quote(&self.wanted).unwrap_or_default();
@@ -440,7 +452,7 @@ pub struct HostFact {
     pub kind: FactKind,
 }
 
-/// The type of a fact.
+/// The type of a fact, which is a value that a script gathers from a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum FactKind {
@@ -466,7 +478,7 @@ impl FactKind {
 /// A health check of a unit, executed on its own host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealthCheck {
-    /// The address.
+    /// The address to connect to.
     pub address: std::net::IpAddr,
     /// The TCP port; 0 for a script.
     pub port: u16,
@@ -504,8 +516,8 @@ pub enum Probe {
         /// The text that the response must contain.
         contains: String,
     },
-    /// Runs a script and expects a substring in its output. Never deserialized from a run record, so that a script
-    /// stored on a host is never executed.
+    /// Runs a script and expects a substring in its output. This variant is never deserialized, so that the tool cannot
+    /// execute a script from a run record that is stored on a host.
     #[serde(skip_deserializing)]
     Script {
         /// The script.

@@ -1,7 +1,7 @@
-//! Secrets, keys and certificates that a run has generated but not yet saved on the operator's machine.
+//! Drafts: secrets, keys and certificates that a run has generated but not yet saved on the operator's machine.
 //!
-//! Only the state of the hosts shows whether a missing file never existed or was lost. Nothing is therefore written
-//! until the host checks have passed, and a refused run leaves no files behind.
+//! A missing file either never existed or was lost, and only the state of the hosts shows which. Nothing is therefore
+//! written until the host checks have passed, and a refused run leaves no files behind.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -13,15 +13,15 @@ use secrecy::{ExposeSecret as _, SecretString};
 
 use model::Digest;
 
-/// Everything that a run has generated and not yet saved.
+/// The secrets, keys and certificates that a run has generated and not yet saved.
 #[derive(Debug, Clone, Default)]
 pub struct Drafts {
-    /// The files in write order, grouped by their lock file.
+    /// The pending writes in order, grouped by the lock file to hold while writing them.
     pub(crate) files: Vec<(Utf8PathBuf, Vec<Draft>)>,
-    /// Groups of files that only record information. Failures to write them are ignored, so that a read-only directory
-    /// works.
+    /// Like `files`, but for writes that only record information. Their failures are ignored, so that a run also works
+    /// with a read-only directory.
     pub(crate) optional: Vec<(Utf8PathBuf, Vec<Draft>)>,
-    /// The files that are created from scratch, as for a new cluster.
+    /// The secrets file and the CA key, if this run generates them from scratch, as it does for a new cluster.
     pub begun: Vec<Utf8PathBuf>,
     /// Plan lines that describe the generated secrets and CAs.
     pub lines: Vec<String>,
@@ -31,12 +31,13 @@ pub struct Drafts {
 #[derive(Debug, Clone)]
 pub(crate) struct Draft {
     path: Utf8PathBuf,
-    /// The digest of the content that the draft is based on; a missing file counts as empty.
+    /// The digest of the file's content when it was read, used to detect concurrent changes. A missing file counts as
+    /// empty.
     before: Digest,
     text: Option<SecretString>,
 }
 
-/// Why drafts were not saved.
+/// Why the generated secrets and certificates could not be saved.
 #[derive(Debug, thiserror::Error)]
 pub enum SaveError {
     /// The file changed after it was read, probably because of a concurrent run.
@@ -54,12 +55,12 @@ pub enum SaveError {
 }
 
 impl Draft {
-    /// The draft of a file that had the content `before`.
+    /// Creates a pending write to a file whose content was `before` when it was read.
     pub(crate) fn new(path: &Utf8Path, before: &[u8], text: Option<String>) -> Self {
         Self { path: path.to_owned(), before: Digest::of(before), text: text.map(Into::into) }
     }
 
-    /// The draft that replaces the present content of a file.
+    /// Creates a pending write that replaces the file's current content.
     pub(crate) fn over(path: &Utf8Path, text: Option<String>) -> Self {
         Self::new(path, &fs_err::read(path).unwrap_or_default(), text)
     }
@@ -79,7 +80,8 @@ impl Drafts {
     /// Writes the files, each atomically and with mode 0600.
     ///
     /// # Errors
-    /// A file cannot be written, or has changed since it was read: concurrent runs must not use different secrets.
+    /// A file cannot be written, or has changed since it was read. A change is an error because concurrent runs must
+    /// not use different secrets.
     pub fn save(&self) -> Result<(), SaveError> {
         self.files.iter().try_for_each(|(lock, files)| save(lock, files))?;
         self.optional.iter().for_each(|(lock, files)| drop(save(lock, files)));

@@ -1,7 +1,7 @@
 //! Records which clusters own a secrets file or a certificate directory.
 //!
-//! The owners are stored in a comment, so that earlier releases can still read the file, and scripts that treat every
-//! key as a secret keep working.
+//! The owners are stored in a TOML comment rather than under a key. This way, earlier versions of the tool can still
+//! read the file, and scripts that treat every key as a secret keep working.
 
 use camino::Utf8PathBuf;
 
@@ -10,7 +10,7 @@ use model::diagnostic::list;
 /// The prefix of the ownership comment.
 const MARK: &str = "# belongs to:";
 
-/// What a cluster keeps on the operator's machine.
+/// The kinds of data that are stored for a cluster on the operator's machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kept {
     /// The secrets file (`[access] secrets`).
@@ -19,24 +19,24 @@ pub enum Kept {
     Certificates,
 }
 
-/// A secrets file or certificate directory that other clusters use. Only the state of the hosts shows whether this
-/// cluster uses it too.
+/// A secrets file or certificate directory that this inventory refers to, but that other clusters use. Whether this
+/// cluster already uses it too can only be determined from the state of the hosts.
 #[derive(Debug, Clone)]
 pub struct Shared {
-    /// What it holds.
+    /// Whether the path is a secrets file or a certificate directory.
     pub kept: Kept,
     /// The file or directory.
     pub path: Utf8PathBuf,
-    /// The file that contains the ownership comment.
+    /// The file that contains the `# belongs to:` comment, which lists the owning clusters.
     pub marked_in: Utf8PathBuf,
-    /// The other clusters.
+    /// The names of the other clusters that use the path.
     pub others: Vec<String>,
-    /// Whether the ownership comment also lists this cluster.
+    /// Whether this cluster is also listed as an owner.
     pub is_own: bool,
 }
 
 impl Shared {
-    /// The message and help for a cluster that does not use the path yet.
+    /// The message and help to show if the path belongs to other clusters and `cluster` does not use it yet.
     pub fn as_foreign(&self, cluster: &str) -> (String, String) {
         let seen = format!("{} belongs to the cluster {}, not to `{cluster}`", self.path, list(&self.others));
         let remedy = format!(
@@ -48,7 +48,7 @@ impl Shared {
         (seen, remedy)
     }
 
-    /// The message and help for a cluster that already uses the path.
+    /// The message and help to show if `cluster` already shares the path with other clusters.
     pub fn as_common(&self, cluster: &str) -> (String, String) {
         let seen = format!("`{cluster}` shares {} with the cluster {}", self.path, list(&self.others));
         let remedy = format!(
@@ -61,7 +61,8 @@ impl Shared {
     }
 }
 
-/// The clusters listed in the ownership comment of `text`; empty if an earlier release or the operator wrote the file.
+/// The clusters listed in the `# belongs to:` comment of `text`. The result is empty if there is no such comment,
+/// because the operator or an earlier version of the tool wrote the file.
 pub(crate) fn named_in(text: &str) -> Vec<String> {
     let names = text.lines().filter_map(|line| line.strip_prefix(MARK)).flat_map(|names| names.split(','));
     names.map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()

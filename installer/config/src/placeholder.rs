@@ -21,8 +21,8 @@ pub(crate) fn is_in_secret(secret: &str) -> bool {
         || secret.strip_prefix('$').is_some_and(is_name)
 }
 
-/// Warns about each inventory value that consists entirely of a placeholder. A placeholder inside a longer string may
-/// be intended for a script or for systemd.
+/// Warns about each inventory value that consists entirely of a placeholder such as `${NAME}`. A placeholder inside a
+/// longer string gets no warning, because it may be intended for a script or for systemd.
 pub(crate) fn warn(table: &Table, warnings: &mut Diagnostics) {
     table.entries.iter().for_each(|entry| warn_of_value(&entry.value, warnings));
 }

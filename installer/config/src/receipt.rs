@@ -1,8 +1,9 @@
 //! The receipt: a record of everything that the tool installed on a host, stored in
 //! `/var/lib/calico-mesos-install/receipt.json`.
 //!
-//! It distinguishes manual edits of a file from changes by earlier runs, and identifies what a later inventory no
-//! longer requires. Everything else is read from the host itself, so losing the receipt loses only this information.
+//! The receipt has two purposes: to distinguish manual edits of a file from changes by earlier runs, and to identify
+//! what a later inventory no longer requires. All other state is read from the host itself, so losing the receipt
+//! affects only these two purposes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +16,8 @@ use model::{
 };
 use policy::Applied;
 
-/// The receipt format version. Format 1 has no `origin`, and early format 1 receipts also have no `data`, which
-/// `Facts::derive_data` adds.
+/// The receipt format version. Format 1 has no `origin` field. Early format 1 receipts also have no `data` field;
+/// `Facts::derive_data` fills it in for them.
 const FORMAT: Format = Format(2);
 
 /// The tool version and inputs that produced a desired state. It distinguishes changes caused by a tool update from
@@ -36,7 +37,8 @@ impl Origin {
         Self { version: env!("CARGO_PKG_VERSION").to_owned(), inputs }
     }
 
-    /// The origin assumed for files that record none. All releases that wrote such files have the same version number.
+    /// The origin to assume for stored files that do not record one. All versions of the tool that wrote such files had
+    /// the same version number, 0.1.0.
     pub fn unrecorded() -> Self {
         Self { version: "0.1.0".to_owned(), inputs: None }
     }
@@ -52,8 +54,8 @@ impl Origin {
     }
 }
 
-/// Everything that a run installed on a host. A confirmed receipt has no timestamps, so that equal states have equal
-/// receipts.
+/// Everything that a run installed on a host. Once the run is confirmed, the receipt contains no timestamps, so that
+/// equal host states have equal receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The format version.
@@ -68,8 +70,9 @@ pub struct Receipt {
     /// The digest of the host's machine ID when the receipt was written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<Digest>,
-    /// The digest of all ensemble member lists. A rollback needs a run record with the current members, and an
-    /// otherwise unchanged host only gets a new record when its receipt changes.
+    /// The digest of the member lists of all ensembles, such as ZooKeeper and etcd. It makes the receipt change
+    /// whenever the membership does, so that even an otherwise unchanged host gets a new run record. A rollback needs a
+    /// run record that has the current members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Digest>,
     /// The host's roles.
@@ -84,7 +87,8 @@ pub struct Receipt {
     /// affects.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub readers: BTreeMap<HostPath, Vec<UnitName>>,
-    /// Whether each package was installed, in any version, before the tool's first run. `reset` keeps those that were.
+    /// For each package, whether any version of it was installed before the tool's first run. `reset` keeps such
+    /// packages.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub found: BTreeMap<PackageName, bool>,
     /// The files that existed with their desired content before the tool's first run.
@@ -96,35 +100,36 @@ pub struct Receipt {
     /// The units that were running before the tool's first run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub found_units: BTreeSet<UnitName>,
-    /// The data directories of the services, and whether each had content before the tool's first run. `reset` never
-    /// deletes those that did.
+    /// The data directories of the services, each with whether it already had content before the tool's first run.
+    /// `reset` never deletes a directory that already had content.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub data: BTreeMap<HostPath, bool>,
-    /// The mount points, other than `/`, that contained each data directory. They are used to detect a missing mount
-    /// that is not declared anywhere.
+    /// For each data directory, the mount points other than `/` that contained it. They let a later run detect that a
+    /// file system is no longer mounted, even if that mount is not declared anywhere.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub mounts: BTreeMap<HostPath, BTreeSet<HostPath>>,
     /// The settings stored in services, with their values.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub settings: BTreeMap<SettingName, String>,
-    /// The inventory's netgroups and networks, recorded only by the host that applies the network policy. The tool
-    /// removes no others.
+    /// The netgroups and networks that the tool applied from the inventory. Only the host that applies the network
+    /// policy records them. The tool never removes a netgroup or network that is not recorded here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub policy_groups: Applied,
-    /// The files that contain a managed block.
+    /// The shared files, such as `/etc/hosts`, that contain a block of lines managed by the tool.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocks: Vec<HostPath>,
     /// Settings of the operating system that the tool applied, and reverts once they are no longer required.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub system: Vec<SystemSetting>,
-    /// The package keys that earlier runs imported.
+    /// The fingerprints of the package signing keys that earlier runs imported.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub keys: BTreeSet<KeyFingerprint>,
-    /// Whether a run is in progress or was interrupted before its confirmation. In that case the receipt lists
-    /// everything that may exist, and the run has no record.
+    /// Whether a run is in progress, or was interrupted before it was confirmed as complete. In that case the receipt
+    /// lists everything that the run may have installed, and there is no run record for it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unconfirmed: bool,
-    /// The first `apply` since the last confirmed run. This is the run that `rollback` reverts.
+    /// The first `apply` that started on this host after the last confirmed (completed) run. `rollback` reverts that
+    /// `apply`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub begun_by: Option<RunName>,
 }
@@ -170,7 +175,8 @@ impl Receipt {
         self.files.contains_key(path) && !self.found_files.contains(path)
     }
 
-    /// Merges this receipt with `other`: everything that an interrupted run may leave.
+    /// Merges this receipt with `other`. The result lists everything that may be on the host if a run is interrupted
+    /// between the two states.
     #[must_use]
     pub fn with(mut self, other: &Self) -> Self {
         for (path, digest) in &other.files {
@@ -221,8 +227,8 @@ impl Receipt {
         Ok(receipt.map(|receipt| Self { format: FORMAT.0, ..receipt }))
     }
 
-    /// Whether the receipt is plausible: the lists whose entries become plan steps are within their limits, no unit or
-    /// block is listed twice, and the origin is valid.
+    /// Whether the receipt is plausible. The lists must be within their size limits, because their entries become plan
+    /// steps. In addition, no unit or block may be listed twice, and `origin` must be valid.
     fn is_regular(&self) -> bool {
         let Self { units, blocks, system, keys, packages, files, replaced_files, .. } = self;
         let lengths = [blocks.len(), keys.len(), packages.len(), files.len(), replaced_files.len()];
@@ -233,13 +239,14 @@ impl Receipt {
     }
 }
 
-/// The maximum number of entries in a receipt list. A host with every role has fifty files.
+/// The maximum number of entries in a list in a receipt. For comparison, a host with every role has fifty files.
 pub const MOST: usize = 2000;
 
-/// The maximum number of system settings. Each one is compared with every firewall port.
+/// The maximum number of system settings in a receipt. The limit bounds the work of comparing each setting with every
+/// firewall port.
 pub const MOST_SETTINGS: usize = 500;
 
-/// The maximum number of units on a host. Each one can become a slow step.
+/// The maximum number of units in a receipt. The limit is low because each unit can add a slow step to the plan.
 pub const MOST_UNITS: usize = 100;
 
 /// Whether no entry occurs twice.

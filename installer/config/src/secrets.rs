@@ -1,7 +1,8 @@
 //! The values of secret variables, from the secrets file (`[access] secrets`) on the operator's machine.
 //!
-//! Like certificates, secrets are an input of rendering. The operator provides them in the file or in the environment,
-//! or they are generated once here. They are not in the inventory, which can therefore be shared.
+//! Like certificates, secrets are an input of rendering. The operator provides them in the file or in the environment;
+//! otherwise this module generates them once. Secrets are kept out of the inventory, so that the inventory can be
+//! shared.
 
 mod file;
 
@@ -59,8 +60,8 @@ pub enum SecretsError {
 /// Looks up an environment variable.
 type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 
-/// Loads the secrets of the cluster's roles. With [`Access::Issue`], missing secrets are generated and added to the
-/// cluster's drafts; otherwise they stay empty.
+/// Loads the secrets of the cluster's roles. With [`Access::Issue`], missing secrets are generated and queued in
+/// `cluster.drafts` to be saved later. Otherwise missing secrets stay empty.
 ///
 /// # Errors
 /// The file cannot be read, is readable by other users, or contains errors, which are all reported at once.
@@ -94,14 +95,14 @@ fn load_with(
     let text = source.text();
     let lines = file::parse(path, text)?;
     let is_written = |line: &&Line| matches!(line.given, Given::Text(_));
-    // A file that only refers to environment variables may be world-readable: it can come from git, which does not
-    // preserve permissions.
+    // Open permissions are accepted if every entry only refers to an environment variable. Such a file contains no
+    // secret and may come from git, which does not preserve permissions.
     if let Some(exposed) = exposed.filter(|_| lines.is_empty() || lines.iter().any(|line| is_written(&line)))
     {
         return Err(SecretsError::Exposed(exposed));
     }
     cluster.secrets = file::values(&lines, cluster, access, environment).map_err(wrong)?;
-    // Read-only commands work without the file.
+    // Do not require registry passwords if the command is read-only and the secrets file is missing or empty.
     if access == Access::Issue || !text.is_empty() {
         require_passwords(path, cluster)?;
     }
@@ -114,8 +115,8 @@ fn load_with(
         cluster.notes.push(note.help("only commands that contact hosts need these environment variables"));
     }
 
-    // Only role secrets count as specific to this cluster. Clusters can share registry passwords and environment
-    // variable names.
+    // The file is specific to one cluster only if it contains a literal value for a role's secret. Registry passwords
+    // and references to environment variables can be shared between clusters.
     let has_own = lines.iter().filter(is_written).any(|line| cluster.roles.variable(&line.name).is_some());
     let named = owners::named_in(text);
     let is_named = named.contains(&cluster.name);
@@ -136,7 +137,8 @@ fn load_with(
         text => owners::marked(text, &named, &cluster.name),
     };
     let generated = generate(path, cluster)?;
-    // Insert before the first header such as `[marathon_secret]`, because lines after it would belong to that table.
+    // Insert the generated lines before the first table header, such as `[marathon_secret]`. Lines after a header would
+    // belong to that table.
     let end = if marked.starts_with('[') { 0 } else { marked.find("\n[").map_or(marked.len(), |at| at + 1) };
     let extended = [&marked[..end], &generated, &marked[end..]].concat();
     let draft = (path.clone(), vec![Draft::new(path, &bytes, Some(extended))]);
@@ -164,8 +166,8 @@ pub fn as_placeholder(name: &VarName) -> (String, String) {
     (seen, remedy)
 }
 
-/// Reads the file, treating a missing one as empty. If its permissions are too open, also returns the error to raise in
-/// case it contains a secret.
+/// Reads the secrets file, treating a missing file as empty. If the file's permissions are too open, this also returns
+/// an error value, which the caller raises if the file turns out to contain a secret.
 fn read(path: &Utf8Path) -> Result<(Vec<u8>, Option<Exposed>), SecretsError> {
     match read_private(path) {
         Ok(bytes) => Ok((bytes, None)),

@@ -16,8 +16,8 @@ impl Mirrors {
     pub const REPOSITORY: &str = "calico-mesos-install-mirror";
     /// The file that defines this repository.
     pub const REPO_FILE: &str = "/etc/yum.repos.d/calico-mesos-install-mirror.repo";
-    /// The file with the trusted signing keys. It is uploaded over SSH, because a key downloaded from a mirror could
-    /// not authenticate that mirror.
+    /// The file with the trusted signing keys. It is uploaded over SSH and not downloaded from a mirror, because a key
+    /// from a mirror could not be used to verify that same mirror.
     pub const KEY_FILE: &str = "/etc/calico-mesos-install/packages.asc";
 
     /// The content of [`Mirrors::REPO_FILE`].

@@ -28,7 +28,8 @@ pub enum SystemSetting {
     },
     /// firewalld has an ipset of the networks that may connect to the cluster's ports.
     Access {
-        /// The networks in ascending order, without overlaps. Empty in a receipt.
+        /// The networks in ascending order, without overlaps. The list is empty in a receipt, the on-host record of
+        /// what was installed.
         networks: Arc<[Ipv4Net]>,
     },
     /// firewalld accepts connections, in its runtime and permanent configuration.
@@ -83,8 +84,9 @@ impl SystemSetting {
         matches!(self, Self::Access { .. } | Self::Open { .. } | Self::Label { .. })
     }
 
-    /// The setting as stored in a receipt. The networks of the ipset are omitted: the ipset is deleted by name, and
-    /// listing them would make every receipt grow and change with each host added to the cluster.
+    /// The setting as stored in the host's receipt, the record of what was installed. The networks of the ipset are
+    /// omitted, because deleting the ipset only needs its name. Listing them would also change every host's receipt
+    /// whenever a host is added to the cluster.
     #[must_use]
     pub fn for_receipt(&self) -> Self {
         match self {
@@ -118,7 +120,7 @@ impl fmt::Display for Opening {
     }
 }
 
-/// Formats the suffix that follows a port or protocol; empty for `Everyone`.
+/// Formats the client suffix of a firewall rule, such as "for the cluster"; empty for `Everyone`.
 impl fmt::Display for Caller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

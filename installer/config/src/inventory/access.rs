@@ -14,9 +14,9 @@ use model::diagnostic::{Document, InvalidValue, Place, Spanned};
 /// Access to the services of the cluster: networks and credentials.
 #[derive(Debug, Clone, Default)]
 pub struct Access {
-    /// Networks that may connect to the cluster's ports, besides its hosts.
+    /// Networks that may connect to the cluster's ports, in addition to the cluster's own hosts.
     pub from: Vec<Ipv4Net>,
-    /// The file with the secret variables; without it services require no credentials.
+    /// The secrets file. If this is `None`, services require no credentials.
     pub secrets: Option<Utf8PathBuf>,
     /// The location of the `secrets` key in the inventory.
     pub(crate) secrets_place: Option<Place>,
@@ -26,12 +26,13 @@ pub struct Access {
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AccessTable {
-    /// Networks that may connect to the cluster's ports, besides its hosts, if firewalld is running.
+    /// Networks that may connect to the cluster's ports, in addition to the cluster's own hosts. This applies only
+    /// where firewalld is running.
     #[serde(default)]
     #[schemars(extend("examples" = [["10.0.0.0/8"]]))]
     from: Vec<Network>,
-    /// The file with the roles' secret variables, relative to the inventory. `plan` and `apply` add missing ones.
-    /// Without this key, services require no credentials.
+    /// The file with the roles' secret variables, relative to the inventory. `plan` and `apply` add missing secrets to
+    /// the file. Without this key, services require no credentials.
     #[schemars(extend("examples" = ["secrets.toml"]))]
     secrets: Option<Spanned<LocalPath>>,
 }

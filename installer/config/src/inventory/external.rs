@@ -12,10 +12,10 @@ use super::path::{LocalPath, resolve};
 use model::diagnostic::{Diagnostic, Document, InvalidValue, Place, Spanned};
 use model::{HostName, RoleName};
 
-/// An external service. No host of the inventory has its role.
+/// An existing service outside the cluster, which is used instead of installing the corresponding role on any host.
 #[derive(Debug, Clone)]
 pub struct External {
-    /// Its servers: a name or an IPv4 address, and a port.
+    /// The service's servers, each as a host name or IPv4 address, and a port.
     pub members: Vec<(String, u16)>,
     /// The key under which the servers are listed; `None` if the table lists no servers.
     pub written: Option<Written>,
@@ -39,7 +39,8 @@ pub enum Written {
     Endpoints,
 }
 
-/// An existing service outside the cluster. No host has its role, and all roles that need it use this service.
+/// An existing service outside the cluster. Its role is not installed on any host; roles that depend on that role use
+/// this service instead.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("x-other-keys" = "set users and passwords in the variables of the roles that connect to this service"))]
@@ -144,7 +145,8 @@ impl TryFrom<String> for Endpoint {
     }
 }
 
-/// Whether the text is an IPv4 address or a host name. A name that ends with a number is a mistyped address.
+/// Whether the text is an IPv4 address or a host name. A name whose last label is a number is rejected as a mistyped
+/// address.
 pub(super) fn is_server(text: &str) -> bool {
     let last = text.rsplit('.').next().unwrap_or_default();
     let is_name = !last.bytes().all(|byte| byte.is_ascii_digit()) && text.parse::<HostName>().is_ok();
@@ -194,8 +196,9 @@ impl ExternalTable {
                 );
                 return None;
             }
-            // The servers may have been rejected already. Otherwise the missing key is reported later, when the role
-            // shows which of the two keys is expected.
+            // Neither key has a value. If parts of the document were dropped as invalid, the server list may be one of
+            // them and already has an error. Otherwise the missing key is reported later, once the role definition
+            // shows whether it should be `servers` or `endpoints`.
             (None, None) if is_incomplete => return None,
             (None, None) => (Vec::new(), None, false),
         };

@@ -12,8 +12,8 @@ use super::{Group, PathBase, Ssh, Vars};
 use model::diagnostic::{Diagnostic, Document, Spanned, suggestion};
 use model::{ContainerizerName, GroupName, RoleName};
 
-/// The common settings of a group of hosts. A host's own settings take precedence, then later groups over earlier
-/// ones; maps are merged key by key.
+/// The common settings of a group of hosts. A host's own settings override those of its groups, and a later group
+/// overrides an earlier one. Maps are merged key by key.
 #[derive(Debug, serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("x-known-as" = {
@@ -26,18 +26,18 @@ pub(super) struct GroupTable {
     #[serde(default)]
     #[schemars(extend("uniqueItems" = true, "examples" = [["agent"]]))]
     roles: Vec<Spanned<RoleName>>,
-    /// The containerizers of its agents, instead of those of `[cluster]`.
+    /// The containerizers of the group's agents. This overrides the list in `[cluster]`.
     #[schemars(length(min = 1), extend("uniqueItems" = true))]
     containerizers: Option<Vec<Spanned<ContainerizerName>>>,
-    /// `"0.0.0.0"` if its services listen on all interfaces.
+    /// Set to `"0.0.0.0"` to make the services on the group's hosts listen on all interfaces.
     listen: Option<Everywhere>,
     /// Attributes that frameworks can use to select agents. An empty string removes an attribute set by an earlier
     /// group.
     #[serde(default)]
     #[schemars(extend("examples" = [{"rack": "a"}]))]
     attributes: Attributes,
-    /// Variable values. An empty string removes a value set in `[vars]` or by an earlier group; inside a table, it
-    /// removes that key.
+    /// Variable values. An empty string removes a value set in `[vars]` or by an earlier group. Inside a table, an
+    /// empty string removes only that key.
     #[serde(default)]
     #[schemars(extend("x-known-as" = misplaced_key_hints("[groups.NAME]", &["attributes", "containerizers", "listen", "roles", "ssh"])))]
     vars: Vars,
@@ -46,7 +46,7 @@ pub(super) struct GroupTable {
     ssh: Option<OwnSshTable>,
 }
 
-/// All groups, while the hosts are being read.
+/// All groups by name. Each group counts its members while the host tables are read.
 pub(super) struct Groups(BTreeMap<GroupName, Shared>);
 
 /// The settings that hosts inherit from a group.
@@ -61,7 +61,7 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    /// Whether its hosts inherit the attribute.
+    /// Whether the group's hosts inherit the attribute.
     pub(super) fn has_attribute(&self, name: &str) -> bool {
         self.group.attributes.get(name).is_some_and(|value| !value.is_empty())
     }
@@ -93,8 +93,8 @@ impl Groups {
         self.0.values().filter_map(|group| group.containerizers.as_ref()).flatten()
     }
 
-    /// Counts one more host in each group of `names`, and returns that host's SSH settings, falling back to
-    /// `otherwise`.
+    /// Adds one host to the member count of each group in `names`, and returns the SSH settings that this host inherits
+    /// from the groups. Settings that no group defines come from `otherwise`.
     pub(super) fn next_host_ssh(&mut self, names: &[GroupName], otherwise: &Ssh) -> Ssh {
         names.iter().fold(otherwise.clone(), |ssh, name| match self.0.get_mut(name) {
             Some(group) => {
@@ -107,10 +107,11 @@ impl Groups {
 
     /// Whether the group exists. Reports an error if it does not.
     pub(super) fn has(&self, name: &Spanned<GroupName>, document: &mut Document) -> bool {
-        // If there are no groups and the document is incomplete, the group tables may have been rejected already.
+        // If no group exists and parts of the document were dropped as invalid, the group tables may be among those
+        // parts. Do not report a second error then.
         if !(self.0.contains_key(&name.value) || self.0.is_empty() && document.is_incomplete()) {
-            // Suggest names only if there are few groups: every host could refer to a different unknown group, and
-            // comparing each with thousands of names is slow.
+            // Suggest similar names only if there are few groups. Otherwise this could be slow: every host could refer
+            // to a different unknown group, and each would be compared with thousands of names.
             let help = match self.0.len() {
                 1..=50 => suggestion(name.as_str(), "groups", self.0.keys().map(GroupName::as_str)),
                 _ => format!("add a `[groups.{}]` table, or remove the group from this list", name.value),
@@ -120,8 +121,8 @@ impl Groups {
         self.0.contains_key(&name.value)
     }
 
-    /// Checks that ranges match the number of hosts, and returns the settings that are merged later, once roles are
-    /// known.
+    /// Checks that the ranges in each group's SSH settings have one value per member. Returns the groups' variables and
+    /// attributes, which are merged into the hosts later, once roles are known.
     pub(super) fn finish(self, document: &mut Document) -> BTreeMap<GroupName, Group> {
         let finish = |(name, shared): (GroupName, Shared)| {
             if shared.members > 0 {

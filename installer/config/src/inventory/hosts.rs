@@ -1,4 +1,4 @@
-//! `[[hosts]]`: the hosts of all tables, with the settings of their groups.
+//! `[[hosts]]`: expands the inventory's host tables into hosts, and applies the settings of their groups.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -37,8 +37,9 @@ pub(super) struct HostTable {
     #[serde(default)]
     #[schemars(extend("uniqueItems" = true, "examples" = [["gpu"]]))]
     groups: Vec<Spanned<GroupName>>,
-    /// The host's roles, in addition to those of its groups. Required if its groups have no roles. A former member that
-    /// has no role is removed from its ensembles.
+    /// The host's roles, in addition to those of its groups. This key is required if the groups have no roles. If a
+    /// host is left without any role, it is removed from the ensembles (such as ZooKeeper or etcd) that it was a member
+    /// of.
     #[schemars(extend("uniqueItems" = true, "examples" = [["agent"]]))]
     roles: Option<Vec<Spanned<RoleName>>>,
     /// The containerizers of this agent, instead of those of its groups and of `[cluster]`.
@@ -48,8 +49,8 @@ pub(super) struct HostTable {
     #[serde(default)]
     #[schemars(extend("examples" = [{"rack": "a"}]))]
     attributes: Attributes,
-    /// Variable values for this host only. An empty string removes a value set in `[vars]` or by a group; inside a
-    /// table, it removes that key.
+    /// Variable values for this host only. An empty string removes a value set in `[vars]` or by a group. Inside a
+    /// table, an empty string removes only that key.
     #[serde(default)]
     #[schemars(extend("x-known-as" = misplaced_key_hints("[[hosts]]", &["address", "attributes", "containerizers", "groups", "listen", "name", "roles", "ssh"])))]
     vars: Vars,
@@ -138,7 +139,8 @@ impl HostTable {
         let ssh = self.ssh.map(|ssh| ssh.check(base, document)).unwrap_or_default();
         let is_known = !hosts.is_empty();
         if !is_known {
-            // Roles and variables are checked nevertheless, under a placeholder name.
+            // The name or address is missing or invalid. Use a placeholder host, so that the table's roles and
+            // variables are still checked.
             hosts.extend("unnamed".parse().ok().map(|name| (name, IpAddr::V4(Ipv4Addr::UNSPECIFIED))));
         } else {
             ssh.fits(hosts.len(), document);
@@ -237,8 +239,8 @@ impl HostTable {
     }
 }
 
-/// Rejects two hosts with the same SSH address and port. Hosts without a port are skipped, because `~/.ssh/config` may
-/// define one.
+/// Rejects two hosts with the same SSH address and port. Hosts without an explicit port are skipped, because
+/// `~/.ssh/config` may give them different ports.
 fn check_ssh_endpoints(hosts: &[Host], document: &mut Document) {
     let mut ways = HashMap::new();
     for host in hosts {
@@ -260,8 +262,8 @@ fn check_ssh_endpoints(hosts: &[Host], document: &mut Document) {
     }
 }
 
-/// Rejects cycles of jump hosts. As when connecting, only the first jump host's own `jump` setting is followed, and a
-/// host is never used as its own jump host.
+/// Rejects cycles of jump hosts. The check follows the same rules as connecting does: in a list of jump hosts, only the
+/// first one's own `jump` setting applies, and a host is never its own jump host.
 fn check_jump_cycles(hosts: &[Host], document: &mut Document) {
     let by_name: HashMap<&str, &Host> = hosts.iter().map(|host| (host.name.as_str(), host)).collect();
     let before = |host: &Host| {
@@ -275,7 +277,8 @@ fn check_jump_cycles(hosts: &[Host], document: &mut Document) {
             way.push(host);
             next = before(host);
         }
-        // A chain that runs into a previously visited chain has already been checked.
+        // There is a cycle only if the chain of jump hosts returns to itself. If it joins a chain that was visited
+        // earlier, the rest has already been checked.
         let Some(circle) = next.and_then(|end| way.iter().position(|host| host.name == end.name)) else {
             continue;
         };

@@ -10,7 +10,8 @@ use super::{PathBase, foreign, json};
 use crate::placeholder;
 use model::diagnostic::{Diagnostic, Diagnostics, Document, Kind, Place, Source, Spanned, Table, Value};
 
-/// The maximum include depth, not counting the inventory itself. No repository layout needs more.
+/// The maximum nesting depth of included files, not counting the inventory itself. It is enough for any practical way
+/// of organizing the files.
 const MAX_DEPTH: usize = 8;
 /// The maximum number of included files.
 const MOST_FILES: usize = 200;
@@ -20,7 +21,7 @@ const MOST_MIB: usize = 16;
 /// Reads a file, and returns its canonical path and its content.
 pub(super) type Read<'a> = &'a dyn Fn(&Utf8Path) -> std::io::Result<(Utf8PathBuf, Vec<u8>)>;
 
-/// An inventory with all that it includes.
+/// An inventory merged with all the files that it includes.
 pub(super) struct Merged {
     pub(super) document: Document,
     /// The included files, in the order of merging.
@@ -72,7 +73,7 @@ struct Files<'a> {
 }
 
 impl Files<'_> {
-    /// Merges the files that a file includes, and then its own keys.
+    /// Merges one file into the result: first the files that it includes, then its own keys.
     fn add(&mut self, mut table: Table) {
         if let Some(at) = table.entries.iter().position(|entry| entry.key.value == "include") {
             let names = table.entries.remove(at).value;
@@ -95,7 +96,7 @@ impl Files<'_> {
         let name = name_of(written, at.source());
         let (identity, bytes) = (self.read)(&path).map_err(|error| unreadable(at, &name, &error))?;
         self.check_cycle(at, &identity)?;
-        // Two files may include the same third one, whose hosts must not be added twice.
+        // Skip a file that was already merged. Two files may both include it, and its hosts must not be added twice.
         if self.done.iter().any(|file| file.value == identity) {
             return Ok(());
         }
@@ -161,7 +162,8 @@ fn unreadable(at: &Place, name: &Utf8Path, error: &std::io::Error) -> Diagnostic
     Diagnostic::new(at, message).help(help)
 }
 
-/// The name of an included file in messages: its path from the current directory, based on the inventory path as typed.
+/// The name of an included file in messages. It is built from the inventory path as the user typed it, so it is
+/// relative to the current directory if that path is.
 fn name_of(written: &str, including: &Source) -> Utf8PathBuf {
     let is_piped = including.directory().is_none() && super::is_piped(including.name().into());
     let directory =
@@ -182,7 +184,8 @@ fn name_of(written: &str, including: &Source) -> Utf8PathBuf {
 enum Level {
     /// The top level, where host lists are concatenated.
     Top,
-    /// `[vars]`, where an empty string removes a variable, unless the variable is itself a string.
+    /// `[vars]`, where an empty string removes an earlier value of the variable. If the earlier value is a string, the
+    /// empty string replaces it instead.
     Vars,
     /// A table inside `[vars]`, where an empty string removes a key.
     InVariable,

@@ -2,7 +2,7 @@
 
 use model::diagnostic::{Diagnostic, Diagnostics, Entry, Kind, Source, Spanned, Table, Value, few};
 
-/// Whether a word is a key of an inventory, or a misspelt one.
+/// A predicate that returns whether a word is a top-level inventory key, or a close misspelling of one.
 pub(super) type IsKey = fn(&str) -> bool;
 
 /// Whether a file is JSON, by its name or its beginning. No TOML file begins with `{` or `[{`.
@@ -36,7 +36,8 @@ fn entries(value: Value, is_key: IsKey, warnings: &mut Diagnostics) -> Result<Ve
             .help(help));
         }
     };
-    // Terraform prints `{}` in a directory without its state. Accepting that would remove all hosts from the cluster.
+    // Reject an empty object. Terraform prints `{}` when it runs in a directory that has no Terraform state, and
+    // accepting that output would remove all hosts from the cluster.
     match entries.is_empty() {
         true => Err(Diagnostic::new(&value.place, "the file contains no inventory keys")
             .help(format!("{help}; `terraform output -json NAME` prints a single output"))),

@@ -1,4 +1,4 @@
-//! `listen`: the address that the services of a host listen on, if it is not the one that other hosts connect to.
+//! `listen`: the address that a host's services listen on, if it differs from the address that other hosts connect to.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -10,7 +10,7 @@ use model::diagnostic::InvalidValue;
 /// The wildcard address, which stands for all interfaces.
 const EVERYWHERE: &str = "0.0.0.0";
 
-/// `"0.0.0.0"`: the services of several hosts listen on all interfaces.
+/// The value `"0.0.0.0"` (all interfaces), which is the only `listen` address that several hosts can share.
 #[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
 #[serde(try_from = "String")]
 #[schemars(extend("enum" = ["0.0.0.0"]))]

@@ -26,17 +26,17 @@ pub enum LoadError {
         /// The cause.
         source: io::Error,
     },
-    /// It is larger than the limit.
+    /// The file exceeds the size limit.
     #[error(transparent)]
     TooLarge(io::Error),
-    /// It is in an unknown encoding.
+    /// The file's text encoding is not recognized.
     #[error("{0}")]
     NotText(Diagnostics),
 }
 
-/// Reads the inventory at `path`, or from standard input for `-`, along with its included files. Relative paths start
-/// at the inventory's directory, or at the current directory for a pipe, and `home` replaces `~`. Validation errors are
-/// part of the result.
+/// Reads the inventory at `path`, or from standard input for `-`, along with its included files. Relative paths are
+/// resolved against the inventory's directory, or against the current directory if the inventory is piped. `home`
+/// replaces `~`. Validation errors are part of the result.
 ///
 /// # Errors
 /// The file does not exist or cannot be read.
@@ -80,8 +80,8 @@ fn read_file(path: &Utf8Path) -> io::Result<(Utf8PathBuf, Vec<u8>)> {
     Ok((path.to_owned(), piped[path].clone()))
 }
 
-/// The maximum number of files searched for other inventories, because the secrets file may be in a very large
-/// directory.
+/// The maximum number of files to examine when searching for other inventories that use the same secrets file. The
+/// limit is needed because the secrets file may be in a very large directory.
 const MOST_NEIGHBOURS: usize = 200;
 
 /// Finds other clusters whose inventories use this secrets file. Searches the inventory's directory, the secrets file's
@@ -111,8 +111,8 @@ pub(crate) fn others_with_secrets(inventory: &Inventory, file: &Utf8Path) -> Vec
     names.into_iter().collect()
 }
 
-/// Checks the local files that the inventory refers to. Returns errors, and notes about files that are not essential:
-/// SSH falls back to the keys in `ssh-agent`, and sudo may not need a password.
+/// Checks the local files that the inventory refers to, and returns errors and notes. A missing SSH key file or sudo
+/// password file only gets a note: SSH falls back to the keys in `ssh-agent`, and sudo may not need a password.
 pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Diagnostics) {
     let mut diagnostics = Diagnostics::new();
     let mut notes = Diagnostics::new();
@@ -122,7 +122,7 @@ pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Dia
             .push(Diagnostic::new(&key.place, format!("key file {} does not exist", key.value)).help(help));
     }
     let all = std::iter::once(&inventory.ssh).chain(inventory.hosts.iter().map(|host| &host.ssh));
-    // Deduplicate, because most hosts use the same key.
+    // Deduplicate, because most hosts use the same SSH identity file.
     let keys: BTreeSet<_> = all.filter_map(|ssh| ssh.identity_file.as_ref()).collect();
     for key in keys {
         // The public key is enough if `ssh-agent` holds the private key.
@@ -141,7 +141,7 @@ pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Dia
                 "a range is expanded only in the `ssh` table of a host or group, where it assigns one \
                  file to each host",
             )),
-            // A range expands to one file per host; report it only once.
+            // A path with a range expands to one file per host. Add only one note for all those files.
             false if notes.iter().any(|note| note.place == key.place) => {}
             false => notes.push(missing.help("the keys from ssh-agent and `~/.ssh/config` are used instead")),
         }

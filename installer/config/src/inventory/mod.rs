@@ -1,7 +1,7 @@
 //! The inventory: the operator's TOML file with hosts, connection settings and rollout limits.
 //!
-//! Parsing is pure and strict. Roles and variables are checked later by [`crate::resolve`], so both keep their source
-//! locations.
+//! Parsing is pure and strict. Role names and variables are checked later by [`crate::resolve`], so they keep their
+//! source locations for error messages.
 
 mod access;
 mod attribute;
@@ -71,7 +71,7 @@ pub struct Inventory {
     pub release: Spanned<String>,
     /// The default containerizers of agents.
     pub containerizers: BTreeSet<ContainerizerName>,
-    /// Where the default containerizers are set, or should be.
+    /// The source location of `containerizers` in `[cluster]`, or of the table itself if that key is missing.
     pub(crate) containerizers_place: Place,
     /// Every containerizer name that appears in the inventory, with its source location.
     pub(crate) containerizers_at: Vec<Spanned<ContainerizerName>>,
@@ -81,7 +81,7 @@ pub struct Inventory {
     pub ssh: Ssh,
     /// The limits for changes and failures during a run.
     pub rollout: Rollout,
-    /// The networks with access to the cluster's ports, and the file with the secrets.
+    /// The networks that may connect to the cluster's ports, and the path of the secrets file.
     pub access: Access,
     /// The TLS mode, with the source of the certificates.
     pub tls: Tls,
@@ -93,27 +93,28 @@ pub struct Inventory {
     pub external: BTreeMap<RoleName, External>,
     /// The groups of hosts.
     pub groups: BTreeMap<GroupName, Group>,
-    /// The netgroup rules.
+    /// The `[netgroups]` tables: network policy rules for tasks of the Mesos containerizer.
     pub netgroups: PolicyTables,
-    /// The networks, with their rules.
+    /// The `[networks]` tables: networks for tasks of the Docker containerizer, with their policy rules.
     pub networks: PolicyTables,
     /// The hosts in file order, with ranges expanded.
     pub hosts: Vec<Host>,
     /// Whether invalid parts of the inventory may have been dropped. If so, later checks must not report anything as
-    /// missing.
+    /// missing, because it may have been in a dropped part.
     pub(crate) incomplete: bool,
 }
 
 /// The source of the packages.
 #[derive(Debug, Clone)]
 pub struct Packages {
-    /// The output directory of `build`; absolute if the inventory's directory is.
+    /// The output directory of the `build` command. The path is absolute if the inventory's directory is absolute.
     pub repo: Utf8PathBuf,
-    /// Packages that the hosts' own repositories provide in any version.
+    /// Packages that come from the hosts' own repositories. Any version of them is accepted.
     pub provided: Vec<Spanned<PackageName>>,
     /// The files with the trusted package signing keys. If empty, signatures are not verified.
     pub keys: Vec<Spanned<Utf8PathBuf>>,
-    /// The location of `distribution = "mirror"`; `None` if this machine uploads packages to every host.
+    /// The source location of `distribution = "mirror"` in the inventory. `None` means that no mirrors are used, and
+    /// the operator's machine uploads packages to every host.
     pub mirror: Option<Place>,
     /// Whether the release's packages are excluded from system updates.
     pub hold: bool,
@@ -124,7 +125,7 @@ pub struct Packages {
 pub struct Group {
     /// Attributes of the group's hosts; an empty string removes an attribute.
     pub attributes: BTreeMap<String, String>,
-    /// Variables for its hosts.
+    /// Variables for the group's hosts.
     pub vars: Vars,
     /// The source location of the group's name.
     pub place: Place,
@@ -135,15 +136,16 @@ pub struct Group {
 pub struct Host {
     /// The host's name, which is also the host name that its services use.
     pub name: HostName,
-    /// Its IPv4 address, which other hosts connect to.
+    /// The host's IPv4 address, which other hosts connect to.
     pub address: IpAddr,
-    /// The address that its services listen on, if different from `address`: an interface address or 0.0.0.0.
+    /// The address that the host's services listen on, if different from `address`: an interface address or 0.0.0.0.
     pub listen: Option<IpAddr>,
     /// The location of `listen` in the host's own table.
     pub(crate) listen_place: Option<Place>,
-    /// Its groups; later ones take precedence.
+    /// The host's groups. A later group's settings override an earlier group's.
     pub groups: Vec<GroupName>,
-    /// The roles assigned directly or through groups, without the roles that those include.
+    /// The roles that the inventory assigns to the host, directly or through groups. Roles that these roles include are
+    /// not listed.
     pub roles: Vec<Spanned<RoleName>>,
     /// The containerizers of this agent.
     pub containerizers: BTreeSet<ContainerizerName>,
@@ -151,7 +153,7 @@ pub struct Host {
     pub(crate) containerizers_place: Option<Place>,
     /// The host's own agent attributes; an empty string removes an attribute set by a group.
     pub attributes: BTreeMap<String, String>,
-    /// Variables of this host only; hosts of one table share them.
+    /// The variables set in the host's own `[[hosts]]` table. All hosts that this table defines share the map.
     pub vars: Arc<Vars>,
     /// The effective SSH settings: the host's own override those of its groups, which override `[ssh]`.
     pub ssh: Ssh,
@@ -185,14 +187,14 @@ impl PathBase {
     }
 }
 
-/// Whether the path is standard input or another open file descriptor, whose parent directory is unrelated to the
-/// cluster's files.
+/// Whether the path refers to standard input or another open file descriptor. The parent directory of such a path is
+/// unrelated to the cluster's files.
 fn is_piped(path: &Utf8Path) -> bool {
     path == "-" || path == "/dev/stdin" || path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd")
 }
 
 impl Inventory {
-    /// The included files, and then the inventory's own.
+    /// The source files of the inventory: first the included files, then the inventory file itself.
     pub fn sources(&self) -> impl Iterator<Item = &Source> {
         self.included.iter().map(|file| file.place.source()).chain([&self.source])
     }

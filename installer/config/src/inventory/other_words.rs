@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-/// Names that other tools use for host keys, each with the equivalent here.
+/// Names that other tools, such as Ansible, use for the settings of a host. Each is paired with the equivalent key in
+/// `[[hosts]]`.
 pub(super) const HOST_KEY_HINTS: [(&str, &str); 26] = [
     ("access_ip", "address"),
     ("ansible_host", "address` in `ssh"),
@@ -32,15 +33,15 @@ pub(super) const HOST_KEY_HINTS: [(&str, &str); 26] = [
     ("zone", "attributes = { zone = \"…\" }"),
 ];
 
-/// Hints for names that appear in the `vars` of a host or group but are not variables. `keys` are the keys of the
-/// enclosing `table`; TOML assigns them to `vars` if they follow a `vars` header.
+/// Builds hints for names that appear in the `vars` of a host or group but are not variables. `keys` are the valid keys
+/// of the enclosing `table`. They end up in `vars` by mistake when they are written below a `vars` table header.
 pub(super) fn misplaced_key_hints(table: &str, keys: &[&str]) -> BTreeMap<String, String> {
     let own = keys.iter().map(|key| ((*key).to_owned(), format!("{key}` in `{table}` instead of in `vars")));
     let ansible_hints = ansible_hints().into_iter().map(|(word, here)| (word.to_owned(), here.to_owned()));
     own.chain(ansible_hints).collect()
 }
 
-/// Ansible's SSH variable names, each with the equivalent here.
+/// Ansible's SSH variable names, each with the equivalent inventory key.
 pub(super) fn ansible_hints() -> BTreeMap<&'static str, &'static str> {
     HOST_KEY_HINTS.into_iter().filter(|(word, _)| word.starts_with("ansible_")).collect()
 }

@@ -124,7 +124,7 @@ impl TryFrom<NumberOrText> for Ports {
     }
 }
 
-/// The checked SSH settings of a host or group.
+/// The validated SSH settings of a host or group.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OwnSsh {
     addresses: Option<Spanned<Vec<String>>>,
@@ -157,9 +157,10 @@ impl OwnSshTable {
 }
 
 impl OwnSsh {
-    /// Returns the settings for the host at `index`, falling back to `otherwise`.
+    /// Returns the SSH settings for the host at position `index` in the host table or group. Settings that are not set
+    /// come from `otherwise`.
     pub(super) fn over(&self, otherwise: Ssh, index: usize) -> Ssh {
-        /// The common value, or the value at `index`.
+        /// Returns the only value if there is just one, and otherwise the value at `index`.
         fn at<T: Clone>(all: Option<&Spanned<Vec<T>>>, index: usize) -> Option<T> {
             all.and_then(|all| if all.len() == 1 { all.first() } else { all.get(index) }).cloned()
         }

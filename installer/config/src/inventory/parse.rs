@@ -32,8 +32,8 @@ use model::{ClusterName, ContainerizerName, GroupName, PackageName, RoleName};
     "host_vars": "vars` in `[[hosts]]",
 }))]
 pub struct InventoryFile {
-    /// TOML or JSON files with additional keys, relative to this file. Tables are merged key by key, with this file
-    /// last, and host lists are concatenated.
+    /// TOML or JSON files with additional inventory keys, relative to this file. Tables are merged key by key, and this
+    /// file's values take precedence. Host lists are concatenated.
     #[serde(default, rename = "include")]
     #[schemars(extend("examples" = [["../common.toml", "hosts.json"]]))]
     _include: Vec<LocalPath>,
@@ -58,17 +58,18 @@ pub struct InventoryFile {
     #[serde(default)]
     #[schemars(extend("x-known-as" = ansible_hints()))]
     vars: Vars,
-    /// External services by role, such as an existing store.
+    /// Existing services outside the cluster, such as an etcd cluster, by the name of the role that they replace.
     #[serde(default)]
     external: BTreeMap<Spanned<RoleName>, ExternalTable>,
     /// Groups of hosts with common settings, by name. Selectors such as `--limit @gpu` select a group.
     #[serde(default)]
     groups: BTreeMap<Spanned<GroupName>, GroupTable>,
-    /// The network policy for the Mesos containerizer: netgroup rules, by the names that applications list in
-    /// `ipAddress.groups`.
+    /// The network policy for the Mesos containerizer: the rules of each netgroup, by netgroup name. Applications join
+    /// netgroups by listing these names in `ipAddress.groups`.
     #[serde(default)]
     netgroups: PolicyTables,
-    /// The network policy of the Docker containerizer: networks to create for the whole cluster, by name, with their rules.
+    /// The network policy for the Docker containerizer: the networks to create for the whole cluster, by name, each
+    /// with its rules.
     #[serde(default)]
     networks: PolicyTables,
     /// The hosts. A name and an address with a range, such as `{1..3}`, define several hosts.
@@ -81,15 +82,16 @@ pub struct InventoryFile {
 #[serde(deny_unknown_fields)]
 #[schemars(extend("x-other-keys" = "role variables belong in `[vars]`"))]
 struct ClusterTable {
-    /// The cluster's name: ASCII letters, digits, spaces and `._-`, beginning with a letter or digit. It is stored on
-    /// each host, and runs for another cluster are refused.
+    /// The cluster's name: ASCII letters, digits, spaces and `._-`, beginning with a letter or digit. The name is
+    /// stored on each host, and a run is refused if a host has the name of another cluster.
     #[schemars(required, extend("examples" = ["demo"]))]
     name: Option<ClusterName>,
-    /// The release, which determines all versions: a file in `specs/releases/`.
+    /// The release, which determines all package versions. It is the name of a file in `specs/releases/`, without the
+    /// extension.
     #[schemars(required, extend("examples" = ["0.28"]))]
     release: Option<Spanned<String>>,
-    /// The containerizers of the agents, at least one. They are defined by role files. Groups and hosts can override
-    /// the list.
+    /// The containerizers of the agents, at least one. Role files define the available containerizers. Groups and hosts
+    /// can override the list.
     #[schemars(extend("uniqueItems" = true))]
     containerizers: Option<Spanned<Vec<Spanned<ContainerizerName>>>>,
     /// `"0.0.0.0"` if services listen on all interfaces; by default they listen on the host's `address` only.
@@ -103,7 +105,7 @@ struct PackagesTable {
     /// The output directory of `build`, relative to the inventory.
     #[schemars(extend("default" = "dist"))]
     repo: Option<Spanned<LocalPath>>,
-    /// Packages that the hosts' own repositories provide in any version.
+    /// Packages that come from the hosts' own repositories. Any version of them is accepted.
     #[serde(default)]
     provided: Vec<Spanned<PackageName>>,
     /// Files with the trusted public keys for packages, relative to the inventory. If set, packages that are not signed
@@ -164,8 +166,8 @@ impl Parsed {
             None => (ClusterTable::default(), source.place(0..0)),
         };
         reject_removals(&file.vars, &mut document);
-        // Later checks treat an empty release as a missing key that has already been reported, so report an explicitly
-        // empty one here.
+        // Report `release = ""` here. Later checks would not report it, because they assume that an empty release means
+        // that the key is missing and already has an error.
         if let Some(release) = cluster.release.as_ref().filter(|release| release.is_empty()) {
             let help = "write the name of a file in specs/releases/, for example `release = \"0.28\"`";
             document.push(Diagnostic::new(&release.place, "`release` must not be empty").help(help));
@@ -226,8 +228,8 @@ fn is_key(word: &str) -> bool {
     closest(word, keys.map(|(key, _)| key.as_str())).is_some()
 }
 
-/// Rejects empty strings in the maps of `[vars]`. An empty string removes an inherited key, and `[vars]` inherits
-/// nothing.
+/// Rejects empty strings in the maps of `[vars]`. An empty string means "remove the inherited key", but `[vars]` is the
+/// top level and inherits nothing.
 fn reject_removals(vars: &Vars, document: &mut Document) {
     for (name, value) in vars {
         let Kind::Table(table) = &value.kind else { continue };

@@ -58,7 +58,7 @@ impl LocalPath {
     }
 }
 
-/// The resolved path.
+/// Resolves `path` relative to the file that contains it, and reports any error to `document`.
 pub(super) fn resolve(
     path: Spanned<LocalPath>,
     base: &PathBase,

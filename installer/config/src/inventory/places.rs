@@ -7,7 +7,8 @@ use super::range::from_brackets;
 use model::HostName;
 use model::diagnostic::{Diagnostic, Document, Spanned, quantity};
 
-/// A parser for one value. The flag is set if the value comes from a range; the error is a message and its help.
+/// A parser for one name or address. The `bool` argument is true if the value comes from a range. The error is a
+/// message and its help text.
 type Parse<T> = fn(&str, bool) -> Result<T, (String, String)>;
 
 /// Expands the ranges in `text` and parses each value. Only the first error is reported.
@@ -49,7 +50,7 @@ pub(super) fn host_name(text: &str) -> Result<HostName, (String, String)> {
     })
 }
 
-/// Whether `inet_aton` reads the text as a part of an address: a number, also a hexadecimal one.
+/// Whether `inet_aton` would read the text as one component of an IPv4 address: a decimal or hexadecimal number.
 fn is_number(text: &str) -> bool {
     let hexadecimal = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
     !text.is_empty()
@@ -108,15 +109,16 @@ pub(super) fn host_address(text: &str, is_range: bool) -> Result<IpAddr, (String
     }
 }
 
-/// Converts an address whose last number exceeds 255, counted from the first address of its network.
+/// Parses an IPv4 address whose last number may exceed 255, by carrying the excess into the higher octets: `10.0.1.260`
+/// becomes 10.0.2.4.
 fn carry_last_octet(text: &str) -> Option<Ipv4Addr> {
     let (network, last) = text.rsplit_once('.')?;
     let first: Ipv4Addr = format!("{network}.0").parse().ok()?;
     u32::from(first).checked_add(last.parse().ok()?).map(Ipv4Addr::from)
 }
 
-/// Whether a host of a network can have the address: not in 0.0.0.0/8, 127.0.0.0/8, 169.254.0.0/16, nor from
-/// 224.0.0.0 on (IANA's special-purpose address registry, RFC 6890).
+/// Whether the address can be assigned to a host. This excludes 0.0.0.0/8, 127.0.0.0/8, 169.254.0.0/16, and all
+/// addresses from 224.0.0.0 upwards (IANA's special-purpose address registry, RFC 6890).
 fn is_host(address: Ipv4Addr) -> bool {
     !address.is_loopback() && !address.is_link_local() && (1..224).contains(&address.octets()[0])
 }

@@ -1,4 +1,5 @@
-//! `[netgroups.NAME]` and `[networks.NAME]`: the network policy as it is written. [`crate::resolve`] parses the rules.
+//! `[netgroups.NAME]` and `[networks.NAME]`: the network policy, with its rules still as strings. [`crate::resolve`]
+//! parses the rules.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +11,8 @@ use model::diagnostic::Spanned;
 /// The `[netgroups]` or `[networks]` tables, by group name.
 pub type PolicyTables = BTreeMap<Spanned<String>, PolicyTable>;
 
-/// The rules of a netgroup or a network. The first matching rule applies, and a connection that matches no rule is
-/// denied.
+/// The policy rules of a netgroup (Mesos containerizer) or a network (Docker containerizer). The first matching rule
+/// applies, and a connection that matches no rule is denied.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("x-known-as" = {

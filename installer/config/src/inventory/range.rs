@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use model::diagnostic::InvalidValue;
 
-/// The maximum number of texts that a pattern expands to.
+/// The maximum number of strings that a pattern may expand to.
 const LARGEST: usize = 10_000;
 /// The maximum number of digits, so that every number fits into 64 bits.
 const DIGITS: usize = 18;
@@ -80,7 +80,7 @@ impl Pattern {
         Ok(pattern)
     }
 
-    /// The number of texts in the expansion.
+    /// The number of strings that the pattern expands to.
     pub fn len(&self) -> usize {
         let ranges = self.ranges().map(|range| range.len());
         ranges.fold(1, usize::saturating_mul)
@@ -96,7 +96,7 @@ impl Pattern {
         self.ranges().next().is_none()
     }
 
-    /// The texts of the expansion, in order.
+    /// Expands the pattern into its strings, in order.
     pub fn expand(&self) -> Vec<String> {
         let mut texts = vec![String::new()];
         for part in &self.parts {
@@ -113,8 +113,9 @@ impl Pattern {
         texts
     }
 
-    /// Returns one string for each name in the expansion of `names`, provided that this pattern's ranges also occur in
-    /// `names`, in the same order. For example, `r{1..3}` gives the rack of each host in `r{1..3}n{1..20}`.
+    /// Expands this pattern to one string per host name in `names`, so that each range takes the value that it has in
+    /// that host name. For example, `r{1..3}` gives the rack of each host in `r{1..3}n{1..20}`. Returns `None` unless
+    /// all of this pattern's ranges also occur in `names`, in the same order.
     pub fn along(&self, names: &Self) -> Option<Vec<String>> {
         let (mut rest, mut own) = (names.ranges().enumerate(), Vec::new());
         for range in self.ranges() {
@@ -137,8 +138,8 @@ impl Pattern {
         Some((0..names.len()).map(text).collect())
     }
 
-    /// Resizes the range to `count` items from the same start; `None` unless the pattern has exactly one range and that
-    /// range is numeric.
+    /// Returns the pattern's text with its range resized to `count` items, keeping the first item. Returns `None`
+    /// unless the pattern has exactly one range and that range is numeric.
     pub fn with_len(&self, count: usize) -> Option<String> {
         let [Part::Text(before), Part::Range(items), Part::Text(after)] = self.parts.as_slice() else {
             return None;

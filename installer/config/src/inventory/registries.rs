@@ -17,9 +17,10 @@ pub const DEFAULT_SECRET: &str = "registry_password";
 /// A private registry.
 #[derive(Debug, Clone)]
 pub struct Registry {
-    /// The file with the CA of the registry's certificate, unless the hosts already trust that CA.
+    /// The file with the certificate of the CA that issued the registry's certificate; `None` if the hosts already
+    /// trust that CA.
     pub ca: Option<Spanned<Utf8PathBuf>>,
-    /// The login, if it needs one.
+    /// The login, if the registry requires one.
     pub login: Option<RegistryLogin>,
 }
 
@@ -28,7 +29,7 @@ pub struct Registry {
 pub struct RegistryLogin {
     /// The user.
     pub user: Spanned<String>,
-    /// The password's key in the secrets file (`[access] secrets`).
+    /// The name under which the password is stored in the secrets file (`[access] secrets`).
     pub secret: VarName,
 }
 
@@ -42,7 +43,7 @@ pub(super) struct RegistryTable {
     /// The user that hosts log in as. Leave it out if the registry needs no login.
     #[schemars(extend("examples" = ["puller"]))]
     user: Option<Spanned<String>>,
-    /// The key of the user's password in the secrets file (`[access] secrets`).
+    /// The name under which the user's password is stored in the secrets file (`[access] secrets`).
     #[schemars(extend("default" = DEFAULT_SECRET))]
     password_secret: Option<Spanned<VarName>>,
 }

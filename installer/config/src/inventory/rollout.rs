@@ -15,11 +15,11 @@ pub struct Rollout {
     #[schemars(range(min = 1, max = Rollout::MAX_FORKS), extend("default" = 32))]
     pub forks: u32,
     /// The number of agents that may be out of service at the same time, or a percentage of all agents such as `20%`.
-    /// Agents that are already down count towards the limit, but at least one other agent can always restart.
+    /// Agents that are already down count towards the limit. Even if they use up the limit, one more agent may restart.
     #[schemars(extend("default" = "20%"))]
     pub agents_at_once: AgentsAtOnce,
-    /// The number of agents that may fail before the run stops restarting others. Hosts that were unreachable, excluded or out
-    /// of service before do not count.
+    /// The number of agents that may fail before the run stops restarting further agents. Hosts that were already
+    /// unreachable, excluded or out of service do not count as failures.
     #[schemars(extend("default" = 0))]
     pub max_failures: u32,
     /// When the tasks of an agent are moved to other agents before its restart.
@@ -28,8 +28,8 @@ pub struct Rollout {
     /// The timeout for draining one agent.
     #[schemars(extend("default" = "10m"))]
     pub drain_within: TimeSpan,
-    /// The time after which a host reverts changes that could lock out the operator, unless a new connection confirms
-    /// them. `0s` disables this.
+    /// The time after which a host automatically reverts changes that could lock out the operator. The host keeps the
+    /// changes if a new SSH connection confirms them within this time. `0s` disables the automatic revert.
     #[schemars(extend("default" = "2m"))]
     pub confirm_within: TimeSpan,
 }
@@ -106,7 +106,8 @@ impl TryFrom<NumberOrText> for AgentsAtOnce {
 }
 
 impl AgentsAtOnce {
-    /// The number of agents out of `all`, rounded up and at least 1, so that a run makes progress.
+    /// Converts the limit to a number of agents, for a cluster with `all` agents. The result is rounded up and is at
+    /// least 1, so that a run makes progress.
     pub fn of(self, all: usize) -> usize {
         let number = match self {
             Self::Count(count) => usize::try_from(count).unwrap_or(usize::MAX),

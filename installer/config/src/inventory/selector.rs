@@ -9,8 +9,8 @@ use globset::{Glob, GlobMatcher};
 use model::HostName;
 use model::diagnostic::{Explanation, closest, list};
 
-/// Selects hosts by name, glob, role or group (`@name`), separated by commas; a leading `!` excludes. If all parts
-/// exclude, the selection starts with all hosts.
+/// A comma-separated list of terms that select hosts: a name, a glob, or `@name` for a role or group. A term with a
+/// leading `!` excludes hosts. If the list has only exclusions, they are applied to the set of all hosts.
 #[derive(Debug, Clone)]
 pub struct Selector {
     terms: Vec<Term>,
@@ -42,7 +42,7 @@ pub enum SelectorError {
         /// The problem.
         why: String,
     },
-    /// A part matches no host.
+    /// A term of the selector matches no host.
     Unknown {
         /// The part of the selector.
         text: String,
@@ -82,7 +82,7 @@ impl fmt::Display for SelectorError {
 
 impl std::error::Error for SelectorError {}
 
-/// A host to select from.
+/// A host that a selector can match.
 #[derive(Debug, Clone)]
 pub struct Candidate<'a> {
     /// Its name.

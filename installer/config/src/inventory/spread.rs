@@ -6,7 +6,7 @@ use super::{Pattern, Vars};
 use model::VarName;
 use model::diagnostic::{Diagnostic, Document, Kind, Place, Spanned, Value, quantity};
 
-/// The variables of the hosts of one table.
+/// The variables of the hosts that one `[[hosts]]` table defines.
 pub(super) struct Spread {
     /// The variables as written, shared by all hosts if there are no ranges.
     common: Arc<Vars>,
@@ -44,14 +44,15 @@ impl Spread {
     }
 }
 
-/// Expands a pattern for the hosts of a table. If its length differs from the number of hosts, it follows the matching
-/// ranges in the host names where possible.
+/// Expands a pattern to one value per host of a `[[hosts]]` table. If the plain expansion has a different length than
+/// `hosts`, the pattern's ranges are aligned with the same ranges in the host names, where possible.
 pub(super) fn for_hosts(pattern: &Pattern, names: Option<&Pattern>, hosts: usize) -> Vec<String> {
     let along = names.filter(|_| pattern.len() != hosts).and_then(|names| pattern.along(names));
     along.unwrap_or_else(|| pattern.expand())
 }
 
-/// Converts an item of a numeric range to an integer, although the range is written as a string.
+/// Converts one item of an expanded range to a value. A numeric item becomes an integer, even though the range itself
+/// was written as a string.
 fn kind(text: String) -> Kind {
     match text.parse::<i64>() {
         Ok(number) if number.to_string() == text => Kind::Integer(Some(number)),
@@ -73,7 +74,8 @@ pub(super) fn fits(values: usize, hosts: usize, place: &Place, document: &mut Do
     }
 }
 
-/// The error for a range outside `[[hosts]]`, where it would apply to several host tables.
+/// The error for a range such as `{1..3}` in a value outside `[[hosts]]`. Such a value would apply to several host
+/// tables.
 pub(crate) fn only_for_hosts(name: &str, place: &Place) -> Diagnostic {
     let message = format!("`{name}` contains a range, which is allowed only in `[[hosts]]`");
     Diagnostic::new(place, message).help(

@@ -12,7 +12,7 @@ use super::path::{LocalPath, resolve};
 use model::UserName;
 use model::diagnostic::{Diagnostic, Document, Spanned, TimeSpan};
 
-/// SSH settings. `None` is replaced by the value in `~/.ssh/config` or SSH's default.
+/// SSH settings. For a field that is `None`, the value from `~/.ssh/config` or SSH's default is used.
 #[derive(Debug, Clone)]
 pub struct Ssh {
     /// The name or IP address for SSH, if it differs from the address that other hosts use.
@@ -77,8 +77,8 @@ pub(super) struct SshTable {
     /// The file whose first line is the sudo password. It must be accessible only to you.
     #[schemars(extend("examples" = ["~/.sudo-password"]))]
     become_password_file: Option<Spanned<LocalPath>>,
-    /// The timeout for connecting and logging in. If this key is not set, a longer `ConnectTimeout` in `~/.ssh/config`
-    /// extends the default.
+    /// The timeout for connecting and logging in. If this key is not set and `~/.ssh/config` has a `ConnectTimeout`
+    /// that is longer than the default, that longer timeout is used.
     #[schemars(extend("default" = "10s"))]
     connect_timeout: Option<Spanned<TimeSpan>>,
     /// The timeout for a remote command, including package transactions.

@@ -11,7 +11,8 @@ use model::diagnostic::{Diagnostic, Document, Place};
 #[derive(Default)]
 pub(super) struct Taken {
     names: HashMap<String, Place>,
-    /// The names up to the first dot, which must be unique because hosts are also known by them.
+    /// The short host names, up to the first dot. They must be unique too, because hosts are also known by their short
+    /// names.
     short_names: HashMap<String, (HostName, Place)>,
     addresses: HashMap<IpAddr, Place>,
 }

@@ -29,12 +29,12 @@ pub struct Generate {
     pub dir: Utf8PathBuf,
     /// The names of the CAs that hosts trust, at least one. The first CA issues the certificates.
     pub authorities: Vec<String>,
-    /// The validity of a certificate.
+    /// The validity period of a host certificate.
     pub validity: Duration,
     /// The time before expiry at which a certificate is renewed.
     pub renew_before: Duration,
-    /// Whether a host's certificate grants access only to the keys that its roles use, in services that support such
-    /// ACLs.
+    /// Whether a host's certificate grants access only to the stored data (such as etcd keys) that the host's roles
+    /// use. This applies only to services that support such ACLs.
     pub host_rights: bool,
     /// The source location of `[tls]`.
     pub place: Place,
@@ -50,8 +50,8 @@ pub struct Files {
     pub cert: Spanned<Utf8PathBuf>,
     /// The certificate's private key.
     pub key: Spanned<Utf8PathBuf>,
-    /// Whether a host's certificate grants access only to the keys that its roles use, in services that support such
-    /// ACLs.
+    /// Whether a host's certificate grants access only to the stored data (such as etcd keys) that the host's roles
+    /// use. This applies only to services that support such ACLs.
     pub host_rights: bool,
 }
 
@@ -89,9 +89,9 @@ pub(super) struct TlsTable {
     /// For `files`: the certificate's private key, unencrypted.
     #[schemars(extend("examples" = ["pki/{host}.key"]))]
     key: Option<Spanned<LocalPath>>,
-    /// Whether a host's certificate grants access only to the keys that its roles use, in services that support this.
-    /// The certificate's common name must then be the host's name. [default: true, unless all hosts share one
-    /// certificate]
+    /// Whether a host's certificate grants access only to the stored data (such as etcd keys) that the host's roles
+    /// use, in services that support such ACLs. The certificate's common name must then be the host's name. [default:
+    /// true, unless all hosts share one certificate]
     host_rights: Option<bool>,
 }
 
@@ -120,8 +120,8 @@ impl Tls {
         if let Self::Generate(settings) = self { settings.renew_before } else { 7 * DAY }
     }
 
-    /// Whether a host's certificate grants access only to the keys that its roles use, in services that support such
-    /// ACLs.
+    /// Whether a host's certificate grants access only to the stored data (such as etcd keys) that the host's roles
+    /// use. This applies only to services that support such ACLs.
     pub fn has_host_rights(&self) -> bool {
         match self {
             Self::Off => false,
@@ -145,8 +145,8 @@ impl TlsTable {
         let dir = self.dir.map(|dir| resolve(dir, base, document).value);
         let duration = |span: &Spanned<TimeSpan>| Duration::from(span.value);
         let validity = self.validity.as_ref().map_or(365 * DAY, duration);
-        // Cap the default at a third of the validity, so that it also works for certificates that are valid for only a
-        // day.
+        // The default of 30 days is capped at a third of the validity period, so that it also works for certificates
+        // that are valid for only a day.
         let renew_before = self.renew_before.as_ref().map_or_else(|| (30 * DAY).min(validity / 3), duration);
         let at = self.renew_before.as_ref().or(self.validity.as_ref()).map_or(place, |span| &span.place);
         if renew_before >= validity {

@@ -11,8 +11,9 @@ use crate::resolve::{self, Cluster, ClusterContext, ClusterHost, HostContext, Lo
 use crate::roles::{Catalogue, Role, VarKind};
 use data::template::Shape;
 
-/// The names in the context of a role's template, besides `cluster` (a [`ClusterContext`]), `ensembles` and `exports`. The
-/// host is serialized once for all its templates; see `OwnContext` for the others.
+/// The top-level names that a role's template can use, in addition to `cluster` (a [`ClusterContext`]), `ensembles` and
+/// `exports`. `host` is serialized once for all templates of a host; see `OwnContext` for the fields that are built per
+/// template.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct RoleContext<'a> {
     /// The host that the file is rendered for.
@@ -25,7 +26,7 @@ pub struct RoleContext<'a> {
     pub secrets: BTreeMap<&'a str, &'a str>,
     /// The logins to the private registries of the inventory.
     pub registry_logins: Vec<LoginContext<'a>>,
-    /// The current entry of the map, for files with `each`.
+    /// The current map entry, if the file is declared with `each` and is therefore rendered once per entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub item: Option<Item<'a>>,
 }
@@ -50,7 +51,7 @@ pub struct TlsContext<'a> {
     pub ca: &'a str,
     /// The host's certificate, followed by any intermediate certificates.
     pub certificate: &'a str,
-    /// The host's private key; only secret files may contain it.
+    /// The host's private key. It may only be written to files that are marked as secret.
     pub key: &'a str,
     /// Whether the tool issues the certificates.
     pub issued: bool,
@@ -117,7 +118,8 @@ pub(super) fn visible_secrets<'a>(
     }
 }
 
-/// The shape of the context that the templates of `role` can use. `item` applies only to files with `each`.
+/// The names and types that the templates of `role` can use. `item` is available only in files that are declared with
+/// `each`.
 pub(super) fn shape(role: &Role, roles: &Catalogue) -> Shape {
     let of = |secret: bool| {
         let vars = roles.visible(role).flat_map(|role| &role.vars);

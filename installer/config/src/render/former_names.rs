@@ -1,5 +1,5 @@
-//! Deprecated context names that templates from the first release use, as aliases of their replacements. They are added
-//! to the context only if a template needs them.
+//! Deprecated names in the template context. Templates from the tool's first release use them, so they remain as
+//! aliases of their replacements. They are added to the context only if a template needs them.
 
 use serde_json::{Value as Json, json};
 
@@ -19,7 +19,7 @@ fn below(root: &'static str) -> impl Iterator<Item = (&'static str, &'static str
     })
 }
 
-/// Adds the deprecated names to the shape of a role's context.
+/// Adds the deprecated names to `context`, which describes the names that a role's templates may use.
 pub(super) fn shape(mut context: Shape) -> Shape {
     let server = Shape::Record(["id", "name", "address"].map(|key| (key.to_owned(), Shape::Scalar)).into());
     for (former, successor) in all() {
@@ -47,8 +47,8 @@ fn insert(into: &mut Shape, path: &str, shape: Shape) {
     }
 }
 
-/// Whether a template may read a deprecated host name in a position that the static name check cannot analyze, such as
-/// a filtered list.
+/// Whether a template's text may read one of the deprecated fields of `host`. This text search covers the uses that the
+/// static name check cannot analyze, such as a field of an item in a filtered list.
 pub(super) fn may_read(text: &str) -> bool {
     below("host").any(|(key, _)| {
         text.match_indices(key).any(|(at, _)| text[..at].ends_with('.') && !text[..at].ends_with("vars."))
@@ -96,7 +96,8 @@ pub(super) fn host(cluster: &Cluster, host: &ClusterHost) -> Json {
     context
 }
 
-/// The value of `successor`, converted to the form that the deprecated name had.
+/// Looks up the value of `successor`, the replacement of a deprecated name, and converts it to the structure that the
+/// deprecated name had.
 fn value(cluster: &Cluster, host: Option<&ClusterHost>, successor: &str) -> Json {
     let server =
         |member: &Member| json!({"id": member.number, "name": member.name, "address": member.address});

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use crate::desired::{DesiredHost, Mirrors};
 use model::{Digest, PackageName};
 
-/// Assigns the packages of all hosts to the mirrors, and configures every other host to use the mirrors.
+/// Makes each mirror host serve the packages that any host needs, and configures all other hosts to download from the
+/// mirrors.
 pub(super) fn distribute(mirrors: &Mirrors, hosts: &mut [DesiredHost]) {
     let packages = hosts.iter().flat_map(|host| &host.packages).filter(|package| !package.provided);
     let packages: BTreeSet<PackageName> = packages.map(|package| package.name.clone()).collect();

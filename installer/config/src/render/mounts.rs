@@ -7,9 +7,11 @@ use crate::resolve::ClusterHost;
 use crate::roles::{Role, RoleUnit};
 use model::HostPath;
 
-/// The drop-in for a unit of `role`; `None` unless that role, or one that the unit reads, has data directories.
+/// The systemd drop-in that makes a unit wait for the mounts of its data directories. Returns `None` if there are no
+/// data directories, either in `role` or in the roles whose files the unit reads.
 ///
-/// systemd does not order a service after a `nofail` mount unless the service requires that mount.
+/// The drop-in is needed because systemd does not order a service after a `nofail` mount unless the service requires
+/// that mount.
 pub(super) fn drop_in(
     host: &ClusterHost,
     on_host: &[&Role],

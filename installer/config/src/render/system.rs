@@ -70,8 +70,8 @@ pub(super) fn settings(cluster: &Cluster, host: &ClusterHost, roles: &[&Role]) -
     settings
 }
 
-/// The files that apply the kernel settings at boot. No unit reads them, because the settings are also applied at
-/// runtime.
+/// The files that apply the kernel settings at boot. Changing them restarts no unit, because the settings are also
+/// applied to the running system.
 pub(super) fn files(settings: &[SystemSetting], roles: &[&Role]) -> BTreeMap<HostPath, ManagedFile> {
     let (mut modules, mut sysctls) = (String::new(), String::new());
     for setting in settings {

@@ -17,8 +17,8 @@ pub struct Templates {
     pub(super) library: Library,
     /// Notes about uses of deprecated context names.
     notes: Diagnostics,
-    /// Whether the context needs the deprecated names. This is cached because computing it takes longer than rendering
-    /// a host.
+    /// Whether any template needs the deprecated context names. The answer is stored because computing it takes longer
+    /// than rendering a host.
     pub(super) has_former_names: bool,
 }
 
@@ -29,22 +29,23 @@ pub(super) struct RoleTemplate {
     pub(super) reads: Reads,
 }
 
-/// The parts of the context that a template reads. A set of names is `None` if the template reads the whole table.
+/// The parts of the context that a template reads. A field that holds a set of names is `None` if the template reads
+/// the whole table rather than individual names.
 #[derive(Debug, Clone)]
 pub(super) struct Reads {
-    /// Names in `vars`.
+    /// The names that the template reads from `vars`.
     pub(super) vars: Option<BTreeSet<String>>,
-    /// Names in `secrets`.
+    /// The names that the template reads from `secrets`.
     pub(super) secrets: Option<BTreeSet<String>>,
-    /// Names in `secrets`, except those that are only tested in conditions.
+    /// The secrets that the template can print. This excludes secrets that are only tested in conditions.
     pub(super) printed_secrets: Option<BTreeSet<String>>,
-    /// Roles in `exports`.
+    /// The roles whose values the template reads from `exports`.
     pub(super) exports: Option<BTreeSet<String>>,
-    /// Whether it reads `tls`.
+    /// Whether the template reads `tls`.
     pub(super) tls: bool,
-    /// Whether it reads `host.roles` or `host.containerizers`.
+    /// Whether the template reads `host.roles` or `host.containerizers`.
     pub(super) roles: bool,
-    /// Whether it reads any other field of `host`.
+    /// Whether the template reads a field of `host` other than `roles` and `containerizers`.
     pub(super) host: bool,
 }
 
@@ -147,7 +148,8 @@ fn check_names(template: &Template, shape: &Shape, diagnostics: &mut Diagnostics
     let wrong = template.unknown_names(&former_names::shape(shape.clone()));
     let at = |all: &Diagnostics, one: &Diagnostic| all.iter().find(|other| other.place == one.place).cloned();
     notes.extend(unknown.iter().filter(|name| at(&wrong, name).is_none()).map(former_names::note));
-    // Prefer the diagnostic from `unknown`, whose help never suggests a deprecated name.
+    // If both checks report the same place, use the diagnostic from `unknown`. That check ran without the deprecated
+    // names, so its help never suggests one.
     diagnostics.extend(wrong.into_iter().map(|diagnostic| at(&unknown, &diagnostic).unwrap_or(diagnostic)));
 }
 

@@ -111,12 +111,14 @@ pub(super) fn placement(
     diagnostics: &mut Diagnostics,
 ) -> Diagnostics {
     let mut notes = Diagnostics::new();
-    // A misspelt role may be the one that other roles need, so skip the dependency checks if any role is unknown.
+    // Skip the dependency checks if any role name is unknown. The name may be a misspelling of a role that other roles
+    // need, and reporting that role as missing would be misleading.
     let is_known = |name: &Spanned<RoleName>| cluster.roles.get(name.as_str()).is_some();
     let all_known = inventory.hosts.iter().flat_map(|host| &host.roles).all(is_known);
     let conflicts = Conflicts::new(cluster, inventory);
     let placed = cluster.hosts.iter().flat_map(|host| &host.roles).map(|role| &role.value).collect();
-    // The last host that had no errors. Equivalent hosts have none either and are skipped.
+    // The last host that had no errors. A host with the same configuration has no errors either, so its checks are
+    // skipped.
     let mut right: Option<(&ClusterHost, &Host)> = None;
     for (host, asked) in cluster.hosts.iter().zip(&inventory.hosts) {
         let is_like = |(other, asked_of_other): (&ClusterHost, &Host)| {
@@ -140,7 +142,7 @@ pub(super) fn placement(
         diagnostics.extend(
             lacking.roles.into_iter().map(|(needed, roles)| missing_role_error(cluster, needed, &roles)),
         );
-        // The variables of an unknown role are unknown, too.
+        // Check attributes only if all roles of the host are known, because an unknown role might use them.
         if asked.roles.iter().all(is_known) {
             attributes(cluster, host, asked, diagnostics);
         }
@@ -284,7 +286,7 @@ fn attributes(cluster: &Cluster, host: &ClusterHost, asked: &Host, diagnostics: 
     }
 }
 
-/// Rejects `containerizers` on hosts and groups without an agent, because the key would have no effect.
+/// Rejects `containerizers` on a host or group that has no Mesos agent, because the setting would have no effect.
 fn containerizers(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnostics) {
     let depends = |role: &Role| {
         role.needs.iter().any(|need| need.containerizer.is_some())
@@ -293,13 +295,14 @@ fn containerizers(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Di
     };
     let dependent: Vec<&str> =
         cluster.roles.iter().filter(|role| depends(role)).map(|role| role.name.as_str()).collect();
-    // A group may mix agents with other hosts, so one host that uses the key is enough.
+    // A group may mix agents with other hosts, so its `containerizers` setting is accepted if at least one of its hosts
+    // uses it.
     let mut used: BTreeMap<(&str, usize), (&Place, bool)> = BTreeMap::new();
     for (host, asked) in cluster.hosts.iter().zip(&inventory.hosts) {
         if let Some(place) = &asked.containerizers_place {
             let (_, is_used) =
                 used.entry((place.source().name(), place.span().start)).or_insert((place, false));
-            // A host whose roles are being removed may keep the key.
+            // A host without roles may keep its `containerizers` setting, because its roles are being removed.
             *is_used = *is_used || host.roles.is_empty() || dependent.iter().any(|role| host.has(role));
         }
     }
@@ -324,7 +327,7 @@ fn ports(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
             let held = taken.iter().find(|(of, over, ..)| *over == protocol && of.overlaps(ports)).copied();
             taken.push((ports, protocol, &role.name, &port.port));
             if let Some((others, _, other, other_port)) = held {
-                // If a single port falls within a range, report the port.
+                // If a single port collides with a range, show the single port in the message.
                 let shared = if others.only().is_some() { others } else { ports };
                 let message =
                     format!("`{}` and `{other}` would both listen on port {shared}/{protocol}", role.name);
@@ -344,7 +347,8 @@ fn ports(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
     }
 }
 
-/// The variables that set the conflicting ports, taken from the first role that has any.
+/// The variables with which the user can change the conflicting ports. They are taken from the first of the two `roles`
+/// that has such variables.
 fn free(cluster: &Cluster, host: &ClusterHost, roles: [&str; 2], shared: PortRange) -> Vec<String> {
     let of = |role: &str| -> Vec<String> {
         let ports = cluster.roles.get(role).into_iter().flat_map(|role| &role.ports);
@@ -368,7 +372,7 @@ impl ClusterHost {
         self.written(cluster, var).map(|value| (var, &value.place))
     }
 
-    /// The port in a variable.
+    /// The port number that the variable `var` holds on this host.
     pub fn port(&self, var: &str) -> Option<u16> {
         u16::try_from(self.vars.get(var)?.as_u64()?).ok()
     }
@@ -386,7 +390,7 @@ impl ClusterHost {
     }
 }
 
-/// Rejects an even number of quorum members, which tolerates no more failures than one member fewer.
+/// Rejects an even number of quorum members. For example, four members tolerate no more failures than three.
 fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnostics) {
     let by_majority = |role: &&Role| role.ensemble.as_ref().is_some_and(|ensemble| ensemble.majority);
     let mut seen: Vec<Vec<&HostName>> = Vec::new();
@@ -394,7 +398,8 @@ fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnosti
         let hosts: Vec<&ClusterHost> = cluster.with_role(role.name.as_str()).collect();
         let Some(last) = hosts.last().filter(|_| hosts.len().is_multiple_of(2)) else { continue };
         let names = hosts.iter().map(|host| &host.name).collect();
-        // One inventory role may include several ensembles on the same hosts; report them only once.
+        // One role in the inventory may include several quorum services, such as ZooKeeper and etcd. Report each set of
+        // hosts only once.
         if seen.contains(&names) {
             continue;
         }
@@ -418,7 +423,8 @@ fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnosti
     }
 }
 
-/// The role written in the inventory through which the host gets `role`.
+/// Finds the entry in the inventory's `roles` that gives the host `role`: either `role` itself, or a role that includes
+/// it.
 fn asked(host: &ClusterHost, inventory: &Inventory, role: &Role) -> Option<Spanned<RoleName>> {
     let brought = host.roles.iter().find(|has| has.value == role.name)?;
     let mut written = inventory.hosts.iter().flat_map(|host| &host.roles);

@@ -1,5 +1,5 @@
-//! Finds values that are valid alone but collide with each other: networks that contain host addresses, offered ports
-//! that services use, and nested data directories.
+//! Finds values that are valid alone but collide with each other: container networks that contain host addresses, ports
+//! that an agent offers to tasks although a service uses them, and nested data directories.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -38,8 +38,8 @@ struct Used<'a> {
     role: Option<&'a RoleName>,
 }
 
-/// The addresses of hosts and external services, and those in variables. SSH addresses are omitted, because they only
-/// apply to the operator's machine.
+/// Collects the addresses of hosts and external services, and the addresses that appear in variables. SSH addresses are
+/// omitted, because only the operator's machine uses them.
 fn addresses<'a>(cluster: &'a Cluster, inventory: &'a Inventory) -> Vec<Used<'a>> {
     let used = |name, address, place| Used { name, address, place, role: None };
     let mut all = Vec::new();
@@ -59,7 +59,8 @@ fn addresses<'a>(cluster: &'a Cluster, inventory: &'a Inventory) -> Vec<Used<'a>
     }
     for (name, value) in vars.into_iter().flatten() {
         let Some(variable) = cluster.roles.variable(name.as_str()) else { continue };
-        // In environment variables, bare addresses are proxy exclusions, which may be container addresses.
+        // In environment variables, only addresses in URLs count. A bare address there is a proxy exclusion, which may
+        // legitimately be a container address.
         let only_urls = variable.kind == VarKind::Environment;
         for (address, place) in in_texts(value, only_urls) {
             all.push(Used { role: Some(&variable.role), ..used(format!("`{name}`"), address, place) });
@@ -86,14 +87,15 @@ fn in_texts(value: &Value, only_urls: bool) -> Vec<(IpAddr, &Place)> {
     }
 }
 
-/// Rejects container networks that are reserved, overlap each other, or contain an address from the inventory. The
-/// hosts' other networks are only known from facts, and are covered by the `ip-pool` check.
+/// Rejects container networks that are reserved, overlap each other, or contain an address from the inventory. Overlaps
+/// with other networks on the hosts can only be found by querying the hosts, which the `ip-pool` check does.
 pub(super) fn networks(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnostics) {
     let is_placed = |role: &&Role| cluster.has(role.name.as_str());
     let requires = cluster.roles.iter().filter(is_placed).flat_map(|role| &role.requires);
     let written =
         |var: &VarName| inventory.vars.iter().find(|(name, _)| name.value == *var).map(|(_, value)| value);
-    // An invalid network has its own error and was replaced by the default, so skip it.
+    // Skip a network variable with an invalid value. That value has already been reported, and was replaced by the
+    // default.
     let is_valid = |var: &VarName| {
         let variable = cluster.roles.variable(var.as_str());
         variable.zip(written(var)).is_none_or(|(variable, value)| variable.check(var.as_str(), value).is_ok())
@@ -135,7 +137,7 @@ pub(super) fn networks(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
             Diagnostic::new(place, format!("`{var}` cannot be {net}: it contains {what}"))
                 .help(format!("use a different network, for example `{var} = \"{}\"`", free()))
         } else if let Some((other, clash)) = own[..index].iter().find(|(_, other)| overlap(other, net)) {
-            // Suggest changing the variable that is set in the inventory.
+            // Of the two overlapping networks, suggest changing the one that the inventory sets explicitly.
             let is_other = place.is_none() && written(other).is_some();
             let [(change, net), (other, clash)] =
                 if is_other { [(other, clash), (var, net)] } else { [(var, net), (other, clash)] };
@@ -149,8 +151,9 @@ pub(super) fn networks(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
     }
 }
 
-/// The resources that an agent autodetects, unless their name occurs anywhere in the resources string
-/// (`Containerizer::resources` in src/slave/containerizer/containerizer.cpp at 0.28.2).
+/// The resources that a Mesos agent autodetects. The agent skips the detection of a resource if the resource's name
+/// occurs anywhere in its resources string (`Containerizer::resources` in src/slave/containerizer/containerizer.cpp at
+/// 0.28.2).
 const DETECTED: [&str; 4] = ["cpus", "mem", "disk", "ports"];
 
 /// The ports that an agent offers unless its resources specify others (`DEFAULT_PORTS` in src/slave/constants.cpp at
@@ -167,7 +170,8 @@ fn resources<'a>(
     tables.filter_map(|(var, _)| Some((var, host.vars.get(var)?.as_object()?)))
 }
 
-/// The ports in a table of resources, each with the name of the resource.
+/// The port ranges in an agent's resource table, each with its resource name, such as `ports` or `ports(prod)`. Falls
+/// back to the Mesos default range.
 fn ports(entries: &Map<String, Json>) -> Vec<(&str, Vec<PortRange>)> {
     let named = entries.iter().filter(|(name, _)| name.split('(').next() == Some("ports"));
     let mut named: Vec<(&str, &str)> =
@@ -191,8 +195,8 @@ pub(super) fn offered<'a>(cluster: &'a Cluster, host: &'a ClusterHost) -> impl I
     ranges.flat_map(PortRange::all)
 }
 
-/// Rejects resources that an agent would offer twice or not at all, and offered ports that a service on the host
-/// listens on.
+/// Rejects resources that an agent would offer twice or not at all. Also rejects ports that the agent would offer to
+/// tasks although a service on the host listens on them.
 pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
     for (var, entries) in resources(cluster, host) {
         for name in entries.keys() {
@@ -246,7 +250,8 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
             let taken: Vec<_> = cluster.ports_of(host).filter(|(ports, ..)| overlaps(ports)).collect();
             if !taken.is_empty() {
                 let offer = host.place_of(cluster, var, name).filter(|_| entries.contains_key(*name));
-                // The default port range has no source location, so point at the service port that was moved into it.
+                // If the agent offers the default port range, the inventory has no line for that range. Point the error
+                // at the variable that moved a service's port into the range instead.
                 let moved = taken.iter().find_map(|(_, _, port)| host.written_port(cluster, &port.port));
                 let help = format!("exclude these ports from `ports` in `{var}`");
                 let (place, help) = match (offer, moved) {

@@ -13,8 +13,8 @@ use data::template::{Shape, Shared};
 use model::diagnostic::{Diagnostic, Diagnostics, Place};
 use model::{ContainerizerName, VarName};
 
-/// The context of a conflict's template, apart from `cluster`, restricted to what the template reads. It is the same
-/// for all hosts with the same roles and variables.
+/// The values that the message template of a `[[conflicts]]` rule can use, in addition to `cluster`. Only the values
+/// that the template reads are filled in. They are the same for all hosts with the same roles and variables.
 #[derive(Serialize)]
 struct Context<'a> {
     /// The host's containerizers.
@@ -49,7 +49,8 @@ impl<'a> Conflicts<'a> {
             let Some(place) = settings.clone().find_map(|setting| self.place(host, setting)) else {
                 continue;
             };
-            // An invalid value has its own error and was replaced by the default, so skip the rule.
+            // Skip the rule if one of its settings has an invalid value. That value has already been reported, and was
+            // replaced by the default.
             if settings.any(|setting| self.is_invalid(host, &setting.var)) {
                 continue;
             }
@@ -104,7 +105,7 @@ impl<'a> Conflicts<'a> {
     }
 }
 
-/// Reports unknown names in conflict templates.
+/// Reports unknown names in the message templates of `[[conflicts]]` rules.
 pub(super) fn unknown_names(roles: &Catalogue) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     for role in roles.iter().filter(|role| !role.conflicts.is_empty()) {

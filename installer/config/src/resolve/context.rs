@@ -19,7 +19,7 @@ pub struct ClusterContext<'a> {
     pub release: &'a str,
     /// The packages of the release, by name.
     pub packages: &'a Packages,
-    /// The packages that come from the hosts' own repositories, in any version.
+    /// The packages that come from the hosts' own repositories. Any version of them is accepted.
     pub provided: Vec<&'a str>,
     /// The containerizers that any agent uses.
     pub containerizers: Vec<&'a str>,
@@ -29,29 +29,29 @@ pub struct ClusterContext<'a> {
     pub hosts: Vec<HostContext<'a>>,
 }
 
-/// `host`, and the elements of `cluster.hosts`.
+/// A host as templates see it, both as `host` and as an element of `cluster.hosts`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct HostContext<'a> {
-    /// Its name.
+    /// The host's name.
     #[schemars(with = "String")]
     pub name: &'a HostName,
-    /// Its name up to the first dot.
+    /// The host's name up to the first dot.
     pub short_name: &'a str,
-    /// Its IPv4 address, which other hosts connect to.
+    /// The host's IPv4 address, which other hosts connect to.
     pub address: IpAddr,
     /// The address that the host's services listen on: `address` by default, otherwise an interface address or 0.0.0.0.
     pub listen: IpAddr,
     /// The host's interface address in the cluster network, for local connections.
     pub interface: IpAddr,
-    /// All its roles, including those that other roles include.
+    /// All roles of the host, both those assigned in the inventory and those that they include.
     pub roles: Vec<&'a str>,
-    /// The groups that it is in.
+    /// The inventory groups that the host is in.
     pub groups: Vec<&'a str>,
     /// The containerizers of this agent.
     pub containerizers: Vec<&'a str>,
-    /// Its attributes, which frameworks can use to select agents.
+    /// The host's agent attributes, which frameworks can use to select agents.
     pub attributes: &'a BTreeMap<String, String>,
-    /// Its member numbers in ensembles, by role.
+    /// The host's member number in each ensemble (such as ZooKeeper) that it belongs to, by role.
     pub numbers: BTreeMap<&'a str, u32>,
 }
 

@@ -26,7 +26,7 @@ pub struct Certificate {
     pub pem: String,
     /// A summary of the certificate's owner, fingerprint and expiry.
     pub note: String,
-    /// The time from which the operator should replace it; `None` if the tool renews it.
+    /// The time from which the operator should replace the certificate; `None` if the tool renews it automatically.
     pub replace_from: Option<Timestamp>,
 }
 
@@ -39,14 +39,14 @@ pub struct ExternalCredentials {
     pub client: Option<(Certificate, Arc<SecretString>)>,
 }
 
-/// A certificate revocation list (CRL) that cannot be signed on this machine. A previously signed CRL is used instead
-/// if it has the same content.
+/// A certificate revocation list (CRL) that cannot be signed, because the CA key is not on this machine. A previously
+/// signed CRL is used instead if it revokes the right certificates.
 #[derive(Debug, Clone)]
 pub struct Unsigned {
     /// The path of the CA's private key.
     pub key: Utf8PathBuf,
     pub(crate) authority: X509,
-    /// The serial numbers that must not appear in the CRL.
+    /// The serial numbers of the certificates in use, which must not appear in the CRL.
     pub(crate) used: BTreeSet<String>,
 }
 

@@ -13,10 +13,10 @@ use data::template::Shape;
 use model::diagnostic::{Diagnostic, Diagnostics, Kind, Place, Value};
 use model::{HostName, RoleName, VarName};
 
-/// The ensemble of a role.
+/// The ensemble of a role: the hosts that run the role's service together.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Ensemble {
-    /// Its members in the order of the inventory.
+    /// The members, in inventory order.
     pub members: Vec<Member>,
     /// The size of a majority.
     pub quorum: usize,
@@ -26,27 +26,29 @@ pub struct Ensemble {
     /// The names of the joining members.
     #[schemars(with = "Vec<String>")]
     pub new: Vec<HostName>,
-    /// The names of the existing members whose listed address differs from the inventory.
+    /// The names of the existing members whose address in the current member list differs from their address in the
+    /// inventory.
     #[schemars(with = "Vec<String>")]
     pub moved: Vec<HostName>,
     /// The existing members that are not in the inventory.
     pub leaving: Vec<ListedMember>,
-    /// The leaving member that keeps running until the others have the new member list, with its host.
+    /// The leaving member that keeps running until the remaining members have the new member list, paired with the name
+    /// of its host.
     #[serde(skip)]
     pub leaves_last: Option<(HostName, LeavesLast)>,
-    /// The existing members that leave in a later plan.
+    /// Existing members that are to be removed, but not until a later step of the membership change.
     #[serde(skip)]
     pub kept: Vec<ListedMember>,
-    /// The members that join in later plans.
+    /// New members that are to be added, but not until a later step of the membership change.
     #[serde(skip)]
     pub deferred: Vec<Member>,
-    /// Hosts that wrongly report having been members. Their services are stopped like ordinary services, so that they
-    /// do not delay any member.
+    /// Hosts that report having been members of this ensemble, but cannot have been. Their services are stopped like
+    /// ordinary services, so that no real member has to wait for them.
     #[serde(skip)]
     pub false_members: Vec<HostName>,
     /// A one-word label for the membership change, used to name a backup; empty if there is no change.
     pub change: String,
-    /// Whether it is an external service, whose members are not hosts of the inventory.
+    /// Whether the ensemble is an external service, whose members are not hosts of the inventory.
     pub external: bool,
     /// Whether the members use TLS for client connections.
     pub tls: bool,
@@ -57,7 +59,7 @@ pub struct Ensemble {
 }
 
 impl Ensemble {
-    /// The member number of a host that is a member or joins in a later plan.
+    /// The member number of a host that is a member, or that joins in a later step of the membership change.
     pub fn number(&self, host: &HostName) -> Option<u32> {
         self.members.iter().chain(&self.deferred).find(|member| member.name == *host).map(|it| it.number)
     }
@@ -66,7 +68,8 @@ impl Ensemble {
 /// A member of an ensemble.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Member {
-    /// The member number: the one set on the host, or by default the host's position in the inventory, starting at 1.
+    /// The member number, such as a ZooKeeper server ID. If the host does not set one, it is the host's position among
+    /// the role's hosts in the inventory, starting at 1.
     pub number: u32,
     /// The host's name; for an external service its address.
     #[schemars(with = "String")]
@@ -77,12 +80,12 @@ pub struct Member {
     pub port: u16,
 }
 
-/// An entry in the member list that a member holds.
+/// An entry in the member list that an existing ensemble member reports.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 pub struct ListedMember {
     /// The member number, or the member ID if the service does not use numbers.
     pub id: String,
-    /// Its address or name.
+    /// The member's address or host name.
     pub address: String,
 }
 
@@ -162,14 +165,15 @@ fn external_ensemble(external: &External) -> Ensemble {
     }
 }
 
-/// The shape of `ensembles` in template contexts.
+/// The names and types under `ensembles` in the template context, used to check templates for unknown names.
 pub(crate) fn shape(roles: &Catalogue) -> Shape {
     let declared = roles.iter().filter(|role| role.ensemble.is_some());
     Shape::Record(declared.map(|role| (role.name.to_string(), Shape::of::<Ensemble>())).collect())
 }
 
 /// Builds the member list of a role's ensemble and records each host's member number. A member without an explicit
-/// number gets its position. If that number is taken, which can happen after reordering, it gets the first free one.
+/// number gets its position among the role's hosts. If another member already has that number, which can happen after
+/// hosts are reordered, the member gets the lowest free number.
 pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEnsemble) -> Vec<Member> {
     let given = |host: &ClusterHost| {
         let number = host.vars.get(&declared.number.as_ref()?.value)?.as_u64()?;
@@ -178,7 +182,9 @@ pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEns
     let has_role = |host: &ClusterHost| host.has(role.name.as_str());
     let mut taken: BTreeSet<u32> = hosts.iter().filter(|host| has_role(host)).filter_map(given).collect();
     let member = |(host, place): (&mut ClusterHost, u32)| {
-        // An explicit 0 next to other numbers suggests counting from 0. Let it collide, so that it is reported.
+        // A member number of 0 means "use the position". But if a host sets 0 explicitly while other hosts set other
+        // numbers, the user is probably counting from 0. Keep the position even if it is taken, so that the duplicate
+        // number is reported.
         let is_written = declared.number.as_ref().is_some_and(|name| host.written.contains_key(name));
         let free = || [place].into_iter().chain(1..).find(|number| is_written || !taken.contains(number));
         let number = given(host).or_else(free).unwrap_or(place);
@@ -188,14 +194,16 @@ pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEns
             number,
             name: host.name.clone(),
             address: host.address.to_string(),
-            // A port variable holds exactly one port. If it has no value, that is reported separately.
+            // A variable of type port always holds a single port. A missing value is reported elsewhere, so 0 is used
+            // here.
             port: host.ports(&declared.port).and_then(|ports| ports.only()).unwrap_or_default(),
         }
     };
     hosts.iter_mut().filter(|host| has_role(host)).zip(1..).map(member).collect()
 }
 
-/// The error for a member number of 0, which means "use the position", when other members have explicit numbers.
+/// The error for a host that sets its member number to 0 while other members have explicit numbers. 0 is not a real
+/// member number: it means "use the host's position in the inventory".
 fn not_a_number(name: &VarName, value: &Value, roles: &Catalogue) -> Diagnostic {
     let most = roles.variable(name.as_str()).and_then(|variable| variable.max);
     let numbers = most.map_or_else(|| "from 1".to_owned(), |most| format!("from 1 to {most}"));

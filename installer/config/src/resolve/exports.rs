@@ -12,10 +12,10 @@ use data::template::{Shape, Shared};
 use model::diagnostic::Diagnostics;
 use model::{RoleName, VarName};
 
-/// The values of exports, by role and name.
+/// The values that roles provide to the templates of all roles, by role and name.
 pub type Exports = BTreeMap<RoleName, BTreeMap<VarName, String>>;
 
-/// The context of an export's template, besides `cluster` and `ensembles`.
+/// The values that the template of a role's export can use, in addition to `cluster` and `ensembles`.
 #[derive(Serialize)]
 struct Context<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -24,7 +24,8 @@ struct Context<'a> {
     exports: BTreeMap<&'a str, BTreeMap<&'a str, &'a str>>,
 }
 
-/// Renders the exports of all roles, for the cluster and for each host. Roles without hosts export empty strings.
+/// Renders the exports (values that a role provides to all templates) of all roles, for the cluster and for each host.
+/// A role that no host has, and that is not external, exports empty strings.
 pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, diagnostics: &mut Diagnostics) {
     let roles = cluster.roles.clone();
     let mut of_cluster = Exports::new();
@@ -66,7 +67,8 @@ pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, diagnostics: &mut Diag
     cluster.exports = of_cluster;
 }
 
-/// The shape of `exports` in template contexts, for these roles and the exports selected by `which`.
+/// The names under `exports` in the template context, used to check templates for unknown names. Only the given
+/// `roles`, and the exports that `which` selects, are included.
 pub(crate) fn shape<'a>(roles: impl Iterator<Item = &'a Role>, which: impl Fn(&RoleExport) -> bool) -> Shape {
     let of_role = |role: &Role| {
         let picked = role.exports.iter().filter(|(_, export)| which(export));
@@ -105,7 +107,8 @@ fn insert(exports: &mut Exports, role: &Role, name: &VarName, text: &str) {
     exports.entry(role.name.clone()).or_default().insert(name.clone(), text.trim().to_owned());
 }
 
-/// The exports available to the template of an export of `role`: those of the roles that it includes or needs.
+/// The exported values that `role` can use to compute its own exports. These are the exports of the roles that `role`
+/// includes or needs.
 fn seen<'a>(
     role: &'a Role,
     roles: &'a Catalogue,

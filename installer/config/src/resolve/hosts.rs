@@ -14,7 +14,8 @@ use crate::roles::{Catalogue, Role, applies};
 use model::diagnostic::{Diagnostics, Spanned};
 use model::{ContainerizerName, RoleName};
 
-/// A resolved cluster together with all errors. If there are errors, the cluster may only be used to find more of them.
+/// A resolved cluster together with all errors found so far. If there are errors, the cluster may only be used to find
+/// further errors.
 #[derive(Debug, Clone)]
 pub struct Resolved {
     /// The cluster, without invalid parts.
@@ -106,7 +107,8 @@ impl Resolved {
         cluster.mirrors = mirrors::find(&cluster, inventory, &mut diagnostics);
         diagnostics.extend(exports::check(&cluster.roles));
         diagnostics.extend(conflicts::unknown_names(&cluster.roles));
-        // Without all members, exports are meaningless and their templates may fail.
+        // Render the roles' exports, such as connection strings, only if the inventory has no errors. Otherwise
+        // ensemble members may be missing, so the values would be meaningless and their templates might fail.
         if diagnostics.is_empty() && !inventory.incomplete {
             exports::all(&mut cluster, &values.cluster, &mut diagnostics);
         }
@@ -126,7 +128,8 @@ fn attributes(host: &Host, inventory: &Inventory) -> BTreeMap<String, String> {
     all
 }
 
-/// The containerizers of all hosts with roles that depend on them.
+/// The union of the containerizers of all agents, meaning hosts with a role whose dependencies vary by containerizer.
+/// Falls back to the list in `[cluster]` if the union is empty.
 fn containerizers(
     inventory: &Inventory,
     hosts: &[ClusterHost],
@@ -140,10 +143,11 @@ fn containerizers(
     if all.is_empty() { inventory.containerizers.clone() } else { all }
 }
 
-/// The networks that may connect to the cluster's ports, aggregated because firewalld rejects overlapping entries. A /0
-/// is split in two, because the kernel rejects it.
+/// The networks that may connect to the cluster's ports. They are aggregated, because firewalld rejects overlapping
+/// entries. A /0 network is split into two /1 networks, because the kernel rejects a /0.
 fn access(inventory: &Inventory) -> Vec<Ipv4Net> {
-    // Include `listen`: other hosts behind the same NAT see the interface address.
+    // Include each host's `listen` address, because other hosts behind the same NAT see connections coming from that
+    // interface address.
     let addresses = inventory.hosts.iter().flat_map(|host| [Some(host.address), host.listen]);
     let hosts = addresses.flatten().filter_map(|address| match address {
         std::net::IpAddr::V4(address) if !address.is_unspecified() => Some(Ipv4Net::from(address)),
@@ -157,7 +161,7 @@ fn access(inventory: &Inventory) -> Vec<Ipv4Net> {
     Ipv4Net::aggregate(&all).into_iter().flat_map(halves).collect()
 }
 
-/// All roles of a host, including those that other roles include, in dependency order.
+/// All roles of a host in dependency order: those assigned in the inventory, and those that they include.
 fn expand(host: &Host, inventory: &Inventory, roles: &Catalogue) -> Vec<Spanned<RoleName>> {
     let mut all: Vec<Spanned<RoleName>> = Vec::new();
     for asked in &host.roles {

@@ -39,7 +39,7 @@ pub(super) fn find(
     found
 }
 
-/// The cluster's mirrors in the current host order.
+/// Rebuilds the list of package mirrors after the cluster's hosts have been reordered.
 pub(super) fn in_order(cluster: &Cluster) -> Option<Mirrors> {
     let role = cluster.roles.get(cluster.mirrors.as_ref()?.role.as_str())?;
     Some(Mirrors { role: role.name.clone(), servers: servers(cluster, role) })

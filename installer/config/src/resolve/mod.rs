@@ -70,17 +70,20 @@ pub struct Cluster {
     pub provided: BTreeSet<PackageName>,
     /// Whether the release's packages are excluded from system updates.
     pub holds_packages: bool,
-    /// The hosts that serve packages to the others; `None` if the operator's machine uploads them to every host.
+    /// The hosts that serve packages to the other hosts; `None` if the operator's machine uploads the packages to every
+    /// host.
     pub mirrors: Option<Mirrors>,
     /// The limits for changes and failures during a run.
     pub rollout: Rollout,
-    /// The networks that may connect to the cluster's ports: its hosts and those of `[access]`, without overlaps.
+    /// The networks that may connect to the cluster's ports, without overlaps: the addresses of the cluster's hosts,
+    /// and the networks listed in `[access]`.
     pub access: Arc<[Ipv4Net]>,
     /// Whether services use TLS.
     pub tls: bool,
     /// Whether the tool issues the certificates.
     pub issues_certificates: bool,
-    /// The certificate revocation list (CRL), if the tool issues certificates; `None` before the first is issued.
+    /// The certificate revocation list (CRL), if the tool issues certificates; `None` until the first certificate has
+    /// been issued.
     pub revoked: Option<Certificate>,
     /// The required CRL content, if the CRL cannot be signed because the CA key is not on this machine.
     pub unsigned: Option<Unsigned>,
@@ -96,17 +99,18 @@ pub struct Cluster {
     pub shared: Vec<Shared>,
     /// The secrets and certificates that are not saved yet.
     pub drafts: Drafts,
-    /// The hosts in inventory order, or during a run in the order of the installed cluster.
+    /// The hosts. They start out in inventory order; a run reorders them to match the order with which the cluster was
+    /// installed.
     pub hosts: Vec<ClusterHost>,
     /// The index of each host in `hosts`, by name.
     pub places: BTreeMap<HostName, usize>,
-    /// All roles.
+    /// The definitions of all roles, whether or not any host has them.
     pub roles: Arc<Catalogue>,
-    /// The ensembles, by role.
+    /// The ensembles (groups of hosts that run one service together), by role.
     pub ensembles: Ensembles,
     /// The network policy.
     pub policy: Arc<Declared>,
-    /// The exports for the whole cluster.
+    /// The cluster-wide values that roles provide to templates, such as connection strings.
     pub exports: Exports,
     /// The values of variables for the cluster as a whole.
     pub(crate) vars: HostVars,
@@ -121,14 +125,17 @@ pub struct Cluster {
     /// The values of the secret variables that are set. Like certificates, they are loaded separately from the
     /// inventory.
     pub secrets: BTreeMap<VarName, SecretString>,
-    /// The tool version and, once the loader has set it, the digest of the files that the cluster was resolved from.
+    /// The tool version, and the digest of the files that the cluster was resolved from. The code that loads those
+    /// files sets the digest later.
     pub origin: Origin,
-    /// The operator's files that replace built-in ones; set by the loader.
+    /// The operator's data files that override built-in files of the same name. The code that loads the files sets this
+    /// field.
     pub copies: Vec<String>,
-    /// Notes about inventory settings that work but have a preferred replacement, and about non-essential files that
-    /// the command cannot use.
+    /// Notes for the operator about two things: inventory settings that work but have a preferred replacement, and
+    /// optional files that the command cannot use.
     pub notes: Diagnostics,
-    /// The former roles of hosts; empty until a run has their receipts.
+    /// The roles that hosts had at their last run. Empty until the run has read the hosts' receipts, which record those
+    /// roles.
     pub former_roles: FormerRoles,
 }
 
@@ -137,31 +144,31 @@ pub struct Cluster {
 pub struct ClusterHost {
     /// Its name.
     pub name: HostName,
-    /// Its address, which other hosts connect to.
+    /// The host's address, which other hosts connect to.
     pub address: IpAddr,
-    /// The address that its services listen on: an interface address or 0.0.0.0.
+    /// The address that the host's services listen on: an interface address or 0.0.0.0.
     pub listen: IpAddr,
-    /// The groups that it is in.
+    /// The inventory groups that the host is in.
     pub groups: Vec<GroupName>,
-    /// All roles of the host in dependency order, including those that other roles include, each with its location in
-    /// the inventory.
+    /// All roles of the host in dependency order: those assigned in the inventory, and those that they include. Each
+    /// has the source location of the inventory entry that it comes from.
     pub roles: Vec<Spanned<RoleName>>,
     /// The containerizers of this agent.
     pub containerizers: BTreeSet<ContainerizerName>,
-    /// Its attributes, which frameworks can use to select agents.
+    /// The host's agent attributes, which frameworks can use to select agents.
     pub attributes: BTreeMap<String, String>,
-    /// The values of all variables: the host's own, otherwise those of its groups, of `[vars]`, or the defaults.
-    /// Hosts with the same values share them.
+    /// The values of all variables. In order of precedence, they come from the host itself, its groups, `[vars]` or the
+    /// role defaults. Hosts with the same values share one map.
     pub vars: Arc<HostVars>,
     /// The host's own variables, with their source locations.
     pub(crate) written: Arc<Vars>,
     /// Its SSH settings.
     pub ssh: Ssh,
-    /// Its member numbers in ensembles, by role.
+    /// The host's member number in each ensemble (such as ZooKeeper) that it belongs to, by role.
     pub numbers: BTreeMap<RoleName, u32>,
-    /// The exports for this host.
+    /// The host-specific values that roles provide to templates.
     pub exports: Exports,
-    /// Its certificates; `None` without TLS and before they are issued.
+    /// The host's certificates; `None` if TLS is off or they have not been issued yet.
     pub credentials: Option<Credentials>,
     /// The location of the host's table in the inventory.
     pub place: Place,
@@ -175,7 +182,8 @@ impl Cluster {
         alternatives.find(|other| self.provided.contains(*other)).unwrap_or(package)
     }
 
-    /// The host's roles that none of its other roles includes. This is the shortest description of the host.
+    /// The host's roles, without those that another of its roles includes. They serve as the shortest description of
+    /// the host.
     pub fn top_roles(&self, host: &ClusterHost) -> Vec<RoleName> {
         let included: BTreeSet<&RoleName> =
             self.roles_of(host).flat_map(|role| &role.includes).map(|include| &include.role.value).collect();
@@ -237,7 +245,7 @@ impl ClusterHost {
         if self.listen.is_unspecified() { self.address } else { self.listen }
     }
 
-    /// The host's export `name` of `role`; `None` if the cluster has no host with the role.
+    /// The value that `role` exports for this host under `name`; `None` if the cluster has no host with the role.
     pub fn export(&self, role: &str, name: &str) -> Option<&str> {
         self.exports.get(role)?.get(name).map(String::as_str).filter(|text| !text.is_empty())
     }
@@ -259,7 +267,7 @@ impl ClusterHost {
     ) -> impl Iterator<Item = &'a Place> {
         self.all_written(cluster, var).flat_map(|value| {
             let mut places = vec![&value.place];
-            // A table can be merged from several files.
+            // A table can be merged from several included files, so add one location for each of those files.
             if let Kind::Table(table) = &value.kind {
                 for place in table.entries.iter().rev().map(|entry| &entry.key.place) {
                     if places.iter().all(|known| known.source() != place.source()) {
@@ -276,7 +284,7 @@ impl ClusterHost {
         self.all_written(cluster, var).next()
     }
 
-    /// The source location of the map or list entry that applies to this host.
+    /// The source location of the entry `key` in the map or list variable `var`, as it applies to this host.
     pub(crate) fn place_of<'a>(
         &'a self,
         cluster: &'a Cluster,
@@ -287,7 +295,8 @@ impl ClusterHost {
             Kind::Table(table) => table.get(key).map(|entry| &entry.key.place),
             Kind::List(items) => {
                 let has = |item: &&Value| matches!(&item.kind, Kind::String(text) if text.contains(key));
-                // Fall back to the whole list, because the option may be written in its one-letter form.
+                // If no item contains `key`, point at the whole list. The item may be a command-line option that is
+                // written in its one-letter form.
                 Some(items.iter().find(has).map_or(&value.place, |item| &item.place))
             }
             _ => None,
@@ -302,7 +311,7 @@ impl ClusterHost {
         }
     }
 
-    /// Whether it has the role.
+    /// Whether the host has the role.
     pub fn has(&self, role: &str) -> bool {
         self.roles.iter().any(|has| has.as_str() == role)
     }
@@ -379,10 +388,10 @@ impl Cluster {
         declared.filter_map(|(role, port)| Some((host.ports(&port.port)?, role, port)))
     }
 
-    /// The hosts that match a selector; included roles count.
+    /// The hosts that match a selector. `@role` also matches hosts that get the role because another role includes it.
     ///
     /// # Errors
-    /// A part matches no host, or no host is left.
+    /// A term of the selector matches no host, or the exclusions leave no host.
     pub fn select(&self, selector: &Selector) -> Result<BTreeSet<HostName>, SelectorError> {
         selector.select(self.candidates())
     }

@@ -6,7 +6,8 @@ use super::{Cluster, ClusterHost, ensemble, exports, mirrors, policy};
 use model::diagnostic::Diagnostics;
 
 impl Cluster {
-    /// Returns the cluster as if the inventory listed its hosts in this order. `order` contains their current indices.
+    /// Returns the cluster as if the inventory listed its hosts in a different order. `order` lists the hosts' current
+    /// indices in the new order.
     ///
     /// # Errors
     /// An export template fails to render with the new order.

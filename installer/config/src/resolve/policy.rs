@@ -18,8 +18,8 @@ use policy::{
     Rule, Side, Site, SiteHost, Tag, WrittenRule,
 };
 
-/// The number of errors after which similar names are no longer suggested, because each suggestion requires a
-/// comparison with every group.
+/// The number of errors after which "did you mean" suggestions are omitted. Each suggestion is costly, because it
+/// compares the name with every netgroup and network.
 const SUGGESTED: usize = 100;
 
 /// The policy of an inventory, without its invalid parts.
@@ -52,7 +52,8 @@ pub(super) fn resolve(cluster: &Cluster, inventory: &Inventory, diagnostics: &mu
     declared
 }
 
-/// The cluster's policy, assigned to the host that applies it in the current host order.
+/// Recomputes the cluster's network policy after the hosts have been reordered, because the host order determines which
+/// host applies the policy.
 pub(super) fn in_order(cluster: &Cluster) -> Declared {
     let role = cluster.roles.iter().find_map(|role| role.policy.as_ref());
     let Declared { host, site, .. } = role.map(|role| without_rules(cluster, role)).unwrap_or_default();
@@ -60,7 +61,8 @@ pub(super) fn in_order(cluster: &Cluster) -> Declared {
 }
 
 impl Cluster {
-    /// Returns a copy of the cluster in which `host` applies the policy and takes over the `inherited` groups.
+    /// Returns a copy of the cluster in which `host` applies the network policy. That host also takes over `inherited`,
+    /// the netgroups and networks that other hosts applied in earlier runs.
     pub fn with_policy_host(&self, host: HostName, inherited: Applied) -> Self {
         let policy = Declared { host: Some(host), inherited, ..Declared::clone(&self.policy) };
         Self { policy: policy.into(), ..self.clone() }
@@ -100,7 +102,8 @@ fn without_rules(cluster: &Cluster, role: &RolePolicy) -> Declared {
     }
 }
 
-/// Improves the help when profiles with rules are written into the variable that accepts only profile names.
+/// Replaces the help text of errors that occur when the user writes tables with rules into the `other_profiles`
+/// variable, which accepts only Calico profile names. The new help points to `[netgroups]` and `[networks]`.
 fn point_to_tables(role: &RolePolicy, inventory: &Inventory, diagnostics: &mut Diagnostics) {
     let written = inventory.vars.iter().find(|(name, _)| name.value == role.other_profiles);
     let Some(diagnostic::Kind::List(items)) = written.map(|(_, value)| &value.kind) else { return };
@@ -120,7 +123,8 @@ fn ipv4(address: IpAddr) -> Option<Ipv4Addr> {
     }
 }
 
-/// The error for a netgroup or network table that no host supports.
+/// The error for a `[netgroups]` or `[networks]` table that the cluster cannot apply, for example because no agent has
+/// the required containerizer.
 fn unsupported(
     kind: Kind,
     place: &Place,
@@ -134,7 +138,8 @@ fn unsupported(
         return Some(Diagnostic::new(place, "no role applies a network policy").help(help));
     };
     let containerizer = &role.plugin(kind).containerizer;
-    // The agents may have been dropped because of another error.
+    // The inventory may have agents with this containerizer that were dropped because of another error. Do not report
+    // the containerizer as missing then.
     let may_have_it =
         inventory.incomplete && inventory.containerizers_at.iter().any(|named| named.value == *containerizer);
     (!declared.kinds.contains(&kind) && !may_have_it).then(|| {
@@ -153,7 +158,7 @@ fn bad_name(place: &Place, error: NameError) -> Diagnostic {
 struct Resolver<'a> {
     cluster: &'a Cluster,
     inventory: &'a Inventory,
-    /// The groups that have a table.
+    /// The netgroups and networks that the inventory defines.
     groups: BTreeSet<Group>,
     /// A cache of the addresses that each host selector resolves to.
     selected: BTreeMap<String, Result<Vec<Ipv4Net>, SelectorError>>,
@@ -184,8 +189,8 @@ impl Resolver<'_> {
         declared.policy.profiles.extend(group.map(|group| (group, profile)));
     }
 
-    /// Resolves a tag used in a table of this kind. In a network, calicoctl treats a tag as the name of another network
-    /// (`NetworkMappedProfile`).
+    /// Resolves a tag that appears in a netgroup or network table, according to `kind`. In a network table, a tag that
+    /// matches the name of a network refers to that network, as it does in calicoctl (`NetworkMappedProfile`).
     fn meaning(&self, tag: Tag, kind: Kind) -> Tag {
         let network =
             tag.name().filter(|_| kind == Kind::Network).and_then(|name| Group::new(kind, &name).ok());
@@ -239,7 +244,7 @@ impl Resolver<'_> {
             .push(Diagnostic::new(place, format!("unknown {} `{}`", group.kind(), group.name())).help(help));
     }
 
-    /// Expands one side of a rule into one copy per address block of the selected hosts.
+    /// Expands the source or destination of a rule into one copy per CIDR block of the hosts that `selector` matches.
     fn with_hosts(&mut self, side: &Side, selector: String, place: &Place) -> Vec<Side> {
         let Self { cluster, inventory, .. } = *self;
         match self
@@ -280,7 +285,7 @@ fn addresses(
     inventory: &Inventory,
 ) -> Result<Vec<Ipv4Net>, SelectorError> {
     let is_defined = |name: &str| cluster.roles.get(name).is_some() || inventory.groups.contains_key(name);
-    // A defined role or group may be empty, because it can get hosts later.
+    // Allow a selector for a role or group that exists but has no hosts, because hosts may be added later.
     let names = selector.parse::<Selector>()?.select_any(cluster.candidates(), is_defined)?;
     let hosts = names.iter().filter_map(|name| cluster.host(name.as_str()));
     let all = hosts.flat_map(|host| [host.address, host.interface()]).filter_map(ipv4).map(Ipv4Net::from);

@@ -13,7 +13,7 @@ use crate::inventory::RegistryLogin;
 pub struct LoginContext<'a> {
     /// The registry's host and port.
     pub registry: &'a str,
-    /// `USER:PASSWORD` in base64; only secret files may contain it.
+    /// `USER:PASSWORD` in base64. It may only be written to files that are marked as secret.
     pub auth: String,
 }
 

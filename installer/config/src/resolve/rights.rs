@@ -1,4 +1,4 @@
-//! Computes ACLs: each host may use only those keys of a shared service that its roles declare.
+//! Computes ACLs for a shared key-value store such as etcd: each host may access only the keys that its roles declare.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,8 @@ use super::{Cluster, ClusterHost};
 use crate::roles::{Role, RoleRights};
 use model::KeyPattern;
 
-/// Users with the same ACL in a service. A user is the common name of a certificate.
+/// A set of users that have the same ACL in a service such as etcd. A user name is the common name of a host's
+/// certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Rights {
     /// The users.
@@ -29,7 +30,8 @@ const LONGEST_NAME: usize = 64;
 const HOST: &str = "{host}";
 
 impl Cluster {
-    /// Stores the ACLs of all hosts in the ensemble of `service`, unless that service is external.
+    /// Computes the ACLs of all hosts for `service`, and stores them in that service's `Ensemble`. Nothing is stored
+    /// for an external service.
     pub(super) fn grant_rights(&mut self, service: &Role) {
         let rights = self.rights_in(service);
         if let Some(ensemble) = self.ensembles.get_mut(&service.name).filter(|it| !it.external) {
@@ -45,7 +47,8 @@ impl Cluster {
             let user = name.get(..LONGEST_NAME).unwrap_or(name);
             let keys = users.entry(user).or_default();
             keys.all |= host.has(service.name.as_str());
-            // A truncated user name differs from the host name, so expand the placeholder here.
+            // `{host}` in an ACL later stands for the user name. If the user name had to be truncated, it differs from
+            // the host name, so replace `{host}` with the full host name here.
             let own = |key: &KeyPattern| match user == name {
                 true => key.to_string(),
                 false => key.as_str().replace(HOST, name),
@@ -79,13 +82,14 @@ impl Cluster {
         self.roles_of(host).flat_map(|role| role.rights.iter().map(move |rights| (role, rights)))
     }
 
-    /// Whether the host's programs store data below its host name, which must then be its own name in the inventory.
+    /// Whether the host's programs write to keys (for example in etcd) whose path contains the host name. If so, the
+    /// machine's actual host name must be unique and match its name in the inventory.
     pub fn needs_unique_name(&self, host: &ClusterHost) -> bool {
         self.rights_of(host).flat_map(|(_, rights)| &rights.write).any(|key| key.as_str().contains(HOST))
     }
 }
 
-/// The keys that one user may access.
+/// The keys in a store such as etcd that one user may access.
 #[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Keys {
     all: bool,

@@ -76,13 +76,14 @@ struct Given<'a> {
     cluster: &'a Cluster,
     host: &'a ClusterHost,
     role: &'a Role,
-    /// The flag directory with one file per setting, if the program reads one.
+    /// The directory in which each setting is written as a separate file, if the program reads its options that way.
     directory: Option<&'a RoleFlagDirectory>,
     accepts: &'a Accepts,
     var: &'a VarName,
     variable: &'a Variable,
     name: &'a str,
-    /// The setting's value; null for a plain word, and for an option whose value was not recognized.
+    /// The setting's value. It is null for an item in a list of words, and for an option whose value was not
+    /// recognized.
     value: &'a Json,
 }
 
@@ -98,7 +99,8 @@ impl Given<'_> {
                 let is_twice = host.vars.get(source.as_str())?.get(&option).is_some();
                 other.accepts.kind(&option).is_some() && entry(other, &option).is_none() && !is_twice
             }
-            // The program ignores other spellings.
+            // The name is a different spelling of a known setting. The program ignores such spellings, so the setting
+            // does not work.
             (None, _) if given != name => false,
             (None, Some(_)) => host.written(cluster, &source.parse().ok()?).is_none(),
             (_, None) => true,
@@ -174,7 +176,8 @@ impl Given<'_> {
         let bytes = bytes.filter(|_| text.parse::<f64>().is_err() && name.to_lowercase().contains("bytes"));
         let misfit = kind.and_then(|kind| match variable.kind {
             VarKind::Json => kind.misfit_in_json(value),
-            // These programs accept more spellings: `True`, and -1 for no limit.
+            // Programs that are configured through options or environment variables accept more spellings, such as
+            // `True`, and -1 for no limit.
             VarKind::Options | VarKind::Environment => {
                 let plain = text.strip_prefix('-').unwrap_or(&text).to_lowercase();
                 kind.misfit(&plain).map(|(expected, example)| (expected, example.to_owned()))
@@ -185,8 +188,8 @@ impl Given<'_> {
             let message = format!("`{program}` cannot parse `{text}`: `{written}` must be {expected}");
             let help = match (accepts.forms.get(*name), kind.and_then(|kind| kind.meant(&text))) {
                 _ if let Some(bytes) = bytes => format!("write `{name} = {bytes}`"),
-                // The form of a list setting applies to each item. If the value matches it, the value is one item and
-                // only the list is missing.
+                // For a list setting, the required format (`form`) applies to each item. If the value already matches
+                // that format, the user only forgot the list brackets, so the format is not the right help.
                 (Some(form), _) if kind != Some(SettingKind::List) || !form.matches.is_match(&text) => {
                     format!("write {}", form.says)
                 }
@@ -212,7 +215,8 @@ impl Given<'_> {
         wrong(format!("`{program}` does not accept `{text}` for `{written}`"), help)
     }
 
-    /// Describes the versions that support a setting; `None` if the release's version is one of them.
+    /// If the release's version of the program does not support the setting `name`, describes the versions that do;
+    /// otherwise `None`.
     fn other_supporting_versions(&self, name: &str) -> Option<String> {
         let Self { cluster, accepts, .. } = self;
         let versions = accepts.only_when.get(name).filter(|when| !when.holds(&cluster.packages));
@@ -221,7 +225,7 @@ impl Given<'_> {
     }
 }
 
-/// Whether `accepts` describes the version of the role's program that the hosts get.
+/// Whether the list of known settings in `accepts` applies to the program version that will be installed on the hosts.
 fn is_known_release(cluster: &Cluster, role: &Role, accepts: &Accepts) -> bool {
     let of_units = role.units.iter().filter_map(|unit| unit.packages.as_ref()).flatten();
     let mut packages = of_units.chain(&role.packages);
@@ -261,7 +265,8 @@ pub fn unchecked_settings(cluster: &Cluster) -> Diagnostics {
     notes.sorted()
 }
 
-/// Looks up a setting in the variable's `given` table. An exact name takes precedence over a pattern.
+/// Looks up `name` in the variable's `given` table, which lists the settings that the role sets itself. An exact name
+/// takes precedence over a `*` pattern.
 fn entry<'a>(variable: &'a Variable, name: &str) -> Option<(&'a String, &'a String)> {
     let is_it = |given: &str| match given.strip_suffix('*') {
         Some(beginning) => name.starts_with(beginning),
@@ -270,7 +275,8 @@ fn entry<'a>(variable: &'a Variable, name: &str) -> Option<(&'a String, &'a Stri
     variable.given.get_key_value(name).or_else(|| variable.given.iter().find(|(given, _)| is_it(given)))
 }
 
-/// The help for a setting that the role already sets, and that would be duplicated; `None` for any other setting.
+/// If the role already sets the setting `name` itself, returns help that explains what to write instead; otherwise
+/// `None`.
 fn instead(cluster: &Cluster, variable: &Variable, name: &str) -> Option<String> {
     let (given, source) = entry(variable, name)?;
     let Some(other) = cluster.roles.variable(source) else {

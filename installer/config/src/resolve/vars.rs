@@ -1,5 +1,5 @@
-//! Resolves variable values. A host's own value takes precedence, then its groups, `[vars]` and the defaults. Tables
-//! are merged key by key, and an empty string removes an inherited value.
+//! Resolves variable values. In order of precedence, a value comes from the host itself, its groups, `[vars]` or the
+//! role default. Tables are merged key by key, and an empty string removes an inherited value.
 
 use std::borrow::{Borrow, Cow};
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,7 +92,8 @@ enum Owner<'a> {
 }
 
 impl Values {
-    /// The defaults, overridden by `[vars]`, and the values of groups.
+    /// Computes the cluster-wide values (the role defaults, overridden by `[vars]`) and the values that each group
+    /// sets.
     pub(super) fn new(inventory: &Inventory, roles: &Catalogue, diagnostics: &mut Diagnostics) -> Self {
         let check = Check { inventory, roles };
         let mut cluster: BTreeMap<VarName, Json> = roles
@@ -100,7 +101,7 @@ impl Values {
             .filter_map(|(name, variable)| Some((name.clone(), variable.default.clone()?)))
             .collect();
         for (name, value) in check.all(&inventory.vars, Owner::Cluster, diagnostics) {
-            // A map replaces the default.
+            // A map in `[vars]` replaces the role's default map instead of being merged with it.
             cluster.insert(name, merged(Json::Null, &value, false));
         }
         let groups = inventory
@@ -145,8 +146,8 @@ impl Values {
     }
 }
 
-/// Merges `new` over `old`. Tables are merged key by key, and an empty string removes an inherited key. In a nested
-/// table, an empty string that removes nothing is kept as a value.
+/// Merges `new` over `old`. Tables are merged key by key, and an empty string removes an inherited key. If a key in a
+/// nested table has no inherited value, an empty string is kept as its value.
 fn merged(old: Json, new: &Json, is_inner: bool) -> Json {
     let Json::Object(entries) = new else { return new.clone() };
     let mut table = if let Json::Object(table) = old { table } else { Map::new() };
@@ -159,7 +160,7 @@ fn merged(old: Json, new: &Json, is_inner: bool) -> Json {
     Json::Object(table)
 }
 
-/// The help for an empty string that removes nothing.
+/// The help for an empty string that is meant to remove an inherited value, when there is no such value.
 const NOTHING_INHERITED: &str = "set a value, or remove the key: neither `[vars]` nor a group sets it";
 
 struct Check<'a> {
@@ -242,15 +243,17 @@ impl Check<'_> {
         values
     }
 
-    /// Whether an entry in a variable's table is really another variable, written under the wrong TOML header. It is
-    /// not if the program has a setting with that name, or if the value's type does not fit the variable.
+    /// Whether an entry in a table-valued variable is really a separate variable that was written under the wrong TOML
+    /// header. Returns false if the program has a setting with the entry's name, or if the entry's value is not valid
+    /// for the variable of that name.
     fn is_misplaced_variable(&self, variable: &Variable, entry: &Entry) -> bool {
         let strayed = self.roles.variable(&entry.key);
         variable.accepts.kind(&entry.key).is_none()
             && strayed.is_some_and(|strayed| strayed.check(&entry.key, &entry.value).is_ok())
     }
 
-    /// Reports empty-string entries that remove nothing, because a misspelt key would otherwise go unnoticed.
+    /// Reports table entries that are set to an empty string although there is no inherited key to remove. A misspelt
+    /// key would otherwise go unnoticed.
     fn ineffective_removals(
         &self,
         owner: Owner<'_>,
@@ -294,8 +297,9 @@ impl Check<'_> {
             || default().is_some()
     }
 
-    /// The help for an unknown variable whose name means something else: a key of another table, a name from another
-    /// tool, or a program setting that the roles configure differently, such as `--port` through `web_port`.
+    /// Specific help for an unknown variable whose name is recognized as something else. The name may be a key of
+    /// another inventory table, a name from another tool, or a program setting that the roles configure in another way
+    /// (such as `--port` through `web_port`).
     fn not_a_variable(&self, name: &str) -> Option<String> {
         if let Some(here) = self.roles.iter().find_map(|role| role.other_names.get(name)) {
             return Some(match here.parse::<VarName>() {
@@ -373,8 +377,8 @@ impl Check<'_> {
         (!concerned).then(|| Diagnostic::new(&name.place, message()).help(without))
     }
 
-    /// Whether the host has or might have the role. Its role list may have been rejected, and an unknown role could
-    /// include any other.
+    /// Whether the host has or might have the role. In case of doubt, this returns true: the host's role list may have
+    /// been dropped as invalid, or it may contain an unknown role, which could include any other role.
     fn has(&self, host: &Host, role: &RoleName) -> bool {
         if host.roles.is_empty() && self.inventory.incomplete {
             return true;

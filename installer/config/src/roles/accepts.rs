@@ -26,14 +26,16 @@ pub struct Form {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Accepts {
-    /// The versions that accept exactly these settings. Nothing is checked for other versions, or for a program from
-    /// the host's own repositories. If neither this key nor `releases` is set, the settings apply to all versions.
+    /// The program versions that accept exactly these settings. Settings are not checked for other versions, or if the
+    /// program comes from the host's own repositories. If neither this key nor `releases` is set, the settings apply to
+    /// all versions.
     pub when: Option<PackageCondition>,
-    /// Settings that only some of these versions support.
+    /// Settings that only some program versions support, each with the condition for those versions.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "new_flag": { "package": "web", "min": "2.1" } }]))]
     pub only_when: BTreeMap<String, PackageCondition>,
-    /// Like `when`, but by release name. A renamed copy of a release does not match.
+    /// Like `when`, but lists release names instead of package versions. A copy of a release file under another name
+    /// therefore does not match.
     #[serde(default)]
     pub releases: Vec<String>,
     /// The setting names, grouped by value type. Other names are rejected, unless this map is empty.
@@ -43,10 +45,11 @@ pub struct Accepts {
     #[serde(default)]
     #[schemars(extend("examples" = [{ "w": "workers" }]))]
     pub letters: BTreeMap<String, String>,
-    /// A regular expression that limits which names are reported as unknown. Names that do not match are meant for
-    /// other programs or for modules.
+    /// A regular expression that limits the check for unknown settings to the names that match it. Other names are
+    /// accepted, because they are meant for other programs or for modules.
     pub among: Option<Pattern>,
-    /// Like `only_when`, but by release name.
+    /// Settings that only some releases support, each with the names of those releases. This is the counterpart of
+    /// `only_when` for release names.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "new_flag": ["2.0"] }]))]
     pub only_in: BTreeMap<String, Vec<String>>,
@@ -56,8 +59,9 @@ pub struct Accepts {
     /// The limits of numbers and durations, by name.
     #[serde(default)]
     pub limits: BTreeMap<String, Limits>,
-    /// Another variable of the role that configures the same settings, and whose `forms` and `limits` also apply here.
-    /// For example, the form of `labels` also applies to an option `--label`.
+    /// Another variable of this role that configures the same program settings. Its `forms` and `limits` also apply to
+    /// this variable. For example, the required format of its `labels` setting also applies to an option `--label`
+    /// here.
     #[schemars(extend("examples" = ["web_settings"]))]
     pub like: Option<Spanned<VarName>>,
 }
@@ -75,7 +79,7 @@ pub struct Limits {
 }
 
 impl Accepts {
-    /// Adds the forms and limits of another variable, without overriding existing ones.
+    /// Copies the required formats and limits of settings from `of`, without overriding those that `self` already has.
     pub(super) fn share(&mut self, of: &Self) {
         let names = |name: &str| [name.to_owned(), name.trim_end_matches('s').to_owned()];
         for (name, form) in of.forms.iter().flat_map(|(name, form)| names(name).map(|name| (name, form))) {
@@ -108,7 +112,7 @@ impl Accepts {
         }
     }
 
-    /// Whether `name` would be rejected if it is not among the known settings.
+    /// Whether the list of known settings is meant to cover `name`. If so, `name` is an error unless it is in the list.
     pub fn is_complete_for(&self, name: &str) -> bool {
         !self.names.is_empty() && self.among.as_ref().is_none_or(|among| among.is_match(name))
     }
@@ -169,7 +173,8 @@ pub(super) fn parse_loose_bool(text: &str) -> Option<bool> {
 }
 
 impl SettingKind {
-    /// Parses a number, a duration into seconds or a size into bytes; `None` if `text` is not valid for this type.
+    /// Parses `text` as an amount: a plain number, a duration in seconds or a size in bytes. Returns `None` if `text`
+    /// is not valid for this type.
     pub(crate) fn amount(self, text: &str) -> Option<f64> {
         let units: &[(&str, f64)] = match self {
             Self::Integer | Self::Milliseconds | Self::Number => return text.parse().ok(),
@@ -216,7 +221,7 @@ impl SettingKind {
             (Self::Duration, Some('h')) => "hrs",
             (Self::Duration, Some('d')) => "days",
             (Self::Duration, Some('w')) => "weeks",
-            // A bare number with this many digits is meant as bytes, not megabytes.
+            // A number with more than six digits and no unit is probably meant as bytes, not megabytes.
             (Self::Size, None) if number.len() > 6 => "B",
             (Self::Size, Some('k')) => "KB",
             (Self::Size, None | Some('m')) => "MB",

@@ -16,17 +16,17 @@ pub struct RoleBackup {
     /// The hosts on which the data is saved and loaded.
     #[serde(default)]
     pub kind: BackupKind,
-    /// The files and directories inside the role's `data` directories that hold the data; by default all of them. A
-    /// restore moves them aside.
+    /// The files and directories to save from inside the role's `data` directories; by default everything. A restore
+    /// moves the existing ones aside.
     #[serde(default)]
     pub entries: Vec<Spanned<String>>,
     /// The template of a script that writes a consistent copy of the data to its working directory while the services
-    /// run. If it renders empty, the role is skipped.
+    /// run. If the template renders to an empty script, the role is not backed up.
     pub save: Option<Spanned<String>>,
     /// The template of a script that restores the copy from its working directory while the services are stopped.
     pub load: Option<Spanned<String>>,
-    /// The copies that members make before a membership change, for `backup --from-copies`. The newest copy across all
-    /// hosts is used.
+    /// How `backup --from-copies` finds and reads the safety copies that ensemble members make of their data before a
+    /// membership change. The newest copy across all hosts is used.
     pub copies: Option<RoleCopies>,
 }
 
@@ -37,8 +37,8 @@ pub struct RoleCopies {
     /// The template of a script that prints one line per copy: its Unix timestamp, its directory name and, if the copy
     /// must not be used, the reason.
     pub list: Spanned<String>,
-    /// The template of a script that does the same as `save`, but reads the copy in the directory `$COPY` and does not
-    /// use the services.
+    /// The template of a script that produces the same output as `save`, but from the copy in the directory `$COPY`
+    /// instead of from the running services.
     pub convert: Spanned<String>,
 }
 
@@ -51,26 +51,26 @@ pub enum BackupKind {
     PerHost,
     /// All hosts have the same data. One healthy host saves it, and all hosts load it.
     Replicated,
-    /// One healthy ensemble member saves the data. The first member loads it and starts alone, and the others join
-    /// through `first_start`.
+    /// One healthy ensemble member saves the data. On restore, the first member loads the data and starts alone. The
+    /// other members then join it through their unit's `first_start` script.
     Seeded,
 }
 
-/// What happens to a role when its data, or the data of a role that it needs, is restored. By default its units are
-/// stopped before the restore and started afterwards.
+/// What a restore does to this role's services. It applies when the role's own data is restored, or the data of a role
+/// that it needs. By default the role's units are stopped before the restore and started afterwards.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleRestore {
-    /// The consequences, which the operator sees with the plan.
+    /// A description of the restore's consequences for this role, which is shown to the operator with the plan.
     pub effect: Option<String>,
     /// Whether the role's units keep running.
     #[serde(default)]
     pub keeps_running: bool,
-    /// Whether its units start only after those of the other roles, on all hosts.
+    /// Whether this role's units start only after the units of all other roles have started on all hosts.
     #[serde(default)]
     pub starts_last: bool,
-    /// A step that accounts for changes on the host since the backup. It runs once the restored services are healthy,
-    /// and must succeed on all hosts before any other service starts.
+    /// A step that reconciles the restored data with changes on the host since the backup. The step runs once the
+    /// restored services are healthy, and must succeed on all hosts before any other service starts.
     pub reconcile: Option<RoleReconcile>,
 }
 
@@ -78,7 +78,7 @@ pub struct RoleRestore {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleReconcile {
-    /// The step in the plan, in the imperative.
+    /// The description of the step in the plan, in the imperative.
     #[schemars(extend("examples" = ["empty the cache"]))]
     pub step: String,
     /// The reason for the step.
@@ -88,8 +88,9 @@ pub struct RoleReconcile {
 }
 
 impl RoleBackup {
-    /// Checks that the keys are consistent with each other, with the role's `data` directories, and with how members
-    /// join.
+    /// Checks that the keys of `[backup]` are consistent with each other and with the rest of the role.
+    /// `has_directories` is whether the role has `data` directories, and `can_join` whether it defines how a host joins
+    /// its ensemble.
     pub(super) fn check(&self, has_directories: bool, can_join: bool, document: &mut Document) {
         let mut diagnostic = |at: &Spanned<String>, what: &str, help: &str| {
             document.push(Diagnostic::new(&at.place, what).help(help));

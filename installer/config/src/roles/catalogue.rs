@@ -1,4 +1,4 @@
-//! The catalogue of all roles, checked against each other.
+//! The catalogue of all role definitions, with checks that the roles are consistent with each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,7 +62,8 @@ impl Catalogue {
         diagnostics.or(catalogue)
     }
 
-    /// Drops the role entries whose `when` condition does not hold for a release with these packages.
+    /// Drops each role's `includes`, `needs` and `files` entries whose `when` condition does not hold for the release
+    /// that consists of `packages`.
     pub(crate) fn restricted_to(mut self: Arc<Self>, packages: &Packages) -> Arc<Self> {
         if self.iter().any(Role::depends_on_release) {
             Arc::make_mut(&mut self).roles.values_mut().for_each(|role| role.restrict_to(packages));
@@ -133,7 +134,7 @@ impl Catalogue {
         self.iter().flat_map(|role| &role.containerizers)
     }
 
-    /// The roles of masters or agents in a new inventory.
+    /// The roles that a newly generated inventory assigns to its masters or to its agents.
     pub fn layout(&self, hosts: HostKind) -> Vec<&RoleName> {
         let placed = |role: &&Role| role.layout.as_ref().is_some_and(|layout| layout.hosts == hosts);
         self.iter().filter(placed).map(|role| &role.name).collect()
@@ -169,8 +170,8 @@ impl Catalogue {
         vars.filter(|(_, variable)| variable.kind != VarKind::Secret)
     }
 
-    /// The variables available to the template of an export of `role`. A cluster-wide export cannot depend on per-host
-    /// values.
+    /// The variables that the template of `export`, a value that `role` provides to other templates, can use. A
+    /// cluster-wide export sees only cluster-wide variables, unless it sets `first_host`.
     pub fn variables_of_export<'a>(
         &'a self,
         role: &'a Role,
@@ -235,8 +236,8 @@ impl Catalogue {
     fn check_variables(&self, role: &Role, diagnostics: &mut Diagnostics) {
         let of_variables = role.vars.values().map(|variable| ("given", &variable.given, &variable.place));
         for (key, names, place) in of_variables.chain([("other_names", &role.other_names, &role.place)]) {
-            // A value is either a variable name or a free-text description. Descriptions contain spaces and so never
-            // parse as names.
+            // Each value is either a variable name or a free-text description, and only names are checked. A
+            // description contains spaces, so it never parses as a name.
             let names = names.values().filter(|instead| instead.parse::<VarName>().is_ok());
             for unknown in names.filter(|name| self.variable(name).is_none()) {
                 let help = suggestion(unknown, "variables", self.variables().map(|(name, _)| name.as_str()));

@@ -14,13 +14,14 @@ use model::diagnostic::{Diagnostic, InvalidValue, Spanned};
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConflictSection {
-    /// The settings involved: variable names, or a variable and a key in its table, as in `web_flags.port`. The rule is
-    /// evaluated if the inventory sets any of them, and the error points at the first one that is set.
+    /// The settings involved. Each is a variable name, or a variable and a key in its table, as in `web_flags.port`.
+    /// The rule is evaluated if the inventory sets any of these settings, and the error points at the first one that is
+    /// set.
     #[schemars(extend("examples" = [["web_flags.port"]]))]
     pub(crate) at: Vec<Spanned<Setting>>,
-    /// The template of the error message. There is no error if it renders to white space. It can use `cluster`,
-    /// `containerizers`, `has_secrets`, `offered`, `ports`, and the variables of this role and of the roles that it
-    /// includes or needs.
+    /// The template of the error message. If it renders to white space only, there is no conflict. The template can use
+    /// `cluster`, `containerizers`, `has_secrets`, `offered` and `ports`. It can also use the variables of this role
+    /// and of the roles that this role includes or needs.
     #[schemars(extend("examples" = ["[% if vars.web_flags.key and not vars.web_flags.certificate %]`key` needs `certificate`[% endif %]"]))]
     pub(crate) says: Spanned<String>,
     /// The help text, which explains the fix.
@@ -37,9 +38,9 @@ pub struct Conflict {
     pub says: Template,
     /// The variables that the template reads; `None` if it reads all.
     pub vars: Option<BTreeSet<String>>,
-    /// Whether it reads the ports of services.
+    /// Whether the template reads `ports`, the ports of the host's services.
     pub has_ports: bool,
-    /// Whether it reads the ports that are offered to tasks.
+    /// Whether the template reads `offered`, the ports that the agent offers to tasks.
     pub has_offered: bool,
     /// The help text.
     pub remedy: String,

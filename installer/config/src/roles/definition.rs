@@ -35,8 +35,8 @@ pub struct Definition {
     /// RPM packages to install if the repository has them.
     #[serde(default)]
     pub optional_packages: Vec<Spanned<PackageName>>,
-    /// Other vendors' packages that contain the same programs, by the name of this role's package. A host keeps an
-    /// alternative if `[packages] provided` lists it.
+    /// For each package of this role, other vendors' packages that contain the same programs. If the inventory lists
+    /// such an alternative in `[packages] provided`, hosts keep it instead of getting the role's package.
     #[serde(default)]
     pub alternatives: BTreeMap<PackageName, Vec<PackageName>>,
     /// Roles that are installed with this one, in this order.
@@ -60,7 +60,7 @@ pub struct Definition {
     pub calls: Vec<Spanned<RoleName>>,
     /// How the inventory's network policy is applied. Only one role has this table.
     pub policy: Option<RolePolicy>,
-    /// Values that scripts gather on the host.
+    /// Facts: values that the role's scripts gather on the host, for example to check requirements.
     #[serde(default)]
     pub facts: Vec<RoleFact>,
     /// Requirements for other software on the host.
@@ -70,15 +70,16 @@ pub struct Definition {
     #[serde(default)]
     pub verify: Vec<VerifyRule>,
     /// Data directories of the role's services, as paths or as names of variables of type path. The role's units wait
-    /// for them to be mounted, and only `reset --purge-data` deletes them.
+    /// until these directories are mounted. Only `reset --purge-data` deletes the directories.
     #[serde(default)]
     pub data: Vec<Spanned<PathRef>>,
-    /// Log files or log directories of the role's services, as paths or as names of variables of type path. `logs`
-    /// collects them in addition to the units' journals.
+    /// Log files or log directories of the role's services, as paths or as names of variables of type path. The `logs`
+    /// command collects them in addition to the units' journals.
     #[serde(default)]
     pub logs: Vec<Spanned<PathRef>>,
-    /// The port on which the role's hosts serve `repository` from their upload directory, for `distribution = "mirror"`
-    /// in the inventory. A number, or the name of a variable of type port.
+    /// Makes the role a package mirror, for `distribution = "mirror"` in the inventory. The value is the port on which
+    /// the role's hosts serve `repository` from their upload directory: a number, or the name of a variable of type
+    /// port.
     #[schemars(extend("examples" = ["web_port"]))]
     pub serves_uploads: Option<Spanned<PortRef>>,
     /// Declares that the role's hosts run one service together.
@@ -88,23 +89,24 @@ pub struct Definition {
     /// What `restore` does to the role's services.
     #[serde(default)]
     pub restore: RoleRestore,
-    /// The role that the certificates in `tls` are for. If that role is an external service, `tls` contains the
-    /// certificates of `[external.ROLE]`; otherwise it contains the host's.
+    /// The role whose service this role connects to with the certificates in the template variable `tls`. If that
+    /// service is external, `tls` contains the certificates from `[external.ROLE]`. Otherwise `tls` contains the host's
+    /// own certificates.
     pub credentials_for: Option<Spanned<RoleName>>,
-    /// ACLs: the keys that the role's programs use in services on other hosts.
+    /// ACLs: the keys that the role's programs read and write in a store on other hosts, such as etcd.
     #[serde(default)]
     pub rights: Vec<RoleRights>,
     /// Values for the templates of all roles, available as `exports.ROLE.NAME`.
     #[serde(default)]
     pub(super) exports: BTreeMap<VarName, ExportSection>,
-    /// Flag directories, in which a program reads every file as an option. A run is refused if they contain unknown
-    /// files.
+    /// Flag directories, in which a program reads every file as an option. A run is refused if one of these directories
+    /// contains an unknown file.
     #[serde(default)]
     pub flag_folders: Vec<RoleFlagDirectory>,
     /// Settings of the inventory that contradict each other.
     #[serde(default)]
     pub(super) conflicts: Vec<ConflictSection>,
-    /// The hosts in a new inventory that get this role.
+    /// Which hosts get this role in a newly generated inventory.
     pub layout: Option<RoleLayout>,
     /// Containerizers that the role provides, which the inventory can select.
     #[serde(default)]
@@ -121,10 +123,10 @@ pub struct Definition {
     /// SELinux types of paths, if SELinux is enabled.
     #[serde(default)]
     pub selinux_labels: Vec<RoleLabel>,
-    /// A variable of type bool that makes SELinux permissive.
+    /// The name of a variable of type bool. If the variable is true, SELinux is set to permissive mode.
     pub selinux_permissive: Option<Spanned<VarName>>,
     /// Setting names from other tools, each mapped to the equivalent variable or to a description of the equivalent.
-    /// They are used in error messages.
+    /// The error for an unknown variable uses this map to suggest what to write instead.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "web_tcp_port": "web_port" }]))]
     pub other_names: BTreeMap<String, String>,
@@ -140,9 +142,9 @@ pub struct Include {
     /// The role.
     #[schemars(extend("examples" = ["web"]))]
     pub role: Spanned<RoleName>,
-    /// Only with this containerizer.
+    /// The role is included only on hosts with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
-    /// Only if the release has a matching version of this package.
+    /// The role is included only if the release has a matching version of this package.
     pub when: Option<PackageCondition>,
 }
 
@@ -155,12 +157,13 @@ pub struct Need {
     pub role: Spanned<RoleName>,
     /// Where the needed role must be installed.
     pub on: Where,
-    /// Whether this role's program uses TLS for that service only if it has a client certificate.
+    /// Whether this role's program can use TLS to connect to the needed role's service only if it has a client
+    /// certificate.
     #[serde(default)]
     pub client_certificate: bool,
-    /// Only with this containerizer.
+    /// The dependency applies only on hosts with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
-    /// Only if the release has a matching version of this package.
+    /// The dependency applies only if the release has a matching version of this package.
     pub when: Option<PackageCondition>,
 }
 
@@ -168,13 +171,14 @@ pub struct Need {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Where {
-    /// On any host of the cluster. It must be healthy in the whole cluster before a dependent unit starts.
+    /// On any host of the cluster. The needed role must be healthy on all its hosts before a dependent unit starts.
     Cluster,
     /// On the same host.
     Host,
 }
 
-/// Whether an entry for the containerizer `wanted` applies to a cluster with `containerizers`.
+/// Whether an entry of a role file applies, given the `containerizers` in use. `wanted` is the containerizer that the
+/// entry is limited to, if any.
 pub fn applies(
     wanted: Option<&Spanned<ContainerizerName>>,
     containerizers: &BTreeSet<ContainerizerName>,
@@ -197,7 +201,7 @@ impl Definition {
         self.backup.iter().for_each(|backup| backup.check(!self.data.is_empty(), can_join, document));
     }
 
-    /// The templates of its scripts for `verify`, `backup` and `restore`.
+    /// The templates of the role's scripts for the `verify`, `backup` and `restore` commands.
     pub(crate) fn command_scripts(&self) -> impl Iterator<Item = &Spanned<String>> {
         let of_backup = self.backup.iter().flat_map(|backup| backup.save.iter().chain(&backup.load));
         let copies = self.backup.iter().flat_map(|backup| &backup.copies);

@@ -1,4 +1,4 @@
-//! `[exports.NAME]`: values of a role for the templates of all roles.
+//! `[exports.NAME]`: values that a role provides to the templates of all roles.
 
 use std::collections::BTreeSet;
 
@@ -16,20 +16,21 @@ pub(crate) struct ExportSection {
     /// A description, in a few words.
     #[schemars(extend("examples" = ["The client addresses, `address:port,…`"]))]
     pub(crate) description: String,
-    /// The template of the value; its output is trimmed. It can use `cluster`, `ensembles`, and the `cluster`-scoped
-    /// exports and variables of the roles that this role includes or needs. With scope `host`, it can also use `host`
-    /// and all variables of those roles.
+    /// The template of the value; its output is trimmed. The template can use `cluster` and `ensembles`. From the roles
+    /// that this role includes or needs, it can use the exports and variables that have scope `cluster`. If this export
+    /// has scope `host`, the template can also use `host` and all variables of those roles.
     #[schemars(extend("examples" = ["{{ ensembles.web.members | length }}"]))]
     pub(crate) value: Spanned<String>,
     /// Whether there is one value for the `cluster`, or one for each `host`.
     #[serde(default = "of_cluster")]
     #[schemars(extend("default" = "cluster"))]
     pub(crate) scope: Scope,
-    /// With scope `cluster`: whether the template sees all variables, with the values of the role's first host in the inventory.
+    /// For scope `cluster`: whether the template also sees per-host variables. Their values are taken from the first
+    /// host in the inventory that has the role.
     #[serde(default)]
     pub(crate) first_host: bool,
-    /// In a built-in role: whether built-in templates use the export. If so, it is also added to copies of the role
-    /// that predate it.
+    /// For built-in roles: whether built-in templates use this export. If so, the export is added automatically to a
+    /// user's older copy of the role file that does not have it.
     #[serde(default)]
     pub(crate) in_copies: bool,
 }
@@ -38,12 +39,12 @@ fn of_cluster() -> Scope {
     Scope::Cluster
 }
 
-/// An export of a role.
+/// A value that a role provides to the templates of all roles, such as a connection string.
 #[derive(Debug, Clone)]
 pub struct RoleExport {
     /// A description, in a few words.
     pub description: String,
-    /// Its template.
+    /// The template of the value.
     pub template: Template,
     /// The variables that the template reads; `None` if it reads all.
     pub vars: Option<BTreeSet<String>>,
@@ -51,7 +52,7 @@ pub struct RoleExport {
     pub scope: Scope,
     /// Whether the cluster-wide value is rendered with the variables of the role's first host.
     pub first_host: bool,
-    /// Whether the export is also added to older copies of the role.
+    /// Whether the export is added automatically to a user's older copy of the role file that does not have it.
     pub in_copies: bool,
 }
 

@@ -7,8 +7,9 @@ use crate::desired::FactKind;
 use model::FactName;
 use model::diagnostic::Spanned;
 
-/// A value that a script prints on every host with the role. It is gathered together with all other facts, within ten
-/// seconds, and is one line of at most 1024 bytes. If the script fails or prints nothing, the fact has no value.
+/// A fact: a value that a script prints on every host with the role. All facts of a host are gathered together, within
+/// ten seconds. The value is one line of at most 1024 bytes. If the script fails or prints nothing, the fact has no
+/// value.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleFact {

@@ -14,11 +14,11 @@ use model::{AccountName, ContainerizerName, HostPath, Mode, UnitName, VarName};
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleFile {
-    /// The template, relative to `templates/`. If it renders to white space only, the file is not installed; if its
-    /// name ends with `.json`, it must render to JSON.
+    /// The template, relative to `templates/`. If the template renders to white space only, the file is not installed.
+    /// If the file's name ends with `.json`, the output must be valid JSON.
     #[schemars(extend("examples" = ["web/web.conf"]))]
     pub template: Spanned<String>,
-    /// The path on the host; with `each`, `{{ item.key }}` in it is replaced by the entry's key.
+    /// The path on the host. If `each` is set, `{{ item.key }}` in the path is replaced by the key of each map entry.
     #[schemars(extend("examples" = ["/etc/web.conf"]))]
     pub path: Spanned<PathPattern>,
     /// Writes a file for each entry of a map: `host.attributes`, `registry_cas`, or `vars.NAME` of type map.
@@ -35,35 +35,36 @@ pub struct RoleFile {
     /// Whether the content is secret and never shown.
     #[serde(default)]
     pub secret: bool,
-    /// Whether it is a block in a shared file such as /etc/hosts. The rest of that file is left unchanged, and a changed
-    /// block restarts no unit.
+    /// Whether the content is only a block of lines in a shared file such as /etc/hosts. The rest of that file is left
+    /// unchanged, and a changed block restarts no unit.
     #[schemars(extend("default" = false))]
     block: Option<Spanned<bool>>,
     /// A system unit that must be running for the file to be written. The unit is reloaded when the file changes.
     #[schemars(extend("examples" = ["NetworkManager.service"]))]
     pub only_with: Option<UnitName>,
-    /// Whether the file is written immediately before the unit that reads it restarts, so that a unit that restarts on
-    /// its own does not pick it up too early. Intended for member lists.
+    /// Whether writing the file is delayed until immediately before the tool restarts the unit that reads it. Otherwise
+    /// a unit that restarts by itself could pick up the new content too early. Intended for the member lists of
+    /// ensembles.
     #[serde(default)]
     pub waits_for_restart: bool,
-    /// Whether the file is for a program other than the role's units, so that changing it restarts none of them. Its
-    /// path must be fixed.
+    /// Whether changing the file restarts none of the role's units, because the file is for another program. The path
+    /// must then contain no placeholders.
     #[serde(default)]
     pub restarts_nothing: bool,
-    /// In a built-in role: whether built-in templates call the file. If so, it is also added to copies of the role that
-    /// predate it.
+    /// For built-in roles: whether built-in templates call this file. If so, the file is added automatically to a
+    /// user's older copy of the role file that does not have it.
     #[serde(default)]
     pub in_copies: bool,
-    /// A regular expression for text that a later version of the template added, and that running units do not need. If
-    /// the file on the host differs only in the presence of these parts, no unit is restarted.
+    /// A regular expression for text that a newer version of the template added, and that running units do not need. If
+    /// the old and the new file differ only in whether they contain this text, no unit is restarted.
     pub added_without_restart: Option<Pattern>,
-    /// With `each`: the prefix for the keys of entries that are `true`, for programs that take options without a value.
-    /// Entries that are `false` are omitted.
+    /// With `each`: turns boolean map entries into options without a value. For an entry that is `true`, this prefix is
+    /// added to the key in the file's path. For an entry that is `false`, no file is written.
     #[schemars(extend("examples" = ["?"]))]
     pub switches: Option<String>,
-    /// Only with this containerizer.
+    /// The file is written only on hosts with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
-    /// Only if the release has a matching version of this package.
+    /// The file is written only if the release has a matching version of this package.
     pub when: Option<PackageCondition>,
 }
 
@@ -154,7 +155,7 @@ impl PathPattern {
         self.below.as_ref()
     }
 
-    /// Whether the path contains the placeholder.
+    /// Whether the path contains the placeholder `{{ item.key }}`.
     pub fn has_key(&self) -> bool {
         self.path.as_str().contains(Self::KEY)
     }
@@ -191,13 +192,13 @@ impl RoleFile {
         self.mode.unwrap_or(Mode::PUBLIC)
     }
 
-    /// Whether it is a block in a shared file.
+    /// Whether the content is only a block of lines in a shared file such as `/etc/hosts`.
     pub fn is_block(&self) -> bool {
         self.block.as_ref().is_some_and(|block| block.value)
     }
 
-    /// Checks for contradictions: a block has no owner and mode of its own, cannot be secret, and is written once; a
-    /// file that is written for each entry of a map needs a different path for each.
+    /// Rejects contradictory keys. A block in a shared file cannot have its own owner or mode, be secret, or use
+    /// `each`. A file with `each` must have a different path for each map entry.
     pub(super) fn check(&self, document: &mut Document) {
         if let Some(block) = self.block.as_ref().filter(|block| block.value) {
             let given = [

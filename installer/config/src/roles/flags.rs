@@ -18,7 +18,7 @@ pub struct RoleFlagDirectory {
     /// The program.
     #[schemars(extend("examples" = ["web-server"]))]
     pub program: String,
-    /// The map in the inventory that defines additional options, as in `each` of a file.
+    /// The inventory map from which additional option files are written. The syntax is that of `each` in `[[files]]`.
     #[schemars(extend("examples" = ["vars.web_flags"]))]
     pub each: Spanned<Each>,
 }

@@ -46,8 +46,8 @@ pub enum VarKind {
     Addresses,
     /// A table of strings, numbers and booleans, such as `{ cpus = 4 }`; templates see a map of strings.
     Map,
-    /// Environment variables for a program, such as `{ NAME = "value" }`, with values that a shell would leave
-    /// unchanged; templates see a map of strings.
+    /// Environment variables for a program, such as `{ NAME = "value" }`. Values must not contain characters that a
+    /// shell would interpret, such as quotes or `$`. Templates see a map of strings.
     Environment,
     /// The resources of an agent by name, or by name and role: numbers, ranges and sets, such as `{ cpus = 4,
     /// "mem(prod)" = 8192, ports = "[31000-32000]", licences = "{a, b}" }`; templates see a map of strings.
@@ -69,7 +69,7 @@ impl VarKind {
         self == Self::Json || Self::MAPS.contains(&self)
     }
 
-    /// Its name in role files.
+    /// The type's name in role files.
     pub fn word(self) -> &'static str {
         self.words().0
     }
@@ -86,7 +86,7 @@ impl VarKind {
         }
     }
 
-    /// Its name in role files, a description of its values, and an example.
+    /// The type's name in role files, a description of its values, and an example.
     pub(super) fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::String => ("string", "a string", "\"text\""),
@@ -116,15 +116,16 @@ impl VarKind {
     const WITH_PATTERN: [Self; 7] =
         [Self::Path, Self::Image, Self::Size, Self::Domain, Self::Addresses, Self::Words, Self::Environment];
 
-    /// The regular expression that strings of this type must match, which the schemas also contain; `None` if any line
-    /// is valid. For `environment` it applies to the keys.
+    /// The regular expression that strings of this type must match; `None` if any single line is valid. The JSON
+    /// schemas use the same expression. For the type `environment`, it applies to the keys.
     pub(crate) fn pattern(self) -> Option<&'static str> {
         Some(match self {
             // `[HOST[:PORT]/]PATH[:TAG][@DIGEST]`, the grammar of the distribution specification.
             Self::Image => {
                 r"^(([A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+(:[0-9]+)?|[A-Za-z0-9-]+:[0-9]+)/)?[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*(:[A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?(@sha256:[0-9a-f]{64})?$"
             }
-            // Paths are inserted into unit files, shell scripts, and colon- or comma-separated lists.
+            // The character set is restricted because paths are inserted into unit files, shell scripts, and colon- or
+            // comma-separated lists.
             Self::Path => "^/[A-Za-z0-9._+@=/-]*$",
             Self::Size => r"^([0-9]{7,}|[0-9]+(\.[0-9]+)?([bB]|[kKmMgGtT][iI]?[bB]?))$",
             Self::Domain => {
@@ -139,7 +140,8 @@ impl VarKind {
         })
     }
 
-    /// Whether a line of text is valid: the whole value, an item of its list, or a key of its table.
+    /// Whether `text` matches this type's pattern. Depending on the type, `text` is the whole value, one list item or
+    /// one table key.
     pub(super) fn fits(self, text: &str) -> bool {
         static PATTERNS: LazyLock<BTreeMap<&'static str, Regex>> = LazyLock::new(|| {
             let all = VarKind::WITH_PATTERN.iter().filter_map(|kind| kind.pattern());

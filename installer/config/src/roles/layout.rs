@@ -30,7 +30,7 @@ pub enum HostKind {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleContainerizer {
-    /// Its name in the inventory, and in the key `containerizer` of role files.
+    /// The containerizer's name, as used in the inventory and in the `containerizer` keys of role files.
     #[schemars(extend("examples" = ["jail"]))]
     pub name: Spanned<ContainerizerName>,
     /// A description, in a sentence.

@@ -56,17 +56,18 @@ use model::{PackageName, RoleName, VarName};
 /// A role: the definition from its file, with its name and validated variables.
 #[derive(Debug, Clone)]
 pub struct Role {
-    /// Its name, derived from the file name.
+    /// The role's name, derived from the name of its file.
     pub name: RoleName,
-    /// The start of its file.
+    /// The source location of the first byte of the role file, for errors about the role as a whole.
     pub place: Place,
-    /// Its variables.
+    /// The variables that the role declares.
     pub vars: BTreeMap<VarName, Variable>,
-    /// Its exports.
+    /// The values that the role provides to the templates of all roles.
     pub exports: BTreeMap<VarName, RoleExport>,
-    /// Its settings that can contradict each other.
+    /// The role's rules for detecting inventory settings that contradict each other.
     pub conflicts: Vec<Conflict>,
-    /// The roles that this role includes or needs in any release. Its templates can use their variables.
+    /// The roles that this role includes or needs, regardless of conditions on the release. This role's templates can
+    /// use the variables of those roles.
     near: BTreeSet<RoleName>,
     definition: Definition,
 }
@@ -80,8 +81,8 @@ impl Deref for Role {
 }
 
 impl Role {
-    /// How the role's ensemble tracks its membership. The quorum is fixed if a `majority` requirement specifies a file
-    /// that holds it.
+    /// How the role's ensemble tracks its membership. The protocol is `FixedQuorum` if the role has a `majority`
+    /// requirement that specifies a file with the quorum size.
     pub fn protocol(&self) -> desired::Protocol {
         let leaves_stopped = self.ensemble.as_ref().is_some_and(|ensemble| ensemble.leaves_stopped);
         let mut majorities = self.requires.iter().filter_map(|requirement| requirement.majority.as_ref());
@@ -138,8 +139,8 @@ impl Role {
         (role, document.into_diagnostics())
     }
 
-    /// Adds to a user's copy of a built-in role any missing files, variables and exports that the built-in templates
-    /// require.
+    /// Completes a user's copy of a built-in role file. Files, variables and exports that the built-in templates
+    /// require are added from `original` if the copy does not have them.
     fn complete_from(&mut self, original: &Source) {
         let (Some(original), _) = Self::read(self.name.clone(), original) else { return };
         for (name, variable) in original.vars.into_iter().filter(|(_, variable)| variable.in_copies) {
@@ -170,7 +171,7 @@ impl Role {
         self.definition.files.retain(|file| holds(file.when.as_ref()));
     }
 
-    /// All packages that it installs, including optional ones.
+    /// All packages that the role installs, including optional ones.
     pub fn all_packages(&self) -> impl Iterator<Item = &Spanned<PackageName>> {
         self.packages.iter().chain(&self.optional_packages)
     }

@@ -7,8 +7,9 @@ use model::diagnostic::Spanned;
 use model::{ContainerizerName, RoleName, VarName};
 use policy::Kind;
 
-/// How the inventory's `[netgroups]` and `[networks]` are applied. One host of the run applies them for the whole
-/// cluster: a host with the network plugin or, if the cluster has none, a host with the netgroup plugin.
+/// How the inventory's network policy (`[netgroups]` and `[networks]`) is applied. One host applies the policy for the
+/// whole cluster. This is a host with the `networks` plugin or, if the cluster has no such host, a host with the
+/// `netgroups` plugin.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RolePolicy {
@@ -23,24 +24,25 @@ pub struct RolePolicy {
     pub pool: VarName,
     /// The variable that controls whether hosts reach tasks through a tunnel.
     pub tunnel: VarName,
-    /// The variable that lists the profiles that exist without a table in the inventory.
+    /// The variable that lists additional Calico profiles, which exist although the inventory has no `[netgroups]` or
+    /// `[networks]` table for them.
     pub other_profiles: VarName,
     /// The variable that holds the port at which executors reach their agent.
     pub agent_port: VarName,
 }
 
-/// The plugin that assigns tasks to one kind of group.
+/// The plugin that assigns tasks to netgroups or to networks.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PolicyPlugin {
     /// The role of the plugin.
     pub role: RoleName,
-    /// The containerizer with which agents get that role.
+    /// The containerizer that an agent must use to get the plugin's role.
     pub containerizer: ContainerizerName,
 }
 
 impl RolePolicy {
-    /// The plugin for this kind of group.
+    /// The plugin for netgroups or for networks, according to `kind`.
     pub fn plugin(&self, kind: Kind) -> &PolicyPlugin {
         match kind {
             Kind::Netgroup => &self.netgroups,

@@ -20,8 +20,8 @@ pub struct RolePort {
     /// The purpose, in a few words.
     #[schemars(extend("examples" = ["clients"]))]
     pub description: String,
-    /// The name of the web interface on this port. The first `apply` of a cluster prints its addresses when it
-    /// finishes.
+    /// The name of the web interface on this port, if there is one. The first `apply` of a cluster prints the
+    /// interface's addresses when it finishes.
     #[serde(default)]
     #[schemars(extend("examples" = ["Dashboard"]))]
     pub web: Option<String>,

@@ -8,7 +8,7 @@ use super::{PortRef, Role, TimeRef, VarKind, Variable};
 use model::diagnostic::{Diagnostic, Diagnostics, Place, Spanned, suggestion};
 use model::{CheckName, FactName, RoleName, VarName};
 
-/// Facts that every host has.
+/// The facts (values gathered from a host) that are available on every host, without any role defining them.
 const BUILT_IN_FACTS: [&str; 2] = ["kernel", "memory"];
 
 /// Returns the errors in a role's references.
@@ -148,7 +148,7 @@ impl Check<'_> {
         }
     }
 
-    /// Checks that `name` refers to a check that selects exactly one host.
+    /// Checks that `name` refers to a `verify` check that identifies exactly one host, such as the leader.
     fn single_host_check(&mut self, name: &Spanned<CheckName>) {
         let rules =
             || self.roles.values().flat_map(|role| &role.verify).filter(|rule| rule.on_one_host().is_some());
@@ -163,7 +163,8 @@ impl Check<'_> {
         }
     }
 
-    /// Checks the name of a variable of any role, since a role may refer to other roles on the same host.
+    /// Checks that the variable `name` exists and has one of the types in `kinds`. Variables of all roles are accepted,
+    /// because a role may refer to other roles on the same host.
     fn var(&mut self, name: &VarName, place: &Place, kinds: &[VarKind]) {
         let all = self.roles.values().flat_map(|role| &role.vars);
         self.diagnostics.extend(misused(name, place, kinds, all));

@@ -1,7 +1,7 @@
 //! `[[requires]]`: a role's requirements for other software on its hosts, with their fixes.
 //!
-//! Requirements are checked before any change, on every host with the role. Each belongs to a check, which
-//! `--skip-check` can skip. `planner::checks` evaluates them.
+//! Requirements are checked before any change, on every host with the role. Each requirement belongs to a named check,
+//! which the operator can skip with `--skip-check`. `planner::checks` evaluates the requirements.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,12 +17,12 @@ use model::{
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Requirement {
-    /// The check that it belongs to; `versions` by default.
+    /// The name of the check that the requirement belongs to, as used by `--skip-check`; `versions` by default.
     pub check: Option<CheckName>,
-    /// What it checks, in a line.
+    /// A one-line description of what the requirement checks.
     #[schemars(extend("examples" = ["the web server supports HTTP/2"]))]
     pub about: Spanned<String>,
-    /// The reason, as a clause.
+    /// Why the requirement exists, as a clause.
     #[schemars(extend("examples" = ["pages are served over HTTP/2"]))]
     pub reason: String,
     /// How to fix a violation, in a sentence.
@@ -35,21 +35,21 @@ pub struct Requirement {
     /// `warn`.
     #[serde(default)]
     pub verified: bool,
-    /// Only with this containerizer.
+    /// The requirement applies only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
-    /// Only on hosts that also have this role.
+    /// The requirement applies only on hosts that also have this role.
     pub beside: Option<Spanned<RoleName>>,
-    /// Only if this version is within its bounds.
+    /// The requirement applies only if the version of this package or fact is within the given bounds.
     pub when: Option<VersionBounds>,
-    /// Only if the run does not write this file.
+    /// The requirement applies only if the run does not write this file.
     pub unless_file: Option<HostPath>,
-    /// Only if the run does not install this package.
+    /// The requirement applies only if the run does not install this package.
     pub unless_package: Option<PackageName>,
     /// The version must be within these bounds. Software that is not installed fulfils the requirement.
     pub version: Option<VersionBounds>,
     /// The fact must have this value.
     pub value: Option<FactBounds>,
-    /// The package must have been built for exactly the version of another package that will be installed.
+    /// Requires that one package was built for exactly the version of a second package that will be installed.
     pub built_for: Option<BuiltFor>,
     /// The quorum size that a role's members are started with must equal the majority of those members.
     pub majority: Option<Majority>,
@@ -78,10 +78,11 @@ pub enum Severity {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VersionBounds {
-    /// RPM packages; the version of the first one that is or will be installed counts.
+    /// RPM packages. The bounds apply to the version of the first package in this list that is or will be installed.
     #[serde(default)]
     pub packages: Vec<PackageName>,
-    /// A fact of type `version`, used if none of the packages is installed; every host has the fact `kernel`.
+    /// A fact of type `version` to check instead if none of the `packages` is installed. The fact `kernel` is available
+    /// on every host.
     pub fact: Option<Spanned<FactName>>,
     /// The minimum version.
     pub min: Option<Version>,
@@ -91,16 +92,18 @@ pub struct VersionBounds {
     pub matches: Option<Pattern>,
 }
 
-/// The required value of a fact. A missing fact fulfils the requirement.
+/// The required value of a fact, which is a value gathered from the host. If the fact has no value, the requirement is
+/// met.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FactBounds {
-    /// The fact: one defined by a role, `memory` (in MiB) or `kernel`.
+    /// The name of the fact to check: a fact from the `[[facts]]` of any role, or one of the built-in facts `memory`
+    /// (in MiB) and `kernel`.
     #[schemars(extend("examples" = ["memory"]))]
     pub fact: Spanned<FactName>,
     /// The fact must equal this string.
     pub is: Option<String>,
-    /// The start of the finding if the fact differs from `is`; `{}` stands for the actual value.
+    /// The beginning of the message that is reported if the fact differs from `is`; `{}` stands for the actual value.
     #[schemars(extend("examples" = ["the web server runs as {}"]))]
     pub says: Option<String>,
     /// The fact must be at least the value of this variable, or of an entry in a map: `web_resources.mem`.
@@ -131,10 +134,11 @@ pub struct Majority {
     pub fact: Spanned<FactName>,
     /// The file that holds the quorum size for the next start.
     pub file: Option<HostPath>,
-    /// The help text for the case that a single running member cannot continue once more members are added.
+    /// The help text to show if the service has a single running member that cannot continue once more members are
+    /// added.
     pub alone: Option<String>,
-    /// A fact of type text whose value is `nothing` if a single running member has no data to lose. The requirement is
-    /// then met.
+    /// A fact of type text that reports the data of a single running member. If its value is `nothing`, that member has
+    /// no data to lose, and the requirement is met.
     #[schemars(extend("examples" = ["web_kept"]))]
     pub alone_keeps: Option<Spanned<FactName>>,
 }
@@ -146,7 +150,7 @@ pub struct OwnNetwork {
     /// A variable of type cidr.
     #[schemars(extend("examples" = ["web_network"]))]
     pub var: Spanned<VarName>,
-    /// Name prefixes of interfaces that may be in the network.
+    /// Name prefixes of the host's network interfaces that are allowed to have addresses in this network.
     #[serde(default)]
     pub interfaces: Vec<String>,
 }
@@ -163,7 +167,8 @@ pub struct NamedFiles {
     pub at: Vec<String>,
 }
 
-/// A file that must not be added or removed while a unit is running, or in which a value must not change.
+/// A file that must not be added or removed while a unit is running. If `value` is set, a value in the file must not
+/// change instead.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LastingFile {
@@ -173,13 +178,15 @@ pub struct LastingFile {
     /// The unit.
     #[schemars(extend("examples" = ["web.service"]))]
     pub unit: UnitName,
-    /// What the file enables, in a word. With `value`, the name of that value.
+    /// One word for the feature that the file enables, used in messages. If `value` is set, this is the name of that
+    /// value instead.
     #[schemars(extend("examples" = ["TLS"]))]
     pub means: String,
     /// A regular expression whose first group captures the value that must not change. If this is set, the file itself
     /// may be added or removed.
     pub value: Option<Pattern>,
-    /// Whether the file is absent on a single member. That member may then get the file when its first peers are added.
+    /// Whether the file exists only when the service has more than one member. A single running member may then get the
+    /// file when its first peers are added.
     #[serde(default)]
     pub only_with_peers: bool,
 }
@@ -204,12 +211,12 @@ pub enum Subject<'a> {
 }
 
 impl Requirement {
-    /// The name of its check.
+    /// The name of the check that the requirement belongs to.
     pub fn check(&self) -> &str {
         self.check.as_ref().map_or("versions", CheckName::as_str)
     }
 
-    /// All its subjects; exactly one in a valid role.
+    /// The conditions that the requirement sets. A valid requirement has exactly one.
     pub fn subjects(&self) -> Vec<Subject<'_>> {
         let all = [
             self.version.as_ref().map(Subject::Version),
@@ -246,13 +253,13 @@ impl Requirement {
         commas(looks_at)
     }
 
-    /// The packages whose versions it uses.
+    /// The packages whose versions the requirement inspects.
     pub fn packages(&self) -> impl Iterator<Item = &PackageName> {
         let versions = self.version.iter().chain(&self.when).flat_map(|bounds| &bounds.packages);
         versions.chain(self.built_for.iter().flat_map(|built| [&built.package, &built.with]))
     }
 
-    /// The facts that it uses.
+    /// The facts (values gathered from the host) that the requirement inspects.
     pub fn facts(&self) -> impl Iterator<Item = &Spanned<FactName>> {
         let versions = self.version.iter().chain(&self.when).filter_map(|bounds| bounds.fact.as_ref());
         let values = self.value.iter().map(|bounds| &bounds.fact);

@@ -1,12 +1,12 @@
-//! `[[rights]]`: ACLs for the keys that a role's programs use in a service on other hosts.
+//! `[[rights]]`: ACLs for the keys that a role's programs use in a store on other hosts, such as etcd.
 
 use model::diagnostic::Spanned;
 use model::{KeyPattern, RoleName};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// Keys that this role's programs use in a service. With TLS, a host's certificate grants access only to the keys of
-/// its roles.
+/// The keys that this role's programs use in a store such as etcd. With TLS, a host's certificate grants access only to
+/// the keys that the host's roles declare.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleRights {
@@ -21,7 +21,8 @@ pub struct RoleRights {
     #[serde(default)]
     #[schemars(extend("examples" = [["/web/hosts/{host}/*"]]))]
     pub write: Vec<KeyPattern>,
-    /// Only for the role's first host in the inventory, which applies the cluster-wide settings.
+    /// Whether only the first host in the inventory that has this role gets this access. That host applies the
+    /// cluster-wide settings.
     #[serde(default)]
     pub first_host: bool,
 }

@@ -14,7 +14,8 @@ pub struct RoleModule {
     /// Its name.
     #[schemars(extend("examples" = ["xt_set"]))]
     pub name: SystemWord,
-    /// A variable of type bool that enables it; always enabled by default.
+    /// A variable of type bool that controls whether the module is loaded. Without this key, the module is always
+    /// loaded.
     pub when: Option<Spanned<VarName>>,
 }
 
@@ -67,7 +68,8 @@ pub struct RoleProtocol {
     /// The purpose, in a few words.
     #[schemars(extend("examples" = ["IP-in-IP tunnels"]))]
     pub description: String,
-    /// A variable of type bool that enables it; always enabled by default.
+    /// A variable of type bool that controls whether the firewall accepts the protocol. Without this key, it always
+    /// does.
     pub when: Option<Spanned<VarName>>,
 }
 

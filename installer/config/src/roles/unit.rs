@@ -19,8 +19,8 @@ pub struct RoleUnit {
     /// Its name.
     #[schemars(extend("examples" = ["web.service"]))]
     pub name: Spanned<UnitName>,
-    /// Whether the unit is a quorum member. If so, a restart must leave a majority running, and no further member is
-    /// restarted after one fails.
+    /// Whether the unit is a quorum member. If so, a restart must leave a majority of the members running, and the
+    /// rolling restart stops as soon as one member fails.
     #[serde(default)]
     pub quorum: bool,
     /// The number of hosts that may restart the unit at the same time: `one`, or the number in
@@ -43,20 +43,21 @@ pub struct RoleUnit {
     /// Settings to apply to the service before it starts.
     #[serde(default)]
     pub settings: Vec<RoleSetting>,
-    /// The template of a shell script that starts the unit by calling `start`, for hosts that are not yet members of
-    /// the role's ensemble: they start a new ensemble or join the existing members.
+    /// The template of a shell script for hosts that are not yet members of the role's ensemble. The script either
+    /// starts a new ensemble or joins the existing members, and starts the unit by calling `start`.
     #[schemars(extend("examples" = ["web/first-start"]))]
     pub first_start: Option<Spanned<String>>,
     /// Health checks, in addition to the unit being active.
     #[serde(default)]
     pub health: Vec<RoleHealth>,
     /// The template of a shell script that prints why the restarted unit has not yet rejoined its cluster, and prints
-    /// nothing once it has. Unlike health checks, it runs only while the tool waits for the unit, so it may query other
-    /// hosts.
+    /// nothing once the unit has rejoined. Unlike a health check, the script runs only while the tool waits for the
+    /// unit, so it may query other hosts.
     #[schemars(extend("examples" = ["web/rejoined"]))]
     pub rejoined: Option<Spanned<String>>,
-    /// The template of a shell script that removes what the stopped service leaves behind, such as processes, interfaces and
-    /// filter rules. `reset` runs it after the stop, and again after an interruption.
+    /// The template of a shell script that removes what the stopped service leaves behind, such as processes, network
+    /// interfaces and packet filter rules. `reset` runs the script after stopping the unit, and runs it again if the
+    /// reset was interrupted.
     #[schemars(extend("examples" = ["web/cleanup"]))]
     pub cleanup: Option<Spanned<String>>,
     /// The timeout for the unit to become healthy after it starts.
@@ -68,13 +69,13 @@ pub struct RoleUnit {
     pub identity: Option<RoleIdentity>,
     /// The tasks that the service runs.
     pub tasks: Option<RoleTasks>,
-    /// Set this if restarting the unit kills tasks of other services on the host. It is the fact that lists those
-    /// tasks, in the same format as for `tasks`.
+    /// Set this if restarting the unit kills tasks that other services run on the host. The value is the name of the
+    /// fact that lists those tasks, in the same format as `listed_by` in `tasks`.
     #[schemars(extend("examples" = ["web_tasks"]))]
     pub ends_tasks: Option<Spanned<FactName>>,
-    /// The image that it runs, if it is a container.
+    /// The container image, if the unit runs a container.
     pub image: Option<RoleImage>,
-    /// Only with this containerizer.
+    /// The unit runs only on hosts with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
 }
 
@@ -87,16 +88,18 @@ fn timeout() -> TimeSpan {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleTasks {
-    /// The fact that lists the tasks: the count followed by the names, separated by spaces.
+    /// The name of the fact that lists the tasks. Its value is the number of tasks followed by the task names,
+    /// separated by spaces.
     #[schemars(extend("examples" = ["web_tasks"]))]
     pub listed_by: Spanned<FactName>,
-    /// Files, and directories with a trailing `/`, whose change makes the next restart kill the tasks.
+    /// If one of these paths changes, the next restart of the service kills the tasks. Directories have a trailing `/`.
     #[serde(default)]
     #[schemars(extend("examples" = [["/etc/web/work_dir"]]))]
     pub ended_by: Vec<String>,
 }
 
-/// The identity of a service. If the configured identity changes, the plan deletes the stored one and states why.
+/// The identity of a service: settings that it stores and cannot change later, such as a Mesos agent's resources. If
+/// these settings change in the configuration, the plan deletes the stored identity and states why.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleIdentity {
@@ -104,28 +107,28 @@ pub struct RoleIdentity {
     #[serde(default)]
     #[schemars(extend("examples" = [["/etc/web/attributes/"]]))]
     pub files: Vec<String>,
-    /// Files that change the identity if their content is replaced, but not if they are new.
+    /// Files that change the identity only when their existing content is replaced. Creating one of them does not.
     #[serde(default)]
     #[schemars(extend("examples" = [["/etc/web/address"]]))]
     pub replaced: Vec<String>,
     /// A variable of type path: the service's data directory.
     #[schemars(extend("examples" = ["web_data_dir"]))]
     pub below: Spanned<VarName>,
-    /// The path inside that directory to delete, so that the service starts with a new identity.
+    /// The path to delete so that the service starts with a new identity, relative to the data directory in `below`.
     #[schemars(extend("examples" = ["meta/slaves/latest"]))]
     pub forgets: String,
 }
 
-/// The image that a unit runs. If the digest on the host differs from the one pinned by the inventory or by the first
-/// pull, the plan restarts the unit and shows both digests.
+/// The container image that a unit runs. The image's digest is pinned by the inventory, or otherwise by the first pull.
+/// If the digest on the host differs from the pinned one, the plan restarts the unit and shows both digests.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleImage {
     /// The variable of type image that holds the image name.
     #[schemars(extend("examples" = ["web_image"]))]
     pub var: Spanned<VarName>,
-    /// A fact of type text: the digest of the image on the host as `sha256:…`, followed by the recorded digest if the
-    /// two differ.
+    /// A fact of type text that reports the image's current digest on the host, as `sha256:…`. If a different digest
+    /// was recorded earlier, that digest follows.
     #[schemars(extend("examples" = ["web_image_digest"]))]
     pub digest: Spanned<FactName>,
 }
@@ -137,46 +140,48 @@ pub struct RoleSetting {
     /// Its name.
     #[schemars(extend("examples" = ["quota"]))]
     pub name: Spanned<SettingName>,
-    /// The template of the desired value, as the read script prints it; if it renders to white space only, the
-    /// setting is left unchanged.
+    /// The template of the desired value, in the format that the `read` script prints. If the template renders to white
+    /// space only, the setting is left unchanged.
     #[schemars(extend("examples" = ["web/quota.wanted"]))]
     pub wanted: Spanned<String>,
-    /// The template of a shell script that prints the current value, and fails if it is unknown. `$wanted` is the
-    /// desired value, or in a rollback the value of the earlier run.
+    /// The template of a shell script that prints the current value, or fails if it cannot determine the value. The
+    /// script gets the desired value in `$wanted`. In a rollback, `$wanted` is the value of the earlier run.
     #[schemars(extend("examples" = ["web/quota.read"]))]
     pub read: Spanned<String>,
-    /// The template of a shell script that applies `$wanted`; its first argument is the value of an earlier run.
+    /// The template of a shell script that applies the desired value, `$wanted`. The script's first argument is the
+    /// value that an earlier run applied.
     #[schemars(extend("examples" = ["web/quota.write"]))]
     pub write: Spanned<String>,
     /// Whether each host applies the setting, or only the role's first host in the inventory.
     #[serde(default)]
     pub scope: Scope,
-    /// Whether the setting is stored by the unit itself. If it cannot be read yet, it is applied once the unit is
-    /// healthy instead of before the unit starts. A rollback leaves it unchanged.
+    /// Whether the unit's own service stores the setting. If the setting cannot be read before the unit starts, it is
+    /// applied once the unit is healthy. A rollback leaves such a setting unchanged.
     #[serde(default)]
     pub stored_by_unit: bool,
-    /// A role whose units must have started or restarted on all hosts first. The setting is then applied after the
-    /// host's own units have started, instead of before this unit starts.
+    /// A role whose units must have started or restarted on all hosts before the setting is applied. If this key is
+    /// set, the setting is applied after the host's own units have started, instead of before this unit starts.
     pub after: Option<Spanned<RoleName>>,
-    /// Whether the running service can revert the setting at any time, as can happen with a cleanup. A difference at
-    /// the end of a run is then not a failure, and is left to the next run.
+    /// Whether the running service can undo the setting at any time, for example if the setting is a cleanup of
+    /// leftovers that can reappear. If so, a wrong value at the end of a run is not a failure, and the next run
+    /// corrects it.
     #[serde(default)]
     pub recurs: bool,
-    /// Whether the value is the fingerprint of a secret. The plan labels it as such, so that it is not confused with
-    /// the secret itself.
+    /// Whether the value is the fingerprint of a secret. The plan then labels the value as a fingerprint, so that it is
+    /// not confused with the secret itself.
     #[serde(default)]
     pub fingerprint: bool,
 }
 
 impl RoleSetting {
-    /// Its templates.
+    /// The setting's three templates: the desired value, the read script and the write script.
     pub fn templates(&self) -> [&Spanned<String>; 3] {
         [&self.wanted, &self.read, &self.write]
     }
 }
 
-/// A health check that runs on the unit's own host: a request to a port or a script, with the response expected from a
-/// healthy service.
+/// A health check that runs on the unit's own host. It sends a request to a port or runs a script, and specifies the
+/// response that a healthy service gives.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
 #[schemars(tag = "kind")]
@@ -210,8 +215,8 @@ pub enum RoleHealth {
         #[schemars(extend("examples" = ["imok"]))]
         contains: String,
     },
-    /// A shell script, run as root, must print a string within 20 seconds. Not allowed for quorum members, which check
-    /// each other's health.
+    /// Runs a shell script as root, which must print the expected string within 20 seconds. Quorum members cannot use
+    /// this kind of check, because they check each other's health and cannot run each other's scripts.
     Script {
         /// Its template, relative to `templates/`.
         #[schemars(extend("examples" = ["web/health"]))]
@@ -246,7 +251,7 @@ impl RoleUnit {
         self.timeout.into()
     }
 
-    /// The templates of its scripts, without those of settings.
+    /// The templates of the unit's scripts, excluding the scripts of its `settings`.
     pub fn scripts(&self) -> impl Iterator<Item = &Spanned<String>> {
         let health = self.health.iter().filter_map(RoleHealth::script);
         [&self.first_start, &self.rejoined, &self.cleanup].into_iter().flatten().chain(health)

@@ -93,7 +93,8 @@ impl Variable {
                 let range: PortRange = text.parse().map_err(|_| wrong())?;
                 Ok(Json::from(range.to_string()))
             }
-            // An empty default means that the directory is derived from another variable.
+            // Accept an empty path if the variable's default is empty. An empty path means that the directory is
+            // derived from another variable.
             (VarKind::Path, Kind::String(text)) if text.is_empty() && self.may_be_empty() => {
                 Ok(Json::from(""))
             }
@@ -134,7 +135,8 @@ impl Variable {
         }
     }
 
-    /// Whether `value` removes an inherited value. An empty string does, unless it is valid for this variable.
+    /// Whether `value` means "remove the inherited value". An empty string has this meaning, unless the empty string is
+    /// itself a valid value for this variable.
     pub fn is_removed_by(&self, value: &Value) -> bool {
         self.kind != VarKind::Secret && value.is_empty_text() && self.check("", value).is_err()
     }
@@ -159,7 +161,8 @@ impl Variable {
             let help = "start the option with hyphens: \"--name=value\"";
             diagnostics.push(Diagnostic::new(place, format!("`{text}` is not an option")).help(help));
         }
-        // Reject duplicates, because a program would use an isolator or a server twice.
+        // Reject duplicates in lists of words or addresses. Otherwise a program would, for example, load an isolator
+        // twice or use the same server twice.
         let is_set = matches!(self.kind, VarKind::Words | VarKind::Addresses);
         for item in items {
             let words = match self.item(name, item) {
@@ -183,7 +186,8 @@ impl Variable {
         diagnostics.or(Json::Array(all))
     }
 
-    /// Converts a list item into words. The result is one word, except for options that are followed by values.
+    /// Converts a list item into words. An item is normally one word, but a command-line option such as `-e NAME=x` is
+    /// split into several.
     fn item(&self, name: &str, item: &Value) -> Result<Vec<String>, Diagnostics> {
         let Kind::String(text) = &item.kind else {
             let message = format!("expected a string, found {}", item.describe());
@@ -267,7 +271,7 @@ impl Variable {
             Kind::String(text) => text.trim().parse().ok()?,
             _ => return None,
         };
-        // A value far above the default is probably in milliseconds, which most programs use.
+        // A number far above the default in seconds is probably meant as milliseconds, the unit that most programs use.
         let default = self.default.as_ref().and_then(Json::as_u64).filter(|default| *default > 0);
         if self.kind == VarKind::Duration
             && number % 1000 == 0
@@ -284,7 +288,8 @@ impl Variable {
         Some(format!("for example, write `{name} = \"{number}{unit}\"`"))
     }
 
-    /// Converts a table entry. An empty string removes the entry. The value of a JSON setting may be a table or a list.
+    /// Converts one entry of a table-valued variable. An empty string is accepted, and later removes the entry. If the
+    /// program parses this setting as JSON, the value may also be a table or a list.
     fn entry(&self, entry: &Entry) -> Result<(String, Json), Diagnostics> {
         let is_json = self.accepts.kind(&entry.key) == Some(SettingKind::Json);
         let value = match &entry.value.kind {
@@ -463,7 +468,8 @@ fn key(key: &Spanned<String>) -> Result<String, Diagnostics> {
         return Ok(key.value.clone());
     }
     let diagnostic = Diagnostic::new(&key.place, format!("`{}` is not a valid key here", key.value));
-    // In flag directories, a file named `?name` stands for a boolean flag. Suggest the TOML equivalent.
+    // In Mesos flag directories, a file named `?name` stands for a boolean flag. If the user wrote a key in that style,
+    // suggest the TOML equivalent.
     if let Some(switch) = key.strip_prefix('?').filter(|switch| switch.chars().all(allowed)) {
         let (name, value) = switch.strip_prefix("no-").map_or((switch, true), |name| (name, false));
         return Err(diagnostic.help(format!("write `{name} = {value}`")).into());

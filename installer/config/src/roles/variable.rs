@@ -12,10 +12,10 @@ use model::{RoleName, VarName};
 
 use super::{Accepts, Form, VarKind};
 
-/// A variable with its checked default.
+/// A variable that a role declares, with its validated default value.
 #[derive(Debug, Clone)]
 pub struct Variable {
-    /// The role that declares it.
+    /// The role that declares the variable.
     pub role: RoleName,
     /// The source location of the declaration.
     pub place: Place,
@@ -36,11 +36,11 @@ impl Deref for Variable {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Declaration {
-    /// The type, which determines the notation. Templates see a value as it is written, unless the type's description
-    /// states otherwise.
+    /// The variable's type, which determines how values are written. Templates see a value as it is written, unless the
+    /// type's description states otherwise.
     #[serde(rename = "type")]
     pub kind: VarKind,
-    /// Its purpose, in a sentence.
+    /// The variable's purpose, in a sentence.
     #[schemars(extend("examples" = ["What it is for"]))]
     pub description: String,
     /// The default value; without one the inventory must set the variable.
@@ -51,12 +51,13 @@ pub struct Declaration {
     /// The allowed strings; if empty, any string is allowed.
     #[serde(default)]
     pub choices: Vec<String>,
-    /// Keys or options that the role sets itself, each mapped to its source: the name of a variable, or a description.
+    /// Program settings that the role sets itself, and that users therefore must not put into this variable. Each is
+    /// mapped to the source of its value: the name of another variable, or a description.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "port": "web_port" }]))]
     pub given: BTreeMap<String, String>,
-    /// Keys of `given` that earlier releases passed through. They produce a note instead of an error, unless their
-    /// replacement is also set.
+    /// Settings listed in `given` that earlier versions of the tool still passed on to the program. Setting one of them
+    /// produces a note instead of an error, unless the inventory also sets its replacement.
     #[serde(default)]
     pub tolerated: Vec<String>,
     /// The minimum of a number, or of the length of a list.
@@ -68,8 +69,8 @@ pub struct Declaration {
     /// The settings that the program accepts, for a table, a list of options or a list of words.
     #[serde(default)]
     pub accepts: Accepts,
-    /// In a built-in role: whether built-in templates use the variable. If so, it is also added to copies of the role
-    /// that predate it.
+    /// For built-in roles: whether built-in templates use this variable. If so, the variable is added automatically to
+    /// a user's older copy of the role file that does not have it.
     #[serde(default)]
     pub in_copies: bool,
 }

@@ -16,21 +16,22 @@ pub struct VerifyRule {
     /// The check's name.
     #[schemars(extend("examples" = ["web-leader"]))]
     pub name: CheckName,
-    /// What it verifies, in a line.
+    /// A one-line description of what the rule verifies.
     #[schemars(extend("examples" = ["exactly one server is the leader"]))]
     pub about: Spanned<String>,
-    /// Only with this containerizer.
+    /// The rule applies only with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
-    /// Only on hosts that also have this role.
+    /// The rule applies only on hosts that also have this role.
     pub beside: Option<Spanned<RoleName>>,
-    /// A check of another role that selects exactly one host. That host is queried about each host of this role.
+    /// The name of another role's check that identifies exactly one host, such as the leader. The query is then sent to
+    /// that host, and its response is evaluated for each host of this role.
     pub at: Option<Spanned<CheckName>>,
-    /// How long after a change a failed check may take to pass again, because of an election or because the service
-    /// polls its data. A duration, or a variable of type duration. The query is retried until then.
+    /// How long to retry the query if the check fails after a change. A service may need this time for an election, or
+    /// to poll its data again. The value is a duration, or the name of a variable of type duration.
     #[schemars(with = "Option<String>", extend("examples" = ["30s"]))]
     pub settles_within: Option<Spanned<TimeRef>>,
-    /// The explanation to show if the script renders to white space only on every host. The check is then reported as
-    /// skipped.
+    /// The reason to show if the check is skipped. A check is skipped if its script renders to white space only on
+    /// every host.
     pub unasked: Option<String>,
     /// The query.
     #[schemars(extend("examples" = [{ "kind": "line", "port": 80, "send": "state" }]))]
@@ -72,16 +73,16 @@ pub enum Ask {
         /// The name to resolve.
         #[schemars(extend("examples" = ["leader"]))]
         name: String,
-        /// A variable of type string with the domain of the name.
+        /// A variable of type string that holds the DNS domain of `name`.
         #[serde(default)]
         domain: Option<Spanned<VarName>>,
     },
-    /// A shell script that runs on the host as root. The response is its output within 20 seconds.
+    /// A shell script that runs on the host as root, with a timeout of 20 seconds. Its output is the response.
     Script {
         /// Its template, relative to `templates/`.
         #[schemars(extend("examples" = ["web/state"]))]
         template: Spanned<String>,
-        /// Its name in messages.
+        /// The name that messages use for the script.
         #[schemars(extend("examples" = ["web state"]))]
         program: String,
     },
@@ -93,15 +94,17 @@ pub enum Ask {
 pub struct Read {
     /// A JSON pointer (RFC 6901) into the response, which must be JSON.
     pub json: Option<String>,
-    /// Selects, from the list at `json`, the object in which this pointer leads to the host's name.
+    /// A JSON pointer to the host name within each object of the list at `json`. The object whose name matches the
+    /// current host is selected.
     pub host: Option<String>,
-    /// The rest of the first line that begins with this text, ignoring indentation.
+    /// Selects the first line that begins with this text, ignoring indentation, and reads the rest of that line.
     pub line: Option<String>,
     /// The separator that splits the text into a list.
     pub split: Option<String>,
 }
 
-/// An expected value. Besides `at`, it has exactly one key.
+/// An expectation about the value that was read from the response. Exactly one key must be set, not counting the
+/// optional `at`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
@@ -109,7 +112,7 @@ pub struct Expectation {
     pub at: Option<String>,
     /// The value is one of these, on every host with the role.
     pub is: Option<Vec<String>>,
-    /// The value is one of these on exactly one host with the role, and every host responds.
+    /// Exactly one host with the role reports one of the given values, and all hosts with the role respond.
     pub on_one_host: Option<OnOneHost>,
     /// The value is the same on all hosts with the role.
     pub same_everywhere: Option<bool>,
@@ -117,12 +120,13 @@ pub struct Expectation {
     pub matches: Option<Pattern>,
     /// The list contains all of these.
     pub holds: Option<Vec<String>>,
-    /// The value contains this property of the host: all entries of a list or map, or a string.
+    /// The value contains the host's own value of this property. If the property is a list or a map, the value must
+    /// contain all its entries.
     pub holds_own: Option<HostProperty>,
     /// The value is the installed version of this RPM package.
     pub installed: Option<PackageName>,
-    /// The value has a line for every other host with this role. The line contains that host's address, delimited by
-    /// spaces or vertical bars.
+    /// The value has one line for every other host that has the given role. Each line contains that host's address,
+    /// delimited by spaces or vertical bars.
     pub line_for_each: Option<LineForEach>,
     /// The value contains the address of a host with this role.
     pub address_of: Option<AddressOf>,
@@ -132,15 +136,16 @@ pub struct Expectation {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OnOneHost {
-    /// The values that identify the host, each with a label for messages.
+    /// The values that only the one host reports, each mapped to a label for messages.
     #[schemars(extend("examples" = [{ "leader": "leader" }]))]
     pub is: std::collections::BTreeMap<String, String>,
     /// The label for all other values in messages; the value itself by default.
     pub other: Option<String>,
-    /// JSON pointers into the same response. If the first existing value is 0 or false, the host does not count.
+    /// JSON pointers to values in the same response that must confirm the match. The first pointer that exists is used.
+    /// If its value is 0 or false, the host does not count as a match.
     #[serde(default)]
     pub confirmed_by: Vec<String>,
-    /// The label for a host that does not count because of `confirmed_by`.
+    /// The label in messages for a host that reports a matching value, but is not confirmed by `confirmed_by`.
     pub unconfirmed: Option<String>,
 }
 
@@ -154,7 +159,7 @@ pub enum HostProperty {
     Attributes,
 }
 
-/// Lines about the other hosts of a role.
+/// Expects one line in the response for each other host that has a role.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LineForEach {
@@ -166,7 +171,7 @@ pub struct LineForEach {
     pub with: String,
 }
 
-/// A host of a role.
+/// Expects the response to contain the address of a host that has a role.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddressOf {
@@ -209,7 +214,7 @@ impl VerifyRule {
 }
 
 impl Expectation {
-    /// The number of its keys besides `at`; exactly one in a valid role.
+    /// The number of keys that are set, not counting `at`. A valid expectation has exactly one.
     pub(super) fn count(&self) -> usize {
         [
             self.is.is_some(),

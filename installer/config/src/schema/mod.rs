@@ -1,8 +1,8 @@
-//! JSON schemas of the configuration files, for editors and for the reference pages. They are generated from the
-//! types that the files are read into.
+//! JSON schemas of the configuration files, for editors and for the reference pages. They are generated from the types
+//! that the files are read into.
 //!
-//! The inventory's schema also contains the variables and roles of all role files, and the available releases, so
-//! that editors complete additional roles like built-in ones.
+//! The inventory's schema also lists the roles and variables from all role files, and the available releases. Editors
+//! can therefore autocomplete custom roles as well as built-in ones.
 
 mod vars;
 

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use crate::roles::{Catalogue, SettingKind, VarKind, Variable};
 use model::diagnostic::{DURATION, write_duration};
 
-/// Restricts `table` to the variables of the roles that `which` selects.
+/// Restricts the JSON schema in `table` to the role variables for which `which` returns true.
 pub(super) fn fill(table: &mut Json, roles: &Catalogue, which: impl Fn(&Variable) -> bool) {
     let picked =
         roles.variables().filter(|(_, variable)| which(variable) && variable.kind != VarKind::Secret);

@@ -1,5 +1,5 @@
-//! Parses the secrets file and resolves its values. Errors give the line number and the name, because an excerpt would
-//! reveal a secret.
+//! Parses the secrets file and resolves its values. Errors show only the line number and the secret's name, because an
+//! excerpt of the file would reveal the secret.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -124,7 +124,8 @@ impl Line {
                         "the environment variable {variable} has an invalid value for `{name}`: {help}"
                     ));
                 }
-                // Use a placeholder offline, because `render` writes its output to disk.
+                // Offline commands get a placeholder instead of the real secret, because the `render` command writes
+                // its output to disk.
                 let value = if access == Access::Offline { Some(format!("(env:{variable})")) } else { value };
                 let missing = || {
                     format!(
@@ -146,8 +147,9 @@ impl Line {
         }
     }
 
-    /// Returns the secret's name, its role variable (`None` for a registry password), and whether the cluster uses it.
-    /// The default registry password may stay in the file after its registry is removed.
+    /// Returns the secret's name, the role variable that declares it (`None` for a registry password), and whether the
+    /// cluster uses the secret. The default name, `registry_password`, is accepted even if no registry uses it any
+    /// more.
     fn meaning<'a>(&self, cluster: &'a Cluster) -> Result<(VarName, Option<&'a Variable>, bool), String> {
         let known = || cluster.roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
         if let Some((name, variable)) = known().find(|(known, _)| known.as_str() == self.name) {
@@ -173,8 +175,8 @@ fn env_secret_problem(value: &str, declared: Option<&Variable>) -> Option<String
     }
 }
 
-/// The help for an invalid secret; `None` if it is valid. Unless the variable declares a `form`, the secret must be a
-/// single word, because programs read it from a file.
+/// The help for an invalid secret; `None` if the secret is valid. A role's secret must match the format that its
+/// variable declares in `form`. Without a `form`, it must be a single word, because programs read it from a file.
 fn secret_problem(secret: &str, declared: Option<&Variable>) -> Option<String> {
     let is_word = secret.len() >= SHORTEST && secret.chars().all(|c| c.is_ascii_graphic());
     match declared.map(|variable| &variable.form) {

@@ -41,7 +41,8 @@ impl Library {
         called.into_values().chain([script]).collect()
     }
 
-    /// Removes the linked functions from `commands`, and returns them by name.
+    /// Reverses `link`: removes the definitions of library functions from `commands`, and returns those definitions by
+    /// function name.
     pub fn unlink(&self, commands: &mut String) -> BTreeMap<&str, &str> {
         let names = commands.lines().filter_map(defined);
         let known =
@@ -54,7 +55,7 @@ impl Library {
     }
 }
 
-/// The functions that a script calls through `once`.
+/// The names of the functions that a script calls through the shell helper `once`, as in `once NAME`.
 pub fn called_once(script: &str) -> BTreeSet<&str> {
     let calls = code(script).flat_map(|line| line.split("once ").skip(1));
     calls.filter_map(|rest| rest.split(|c| !is_of_name(c)).next()).filter(|name| !name.is_empty()).collect()

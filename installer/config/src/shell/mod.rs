@@ -5,19 +5,21 @@ mod library;
 pub use library::Library;
 pub use library::called_once;
 
-/// `enter DIRECTORY`: safely changes to a directory whose parents other users can write to.
+/// `enter DIRECTORY`: safely changes to a directory, even if other users can write to its parent directories.
 pub const ENTER: &str = include_str!("enter.sh");
-/// `read_hold` and `lift_hold FILE`: read and remove the exclusion of packages from system updates.
+/// Shell functions for the package hold, which excludes packages from system updates. `read_hold` reads the held
+/// packages, and `lift_hold FILE` lets one call of the package manager ignore the hold.
 pub const HOLD: &str = include_str!("hold.sh");
-/// `listens ADDRESS PORT PATH`: whether the port is held by the service rather than by another user's process.
+/// `listens ADDRESS PORT PATH`: whether only root or the owner of `PATH` listens on the port. This distinguishes the
+/// service from another user's process.
 pub const LISTENS: &str = include_str!("listens.sh");
 /// `has_digest DIGEST FILE`: whether a file has the given digest.
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
-/// `written_before PATTERN`: searches the files that earlier runs wrote.
+/// `written_before PATTERN`: prints the matches of a regular expression in the files that earlier runs wrote.
 const WRITTEN_BEFORE: &str = include_str!("written_before.sh");
 
-/// Prepends the built-in functions that one of the tool's own scripts calls. Role scripts can use the whole
-/// [`Library`].
+/// Prepends to one of the tool's own scripts the definitions of the built-in shell functions that it calls. Role
+/// scripts use the whole [`Library`] instead.
 pub fn with_functions(script: &str) -> String {
     Library::new([]).link(script)
 }

@@ -18,12 +18,13 @@ use openssl::x509::{X509, X509Builder, X509Name, X509NameBuilder};
 
 use super::certificate::Subject;
 
-/// The size of host keys. They use RSA, the only algorithm that all programs of the supported releases accept. Tests
-/// use small keys, because key generation would dominate their run time.
+/// The size in bits of the private keys for host certificates. The keys are RSA, the only algorithm that all programs
+/// of the supported releases accept. Tests use small keys, because key generation would dominate their run time.
 const HOST_KEY_BITS: u32 = if cfg!(test) { 1024 } else { 2048 };
-/// The size of the CA key, which is larger because it is used for longer than a host key.
+/// The size in bits of the CA key. It is larger than the key of a host certificate, because it stays in use for longer.
 const AUTHORITY_KEY_BITS: u32 = if cfg!(test) { 1024 } else { 3072 };
-/// The minimum validity of a CA certificate. It is extended if the host certificates require it.
+/// The minimum validity period of a CA certificate. A CA certificate is valid for longer if four times the validity
+/// period of host certificates exceeds this.
 const AUTHORITY_VALIDITY: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
 /// How far certificates are backdated, to allow for clock skew between hosts.
 const CLOCK_SKEW: Duration = Duration::from_secs(10 * 60);
@@ -75,7 +76,8 @@ pub(super) fn authority_certificate(
     Ok(builder.build())
 }
 
-/// Creates a key and a certificate for both server and client use, because ensemble members act as both to each other.
+/// Creates a key and a certificate for a host. The certificate is valid for both server and client use, because members
+/// of a service such as etcd are both servers and clients of each other.
 pub(super) fn issue(
     authority: &Pair,
     subject: &Subject,

@@ -26,7 +26,7 @@ pub(super) struct Subject {
 }
 
 impl Subject {
-    /// The required names and addresses of a host.
+    /// The names and addresses that a host's certificate must cover: the given ones, plus `localhost` and its address.
     pub(super) fn host(names: Vec<String>, addresses: Vec<IpAddr>) -> Self {
         let local = Some(LOCAL_NAME.to_owned());
         let addresses = addresses.into_iter().chain([LOCAL_ADDRESS]).collect();
@@ -86,8 +86,9 @@ pub(super) fn belongs(key: &PKey<Private>, certificate: &X509Ref) -> bool {
     certificate.public_key().is_ok_and(|public| public.public_eq(key))
 }
 
-/// Whether one of the CAs issued the first certificate in `chain`, directly or through the rest of the chain, and for
-/// `purpose` if given. Validity periods are checked separately, because they need a different fix.
+/// Whether one of the `authorities` issued the first certificate in `chain`, directly or through the rest of the chain.
+/// If `purpose` is given, the chain must also be valid for that purpose. Validity periods are checked separately, so
+/// that an expired certificate gets its own error and help.
 pub(super) fn is_issued_by(
     chain: &[X509],
     authorities: &[X509],
@@ -142,8 +143,8 @@ fn is_authority(certificate: &X509) -> bool {
     certificate.subject_name().try_cmp(certificate.issuer_name()).is_ok_and(std::cmp::Ordering::is_eq)
 }
 
-/// The time at which a certificate file becomes unusable: the first expiry for a chain, which needs every certificate,
-/// or the last expiry for a CA bundle, where one is enough.
+/// The time at which a certificate file becomes unusable. For a chain, this is the earliest expiry, because every
+/// certificate in it is needed. For a CA bundle, it is the latest expiry, because one valid CA is enough.
 pub fn end_of(file: &[u8]) -> Option<Timestamp> {
     let all = all_in(file);
     let ends = all.iter().filter_map(|certificate| end(certificate).ok());
@@ -158,8 +159,8 @@ pub fn trusts(authorities: &[u8], chain: &[u8]) -> Option<bool> {
     is_issued_by(&chain, &authorities, None).ok()
 }
 
-/// Whether two files have no CA in common, so that hosts that trust only one of them reject certificates issued by the
-/// other. A CA certificate renewed with the same key counts as the same CA.
+/// Whether two CA files have no CA in common. In that case, a host that trusts only one file rejects certificates
+/// issued by the CAs in the other file. A CA certificate that was renewed with the same key counts as the same CA.
 pub fn is_other_authority(one: &[u8], another: &[u8]) -> bool {
     let keys = |file: &[u8]| {
         let all = all_in(file);

@@ -22,7 +22,7 @@ pub enum TlsError {
     /// A newer version of the tool wrote the directory.
     #[error("{0} {1}")]
     Later(Utf8PathBuf, model::LaterFormat),
-    /// A file is encrypted as a whole.
+    /// The whole file is encrypted, for example by git-crypt.
     #[error("cannot use {path}; {remedy}")]
     Locked {
         /// The file.

@@ -35,7 +35,8 @@ pub(super) fn load(
     if dir.is_dir() && access != Access::Offline {
         local::check_directory(dir).map_err(TlsError::Exposed)?;
     }
-    // Take the lock, because another run may have written a key but not yet its certificate.
+    // Take the directory's lock before reading, because a concurrent run may have written a key but not yet its
+    // certificate.
     let lock = dir.join("lock");
     let _held = match lock.exists().then(|| Lock::wait(&lock)).transpose() {
         Err(error) if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem) => None,
@@ -49,7 +50,8 @@ pub(super) fn load(
     });
     let (member_names, copies, drafts) = (member_names.collect(), Copies::new(dir), Vec::new());
     let mut directory = Directory { settings, now, member_names, copies, drafts, used: Vec::new() };
-    // Sort by name, so that the CA bundle on the hosts does not change when another CA becomes the first.
+    // Sort the CAs by name. The CA bundle on the hosts then stays the same when `authorities` is reordered to make
+    // another CA the issuer.
     let mut all = BTreeMap::new();
     for name in &settings.authorities {
         if !all.contains_key(name) {
@@ -86,8 +88,8 @@ pub(super) fn load(
     Ok(())
 }
 
-/// Finds the other clusters that use the directory. Returns a draft of `format.toml` unless that file already lists
-/// this cluster.
+/// Records in `cluster.shared` which other clusters use the certificate directory. Returns a pending write that adds
+/// this cluster to the owners in `format.toml`, or `None` if the file already lists this cluster.
 fn claim(dir: &Utf8Path, cluster: &mut Cluster) -> Result<Option<Draft>, TlsError> {
     let file = dir.join("format.toml");
     let text = model::text::decode(&fs_err::read(&file).unwrap_or_default());
@@ -106,15 +108,16 @@ fn claim(dir: &Utf8Path, cluster: &mut Cluster) -> Result<Option<Draft>, TlsErro
     Ok(draft)
 }
 
-/// The clusters that the CAs in the directory were created for, according to their common names. Earlier releases
-/// recorded the cluster nowhere else.
+/// The clusters that the CAs in the directory were created for, according to the CAs' common names. Earlier versions of
+/// the tool recorded the owning cluster only in those names.
 fn owners_from_ca_names(dir: &Utf8Path, cluster: &str) -> Vec<String> {
     let maker = |path: Utf8PathBuf| {
         let name =
             path.file_name()?.strip_suffix(".pem").filter(|name| *name == "ca" || name.starts_with("ca_"))?;
         let common = certificate::common_name(&*read_certificate(&path).ok()??);
         let rest = common.strip_prefix(&prefix_of(name))?;
-        // A long name may have been truncated. A CA that the operator supplied belongs to no cluster.
+        // A common name of the maximum length may have been truncated, and may have lost its suffix. Any other name
+        // without the suffix belongs to a CA that the operator supplied, which no cluster owns.
         let is_cut = common.len() == authority::LONGEST_NAME;
         match rest.strip_suffix(CA_NAME_SUFFIX) {
             None if is_cut && format!("{cluster}{CA_NAME_SUFFIX}").starts_with(rest) => {
@@ -128,14 +131,14 @@ fn owners_from_ca_names(dir: &Utf8Path, cluster: &str) -> Vec<String> {
     names.into_iter().collect()
 }
 
-/// The prefix before the cluster name in a CA's common name. It keeps the names distinct, because ZooKeeper trusts only
-/// one of several CAs with the same name.
+/// The prefix before the cluster name in a CA's common name. The prefix gives each CA of a cluster a different common
+/// name. This is necessary because ZooKeeper trusts only one of several CAs with the same name.
 fn prefix_of(authority: &str) -> String {
     authority.strip_prefix("ca_").map_or_else(String::new, |own| format!("{own} "))
 }
 
-/// Caches the signed certificate revocation list in `file`. A copy of the directory that has no CA key reads the list
-/// from there.
+/// Uses `file` as a cache of the signed certificate revocation list (CRL). A machine without the CA key cannot sign the
+/// CRL, so it reads the CRL from this file. Returns a pending write if the file is out of date.
 fn signed_list(file: &Utf8Path, cluster: &mut Cluster, access: Access) -> Option<Draft> {
     let kept = model::text::decode_armoured(fs_err::read(file).unwrap_or_default());
     if cluster.accepts_list(&kept) {
@@ -150,7 +153,7 @@ fn signed_list(file: &Utf8Path, cluster: &mut Cluster, access: Access) -> Option
 struct Directory<'a> {
     settings: &'a TlsGenerate,
     now: Timestamp,
-    /// The names that only certificates of an ensemble's members contain, by role.
+    /// For each ensemble role such as etcd, the extra DNS name that appears only in the certificates of its members.
     member_names: Vec<(RoleName, String)>,
     copies: Copies,
     drafts: Vec<Draft>,
@@ -168,8 +171,8 @@ impl Directory<'_> {
         self.path(&format!("{}.key", self.settings.authorities.first().map_or("ca", String::as_str)))
     }
 
-    /// Loads a CA, creating it if it is missing, and renewing its certificate if that would expire before a host
-    /// certificate.
+    /// Loads a CA, or creates it if it is missing. The CA certificate is renewed if it would otherwise expire before a
+    /// host certificate does.
     fn authority(
         &mut self,
         name: &str,
@@ -208,9 +211,9 @@ impl Directory<'_> {
                 }
                 key
             }
-            // A run was interrupted between writing the two files. The key is either new and has signed nothing, or
-            // belongs to an existing CA whose certificates stay valid under a new CA certificate with the same name and
-            // key.
+            // The key exists without its certificate, because a run was interrupted between writing the two files. It
+            // is safe to create a new CA certificate for this key. A new key has not signed anything yet, and
+            // certificates that an older key signed stay valid, because the CA's name and key do not change.
             (Some(key), None) => key,
             _ => return Err(TlsError::HalfAnAuthority { dir: dir.clone(), name: name.to_owned() }),
         };
@@ -219,7 +222,8 @@ impl Directory<'_> {
         Ok(Some(Authority { certificate, key: Some(key) }))
     }
 
-    /// The host's certificate and key, issued or renewed if allowed.
+    /// Loads the host's certificate and key. With `Access::Issue`, a missing, invalid or expiring certificate is issued
+    /// again.
     fn host(
         &mut self,
         host: &ClusterHost,
@@ -243,12 +247,13 @@ impl Directory<'_> {
             Some(pair) if self.is_valid(&pair, &subject, &others, authority)? => pair,
             old => {
                 let Some(signer) = authority.signer() else {
-                    // If the key is encrypted, fail with that more specific error.
+                    // The CA key may be unavailable because it is encrypted. Read it again to fail with that more
+                    // specific error.
                     read_key(&self.key_path())?;
                     return Err(TlsError::NoKey { key: self.key_path(), host: host.name.clone() });
                 };
-                // Do not revoke a certificate that is due for renewal or was issued by the previous CA: services use it
-                // until they restart.
+                // Do not revoke the old certificate if it is replaced because it is due for renewal, or because the
+                // previous CA issued it. Services keep using the old certificate until they restart.
                 if let Some(old) = old
                     && (self.is_due(&old.certificate)? || !is_of(&old, authority)?)
                 {
@@ -257,7 +262,8 @@ impl Directory<'_> {
                 }
                 let issued = authority::issue(&signer, &subject, self.settings.validity, self.now)
                     .map_err(TlsError::library(format!("cannot issue the certificate for {}", host.name)))?;
-                // The key is written first; a certificate without its key is issued again.
+                // Write the key before the certificate. If a run is interrupted in between, the certificate does not
+                // match the key and is issued again.
                 self.drafts.push(Draft::over(&key, Some(key_to_pem(&issued.key)?)));
                 self.drafts.push(Draft::over(&pem, Some(to_pem(&issued.certificate)?)));
                 issued
@@ -275,8 +281,9 @@ impl Directory<'_> {
         Ok(end <= self.later(self.settings.renew_before))
     }
 
-    /// Whether a certificate can be kept: it was issued by this CA, is valid for all names of the host and for none of
-    /// `others`, and is not due for renewal.
+    /// Whether a host's certificate can be kept. It must be issued by `authority`, match its key, and not be due for
+    /// renewal. It must also cover all names in `subject`, and none of the names in `others`, which are reserved for
+    /// the members of other ensembles.
     fn is_valid(
         &self,
         pair: &Pair,

@@ -1,8 +1,9 @@
-//! Certificates, either issued and renewed by the cluster's own CA, or provided by the operator and validated.
+//! Certificates: either the cluster's own CA issues and renews them, or the operator provides them and they are
+//! validated.
 //!
-//! This module runs between resolving and rendering. It reads files on the operator's machine, drafts new ones, and
-//! sets the [`Credentials`](crate::resolve::Credentials) of every host; later steps do not know where they came from.
-//! The CA key never leaves its directory.
+//! This module runs between resolving and rendering. It reads files on the operator's machine, prepares new files to be
+//! saved later, and sets the [`Credentials`](crate::resolve::Credentials) of every host. Later steps do not know where
+//! the certificates came from. The CA key never leaves its directory.
 
 mod authority;
 mod certificate;
@@ -26,12 +27,13 @@ use model::diagnostic::{Diagnostic, Diagnostics};
 /// The level of access to secrets and certificates that a command needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// None is required, because the command contacts no host. Those available on this machine are validated, and the
-    /// others are skipped.
+    /// The command contacts no host, so it requires no secrets or certificates. Those that are available on this
+    /// machine are validated, and unavailable ones are skipped.
     Offline,
-    /// Existing certificates only; hosts may have none.
+    /// Only existing certificates are loaded, so a host may end up without one.
     Read,
-    /// Missing, expiring and invalid certificates are issued and added to the cluster's drafts.
+    /// New certificates are issued in place of missing, expiring and invalid ones. They are queued in `Cluster::drafts`
+    /// to be saved later.
     Issue,
 }
 
@@ -61,7 +63,8 @@ pub fn load(
     Ok(diagnostics)
 }
 
-/// The names that other hosts use for a host; its certificate must be valid for all of them.
+/// The DNS names by which other hosts refer to `host`: its full name and its short name. The host's certificate must be
+/// valid for all of them.
 fn names(host: &ClusterHost) -> Vec<String> {
     let name = host.name.as_str();
     let short = name.split('.').next().filter(|short| *short != name);

@@ -56,7 +56,8 @@ fn read_as<T>(
         },
         Err(Exposed::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(Exposed::Io(error)) => Err(TlsError::file(format!("cannot read {path}"))(error)),
-        // Git checks out an encrypted file with ordinary permissions, so report the encryption rather than the mode.
+        // The file's permissions are too open. If the file is encrypted, report the encryption instead, because git
+        // checks out encrypted files with ordinary permissions.
         Err(error) => {
             Err(match local::read_limited(path).ok().and_then(|it| model::text::if_encrypted(&it)) {
                 Some(remedy) => TlsError::Locked { path: path.to_owned(), remedy },

@@ -32,7 +32,7 @@ pub(super) fn load(files: &TlsFiles, cluster: &mut Cluster, access: Access, now:
             Check { files, host, authorities: authorities.as_ref(), now, diagnostics: &mut diagnostics };
         host.credentials = check.run();
     }
-    // Hosts can share a file, so the same error may have been reported more than once.
+    // Sorting also removes duplicates. Hosts can share a file, so the same error may have been reported more than once.
     diagnostics.sorted()
 }
 
@@ -40,7 +40,8 @@ fn of_host(path: &Utf8Path, host: &ClusterHost) -> Utf8PathBuf {
     path.as_str().replace(TLS_HOST, host.name.as_str()).into()
 }
 
-/// Whether an offline command skips a key and its certificate, because the key is missing or encrypted on this machine.
+/// Whether to skip a private key and its certificate. They are skipped if the command contacts no host and the key is
+/// missing or encrypted on this machine.
 fn is_left_out(key: &Utf8Path, access: Access) -> bool {
     let is_locked =
         || local::read_limited(key).is_ok_and(|bytes| model::text::if_encrypted(&bytes).is_some());
@@ -100,7 +101,8 @@ pub(super) fn external(inventory: &Inventory, cluster: &mut Cluster, access: Acc
     diagnostics
 }
 
-/// Reads the CAs of private registries. Docker trusts any certificate that it is given, so none has to be a root.
+/// Reads the CA certificates of private registries. They do not have to be root certificates, because Docker trusts any
+/// certificate that it is given.
 pub(super) fn of_registries(inventory: &Inventory, cluster: &mut Cluster) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     for (name, registry) in &inventory.registries {
@@ -161,7 +163,8 @@ impl Check<'_> {
     }
 
     fn check_subject(&mut self, path: &Utf8Path, certificate: &X509) {
-        // Services use the inventory's name and address; only certificates that the tool issues have the other names.
+        // Require only the host name and addresses from the inventory, because services use those to connect. The short
+        // name and `localhost` are only added to certificates that the tool issues.
         let subject = Subject { names: vec![self.host.name.to_string()], addresses: addresses(self.host) };
         let missing = subject.missing(certificate);
         if !missing.is_empty() {
@@ -214,7 +217,8 @@ impl Check<'_> {
     }
 }
 
-/// The error for a chain in which the key's certificate is not the first. Programs would use the wrong certificate.
+/// The error for a certificate chain in which the certificate that matches the private key is not first. Programs use
+/// the first certificate, so they would use the wrong one.
 fn misplaced(
     key: &PKey<Private>,
     chain: &[X509],
@@ -229,8 +233,8 @@ fn misplaced(
     Some(Diagnostic::new(&at.place, message).help(help))
 }
 
-/// The time from which an expiring certificate should be replaced: 30 days before expiry, or after two thirds of a
-/// shorter validity, but at least a week before expiry.
+/// The time from which an expiring certificate should be replaced. The lead time before expiry is a third of the
+/// validity period, but at least 7 and at most 30 days.
 fn replace_from(certificate: &X509) -> Option<Timestamp> {
     let (begins, ends) = (certificate::beginning(certificate).ok()?, certificate::end(certificate).ok()?);
     let ahead = (begins.duration_until(ends) / 3)
@@ -241,7 +245,8 @@ fn replace_from(certificate: &X509) -> Option<Timestamp> {
 /// The marker that the PEM header of every type of private key contains.
 const KEY: &[u8] = b"PRIVATE KEY-----";
 
-/// Reads CA certificates and requires a root among them, because not all programs trust an intermediate CA on its own.
+/// Reads the CA certificates in a file, and reports an error unless one of them is a root certificate. Not all programs
+/// trust an intermediate CA without its root.
 fn authorities(at: &Spanned<Utf8PathBuf>, diagnostics: &mut Diagnostics) -> Option<Read> {
     let found = certificates(at, &at.value, "CA certificate", diagnostics)?;
     let is_root =

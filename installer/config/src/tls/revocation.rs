@@ -5,7 +5,8 @@ use openssl::x509::X509;
 use super::revoked::{serial, serials};
 use crate::resolve::{Cluster, ClusterHost};
 
-/// The differences between the CRL on a host and the run's CRL, by the names of the certificates' hosts.
+/// The differences between the certificate revocation list (CRL) on a host and the CRL that this run installs.
+/// Certificates are identified by the name of the host that they were issued to.
 #[derive(Debug)]
 pub struct Revocation<'a> {
     /// Hosts of the inventory whose old certificates are revoked.
@@ -19,7 +20,8 @@ pub struct Revocation<'a> {
 }
 
 impl<'a> Revocation<'a> {
-    /// Compares the cluster's CRL with the file content `there`; `None` if that is not a CRL.
+    /// Compares the cluster's CRL with `there`, the content of the CRL file on a host. Returns `None` if `there` is not
+    /// a CRL.
     pub fn since(there: &[u8], cluster: &'a Cluster) -> Option<Self> {
         let (mut before, owners) = (serials(there)?, &cluster.revoked_hosts);
         let added = owners.iter().filter(|(serial, _)| !before.contains(*serial));

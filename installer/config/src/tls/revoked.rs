@@ -1,8 +1,8 @@
 //! Revocation of certificates that the cluster's CA issued.
 //!
-//! A copy of every issued certificate is kept. A certificate that no host uses is revoked: either its host left the
-//! inventory, or its file was deleted to force a new one. The certificate revocation list (CRL) is derived from these
-//! copies and has constant dates, so it changes only when its entries do.
+//! A copy of every issued certificate is kept. A certificate is revoked once no host uses it, which happens when its
+//! host leaves the inventory, or when its file is deleted to force a new certificate. The certificate revocation list
+//! (CRL) is derived from the copies. The CRL has constant dates, so it changes only when its entries do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,8 @@ use crate::resolve::{Certificate, Cluster, Unsigned};
 use model::diagnostic::few;
 
 impl Cluster {
-    /// Whether `file` can replace the [`Unsigned`] CRL: it is signed by the CA, revokes everything that must be
-    /// revoked, and revokes nothing that is in use.
+    /// Whether the CRL in `file` can be used in place of the [`Unsigned`] CRL, which this machine cannot sign. The file
+    /// must be signed by the CA, list every certificate that has to be revoked, and list no certificate that is in use.
     pub fn accepts_list(&self, file: &[u8]) -> bool {
         let (Some(unsigned), Some(listed)) = (&self.unsigned, serials(file)) else { return false };
         let is_signed = || X509Crl::from_pem(file)?.verify(&*unsigned.authority.public_key()?);
@@ -55,20 +55,21 @@ impl Copies {
         Ok(self.0.join(format!("{}.pem", serial(certificate)?)))
     }
 
-    /// Returns a draft that saves a copy of the certificate, unless a copy exists.
+    /// Returns a pending write that stores a copy of the certificate, so that it can be revoked later; `None` if the
+    /// copy already exists.
     pub(super) fn keep(&self, certificate: &X509) -> Result<Option<Draft>, TlsError> {
         let path = self.path(certificate)?;
         Ok(if path.exists() { None } else { Some(Draft::over(&path, Some(to_pem(certificate)?))) })
     }
 
-    /// Returns a draft that deletes the copy of a certificate, so that it is not revoked and stays valid until it
-    /// expires.
+    /// Returns a pending deletion of the stored copy of a certificate. Without that copy, the certificate is never
+    /// revoked and stays valid until it expires.
     pub(super) fn forget(&self, certificate: &X509Ref) -> Result<Draft, TlsError> {
         Ok(Draft::over(&self.path(certificate)?, None))
     }
 
-    /// Sets the cluster's CRL to all certificates that are neither in use nor expired. If the CA key at the path `key`
-    /// is not available, the CRL is [`Unsigned`].
+    /// Builds the cluster's certificate revocation list (CRL) from all issued certificates that are neither in use nor
+    /// expired. If the CA key, whose path is `key`, is not available, the CRL is [`Unsigned`].
     pub(super) fn revoke(
         &self,
         cluster: &mut Cluster,

@@ -111,7 +111,8 @@ impl<'a> Work<'_, 'a> {
         Ok(content)
     }
 
-    /// Appends to the block of a file, since several roles may contribute lines.
+    /// Appends `content` to the tool's block of lines in the shared file at `path`. Several roles may contribute lines
+    /// to the same block.
     fn add_to_block(&mut self, role: &Role, path: HostPath, content: Text) {
         let block = self.blocks.entry(path);
         let block = block
@@ -189,8 +190,8 @@ impl<'a> Work<'_, 'a> {
         }
     }
 
-    /// Rejects a file whose path is a parent directory of another file. In path order, a directory's first entry comes
-    /// directly after it.
+    /// Rejects a file whose path is also the parent directory of another file. Only neighbouring paths are compared,
+    /// because in sorted order a directory's first entry comes directly after the directory.
     pub(super) fn reject_nested_files(&mut self) {
         for ((directory, (_, other)), (path, (_, origin))) in self.files.iter().zip(self.files.iter().skip(1))
         {
@@ -219,7 +220,8 @@ impl<'a> Work<'_, 'a> {
         }
     }
 
-    /// The description of a file that contains a certificate or key.
+    /// The summary to show instead of a diff if the file contains a certificate, private key or revocation list; `None`
+    /// for other files.
     pub(super) fn note(
         &self,
         file: &RoleFile,

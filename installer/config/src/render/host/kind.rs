@@ -1,5 +1,6 @@
-//! Speeds up rendering for hosts of the same kind, which have the same roles and variables and differ in only a few
-//! files. Only the host-specific parts are rendered for each host.
+//! Speeds up rendering for hosts of the same "kind", which means hosts with the same roles and variables. Such hosts
+//! differ in only a few files, so one host is rendered in full and only the host-specific parts are rendered for the
+//! rest.
 
 use super::Work;
 use crate::desired::{DesiredHost, Text};
@@ -10,17 +11,18 @@ use crate::roles::{Role, RoleFile};
 use model::HostPath;
 use model::diagnostic::Diagnostics;
 
-/// The number of kinds to cache. Hosts of the same kind are usually adjacent.
+/// The number of host kinds (combinations of roles and variables) to cache. A few are enough, because hosts of the same
+/// kind are usually adjacent in the inventory.
 const KEPT: usize = 8;
 
-/// A cache of the most recently rendered kinds.
+/// A cache of the most recently rendered host kinds. A kind is a combination of roles and variables.
 #[derive(Default)]
 pub(super) struct Kinds<'a>(Vec<Kind<'a>>);
 
-/// A rendered host that serves as the model for other hosts of its kind.
+/// A fully rendered host, which is copied for other hosts with the same roles and variables.
 struct Kind<'a> {
     host: &'a ClusterHost,
-    /// Its position among the rendered hosts.
+    /// The index of `host` in the list of rendered hosts.
     place: usize,
     own: Vec<Own<'a>>,
 }
@@ -34,7 +36,8 @@ pub(super) enum Own<'a> {
 }
 
 impl<'a> Kinds<'a> {
-    /// Renders a host, by copying a host of the same kind from `before` if there is one.
+    /// Renders a host. If a host with the same roles and variables is among the already rendered hosts in `before`, its
+    /// result is copied and adapted.
     pub(super) fn render(&mut self, mut work: Work<'_, 'a>, before: &[DesiredHost]) -> DesiredHost {
         if work.is_special() {
             return work.run();
@@ -67,7 +70,7 @@ impl<'a> Work<'_, 'a> {
         })
     }
 
-    /// Whether this host's scripts and settings render the same as those of the model host of `kind`.
+    /// Whether this host's scripts and settings render to the same text as they did for the cached host in `kind`.
     fn has_same_scripts(&mut self, kind: &Kind<'a>) -> bool {
         let mut diagnostics = Diagnostics::new();
         std::mem::swap(self.diagnostics, &mut diagnostics);
@@ -79,8 +82,8 @@ impl<'a> Work<'_, 'a> {
         is_same && diagnostics.is_empty()
     }
 
-    /// Copies `of` and renders its host-specific files again; `None` if the hosts differ in more than file contents, or
-    /// rendering fails.
+    /// Builds this host's desired state by copying `of`, the state of a similar host, and rendering the host-specific
+    /// files again. Returns `None` if the two hosts differ in more than file contents, or if rendering fails.
     fn copy(&mut self, of: &DesiredHost, texts: &[Own<'a>]) -> Option<DesiredHost> {
         let mut desired = of.clone();
         desired.host = self.host.name.clone();

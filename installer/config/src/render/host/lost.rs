@@ -10,9 +10,9 @@ use crate::roles::Role;
 use data::template::Shared;
 use model::diagnostic::{Diagnostics, Spanned};
 
-/// Adds the units that were removed from a host to `left`, with their dependencies and cleanup scripts. They are
-/// rendered with the host's former roles, because what a service leaves behind depends on the services that it ran
-/// with.
+/// Adds the units that were removed from a host to `desired.left`, with their dependencies and cleanup scripts. The
+/// units are rendered with the host's former roles, because what a service leaves behind depends on which other
+/// services ran on the host.
 pub(super) fn add(
     cluster: &Cluster,
     templates: &Templates,
@@ -33,8 +33,8 @@ pub(super) fn add(
         files: BTreeMap::new(),
         units: Vec::new(),
         blocks: BTreeMap::new(),
-        // Discard errors: the former roles are reported by the host and must not abort the run. A template that needs
-        // data that is no longer in the inventory, such as a member number, is skipped.
+        // Discard rendering errors. The list of former roles comes from the host, so a problem with it must not abort
+        // the run. A template is skipped if it needs data that is no longer in the inventory, such as a member number.
         diagnostics: &mut Diagnostics::new(),
         texts: &mut Texts::default(),
         own: Vec::new(),
@@ -48,9 +48,9 @@ pub(super) fn add(
     for (unit, _) in work.units {
         match desired.left.iter_mut().find(|left| left.name == unit.name) {
             Some(left) => (left.needs, left.cleanup) = (unit.needs, unit.cleanup),
-            // The ensemble does not count this host as a member.
+            // The unit's ensemble still exists, but does not count this host as a member, so do not add the unit.
             None if unit.quorum && cluster.has(unit.role.as_str()) => {}
-            // There are no remaining members to wait for.
+            // Treat the unit as an ordinary service, because there are no remaining ensemble members to wait for.
             None => desired.left.push(ManagedUnit { quorum: false, protocol: Protocol::default(), ..unit }),
         }
     }

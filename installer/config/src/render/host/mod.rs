@@ -30,8 +30,9 @@ use model::{HostName, HostPath, PackageName, RoleName, VarName};
 /// The number of hosts rendered sequentially with shared caches.
 const CHUNK: usize = 2500;
 
-/// The minimum length at which a secret is searched for in the output of a template that does not print it. A shorter
-/// secret could match ordinary text; generated secrets are longer.
+/// The minimum length of a secret that the leak check searches for in the output of every template. A shorter secret
+/// could match ordinary text, so it is searched for only if the template prints that secret. Generated secrets are
+/// longer than this.
 const MIN_SEARCHED_SECRET_LEN: usize = 16;
 
 /// Renders all hosts, in inventory order.
@@ -107,7 +108,8 @@ fn context_of_host(cluster: &Cluster, templates: &Templates, host: &ClusterHost)
     ]
 }
 
-/// Renders all hosts with the ensemble members of one round of a membership change.
+/// Renders all hosts for one intermediate step ("round") of an ensemble membership change. `round` holds the member
+/// lists for that step.
 ///
 /// # Errors
 /// All rendering errors on all hosts.
@@ -125,7 +127,8 @@ pub fn render_round(
     render(&seen, templates)
 }
 
-/// `exports` in the context: the cluster's exports and this host's.
+/// Builds `exports` for the template context: the values that roles provide to all templates, both the cluster-wide
+/// ones and those for this host.
 fn exported<'a>(
     cluster: &'a Cluster,
     host: &'a ClusterHost,
@@ -150,9 +153,9 @@ struct Work<'w, 'a> {
     units: Vec<(ManagedUnit, &'a Place)>,
     blocks: BTreeMap<HostPath, ManagedBlock>,
     diagnostics: &'w mut Diagnostics,
-    /// The first host in the inventory with each role.
+    /// For each role, the first host in the inventory that has the role.
     first: &'w BTreeMap<&'a RoleName, &'a HostName>,
-    /// Rendered texts that hosts share.
+    /// A cache of template output that is the same on several hosts.
     texts: &'w mut Texts<'a>,
     /// The host-specific output rendered so far.
     own: Vec<Own<'a>>,
@@ -161,9 +164,9 @@ struct Work<'w, 'a> {
 /// The origin of a file.
 #[derive(Clone, Copy)]
 enum Origin<'a> {
-    /// A role file.
+    /// The file is declared in a role definition.
     Role(&'a Place),
-    /// An entry of a map in the inventory, from which a role file creates a file.
+    /// The file is generated from one entry of a map in the inventory, such as a host attribute.
     Entry(&'a Place),
 }
 
@@ -203,7 +206,8 @@ impl<'a> Work<'_, 'a> {
             .collect();
         let mut drop_ins = Vec::new();
         for role in &roles {
-            // This host may not be a member yet, because it has to wait until other hosts have joined the ensemble.
+            // Skip the role's units if this host is not an ensemble member yet. It may have to wait until other hosts
+            // have joined.
             let takes_part = self
                 .cluster
                 .ensemble(role.name.as_str())
@@ -249,7 +253,8 @@ impl<'a> Work<'_, 'a> {
         }
     }
 
-    /// Renders the scripts of facts and of `verify` rules.
+    /// Renders the roles' scripts: those that gather facts from the host, and those for `verify`, `backup` and
+    /// `restore`.
     fn scripts(&mut self, roles: &[&'a Role]) -> (Vec<HostFact>, BTreeMap<String, Text>) {
         let mut facts = Vec::new();
         let mut scripts = BTreeMap::new();
@@ -271,7 +276,7 @@ impl<'a> Work<'_, 'a> {
         (facts, scripts)
     }
 
-    /// Whether a template's output differs between hosts of the same kind.
+    /// Whether a template's output can differ between hosts that have the same roles and variables.
     fn is_own(&self, reads: &Reads) -> bool {
         self.reads_host(reads) || self.exports(reads).next().is_some()
     }
@@ -281,7 +286,7 @@ impl<'a> Work<'_, 'a> {
         reads.host || (reads.tls && self.host.credentials.is_some())
     }
 
-    /// The host-specific exports that a template reads.
+    /// The host-specific values in `exports` that a template reads, as one map per exporting role.
     fn exports(&self, reads: &Reads) -> impl Iterator<Item = &'a BTreeMap<VarName, String>> {
         let is_read =
             |role: &RoleName| reads.exports.as_ref().is_none_or(|read| read.contains(role.as_str()));
@@ -347,7 +352,8 @@ impl<'a> Work<'_, 'a> {
             return Some(text);
         }
         match self.rendered(role, template, None) {
-            // Scripts appear in plans, and other users of the host can see them.
+            // Reject a script that contains a secret: scripts appear in plans, and other users of the host can see
+            // them.
             Ok(text) if self.has_secret(&template.reads, &text) => {
                 self.diagnostics.push(
                     Diagnostic::new(&role.place, format!("the script `{name}` must not contain a secret"))

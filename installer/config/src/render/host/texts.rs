@@ -10,7 +10,8 @@ use crate::render::context::Item;
 use model::diagnostic::Spanned;
 use model::{ContainerizerName, RoleName, VarName};
 
-/// The number of outputs cached per template. Hosts with the same values are usually adjacent.
+/// The number of outputs cached per template. A few are enough, because hosts with the same variable values are usually
+/// adjacent in the inventory.
 const KEPT: usize = 16;
 
 /// The most recent outputs of each template.
@@ -31,7 +32,7 @@ pub(super) struct Use<'a> {
 pub(super) struct Values<'a> {
     /// The variables that not all hosts share.
     pub(super) vars: Vec<(&'a VarName, &'a Json)>,
-    /// The host's own exports.
+    /// The host-specific values in `exports` that the template reads.
     pub(super) exports: Vec<&'a BTreeMap<VarName, String>>,
     /// The host's roles and containerizers.
     pub(super) roles: Option<(&'a Vec<Spanned<RoleName>>, &'a BTreeSet<ContainerizerName>)>,

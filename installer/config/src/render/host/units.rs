@@ -12,8 +12,9 @@ use crate::roles::{Role, RoleHealth, RoleIdentity, RoleImage, RoleSetting, RoleU
 use model::diagnostic::{Diagnostic, Spanned};
 use model::{HostPath, PackageName, RoleName, SettingName, UnitName};
 
-/// Adds to each host the units that it may have run earlier and that need an orderly shutdown: ensemble members and
-/// services with tasks. Their health checks are pointed at the host's own address.
+/// Adds to each host's `left` list the units of roles that the host does not have but may have had earlier. Only units
+/// that need an orderly shutdown are added: ensemble members and services that run tasks. Their health checks are
+/// redirected to the host's own address.
 pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
     let mut known: BTreeMap<&UnitName, (&ManagedUnit, Option<&HostFact>)> = BTreeMap::new();
     for host in hosts.iter() {
@@ -126,7 +127,8 @@ impl<'a> Work<'_, 'a> {
         self.units.push((done, &unit.name.place));
     }
 
-    /// The roles whose units must be healthy in the whole cluster before a unit that uses the files of `read` starts.
+    /// The roles whose units must be healthy in the whole cluster before a unit of the role `own` starts. `read` lists
+    /// the roles whose files that unit reads, and their dependencies are the ones that count.
     fn needs(&self, own: &Role, read: &[&Role]) -> Vec<RoleName> {
         let mut needs: Vec<RoleName> = Vec::new();
         for need in read.iter().flat_map(|role| &role.needs) {
@@ -193,7 +195,8 @@ impl<'a> Work<'_, 'a> {
             RoleHealth::Tcp { .. } => Probe::Tcp,
             RoleHealth::Http { path, contains, tls, .. } => {
                 let (path, contains) = (path.to_string(), contains.clone());
-                // A service without its TLS files does not use TLS.
+                // Use HTTPS only if the host gets TLS files in the check's directory. Without those files, the service
+                // does not use TLS.
                 match tls.as_ref().filter(|directory| self.has_credentials_in(directory)) {
                     Some(directory) => Probe::Https { path, contains, directory: directory.clone() },
                     None => Probe::Http { path, contains },
