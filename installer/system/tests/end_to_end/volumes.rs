@@ -74,11 +74,12 @@ fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
     let warned = lab.run("reboot", &[&undrained[..], &["--dry-run", "--abandon-volumes"]].concat()).exit(0);
     warned.assert_check("volumes", "agent-1", &["of /store may"]);
 
+    let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     lab.set_roles("agent-2", &[]);
     let refused = lab.run("plan", &[]).exit(4);
     refused.assert_check("volumes", "agent-2", &["of /store would be left behind"]);
     refused.assert_check("drain", "agent-2", &["of /plain", "UNIQUE"]);
-    lab.set_roles("agent-2", &["agent"]);
+    lab.set_hosts(hosts);
 }
 
 fn a_power_loss_keeps_the_agent_and_its_volume(lab: &Lab, born: &str) {
