@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # the library sets these variables
-# framework_registration NAME WANTED: reads a master's state, and prints the `role=ROLE user=USER` of the framework with this name, or
-# only those of them that WANTED has. Prints nothing if the master lists no such framework, as a follower does.
+# framework_registration NAME WANTED [active]: reads a master's state, and prints the `role=ROLE user=USER` of the framework with this
+# name, or only those of them that WANTED has. Prints nothing if the master lists no such framework, as a follower does. With `active`,
+# inactive frameworks are ignored.
 framework_registration() {
     local rows row has found=''
     rows=$(json_rows 'framework /frameworks/* /name /active /role /user') || return
@@ -8,7 +9,7 @@ framework_registration() {
     for row in "${lines[@]}"; do
         split_fields "$row"
         # An inactive one may be restarting, or may have been replaced.
-        [[ ${fields[1]} == "$1" && (-z $found || ${fields[2]} == true) ]] || continue
+        [[ ${fields[1]} == "$1" && (-z $found${3-} || ${fields[2]} == true) ]] || continue
         has=''
         [[ $2 != role=* ]] || has="role=${fields[3]}"
         [[ " $2" != *' user='* ]] || has+="${has:+ }user=${fields[4]}"

@@ -116,7 +116,7 @@ class Master:
         for told, key in (("tasks", "tasks"), ("ended", "completed_tasks")):
             for task in (task for agent in self.agents.values() for task in agent[told]):
                 name = task["framework_id"]
-                framework = {"id": name, "name": name, "active": True, "tasks": [], "completed_tasks": []}
+                framework = {"id": name, "name": name, "active": False, "tasks": [], "completed_tasks": []}
                 frameworks.setdefault(name, framework)[key].append(task)
         state = {"version": VERSION, "build": "stand-in", "id": self.id, "pid": self.identity.pid, "slaves": agents}
         state |= {"hostname": self.identity.hostname, "cluster": self.flags["cluster"], "flags": self.flags}

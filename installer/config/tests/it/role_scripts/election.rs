@@ -45,6 +45,16 @@ fn only_the_elected_master_restarts_and_only_while_the_others_have_a_quorum() {
 }
 
 #[test]
+fn an_inactive_framework_is_not_taken_for_the_new_registration() {
+    let (place, setting) = (Place::new(), setting(OPTIONS).unwrap());
+    place.program("systemctl", r#"echo "$@""#);
+    let state = r#"{"frameworks":[{"name":"marathon","active":false,"role":"*","user":"nobody"}]}"#;
+    let (recovered, new) = (master(&[("/state", state)]), listing(Some("db")));
+    let result = run(&place, &setting, &setting.write, [&recovered, &new, &listing(None)]);
+    assert_eq!(result, (true, "restart mesos-master.service\n".to_owned()));
+}
+
+#[test]
 fn an_election_is_planned_for_a_change_and_after_an_interrupted_run() {
     assert!(setting("").is_none());
     let (place, setting) = (Place::new(), setting(OPTIONS).unwrap());
