@@ -51,7 +51,7 @@ fn an_inactive_framework_is_not_taken_for_the_new_registration() {
     let state = r#"{"frameworks":[{"name":"marathon","active":false,"role":"*","user":"nobody"}]}"#;
     let (recovered, new) = (master(&[("/state", state)]), listing(Some("db")));
     let result = run(&place, &setting, &setting.write, [&recovered, &new, &listing(None)]);
-    assert_eq!(result, (true, "restart mesos-master.service\n".to_owned()));
+    assert_eq!(result, (true, "restart mesos-master.service".to_owned()));
 }
 
 #[test]
