@@ -36,7 +36,7 @@ pub struct Distro {
     /// Whether the dynamic loader searches `libdir` by default.
     pub loader_searches_libdir: bool,
     /// Packages of the release that the distribution already provides in a suitable version. These packages are not
-    /// built. Each one maps to the build requirements that its dependents use in its place.
+    /// built. The value lists the distribution's packages to use as build requirements instead.
     #[serde(default)]
     pub has: BTreeMap<PackageName, BTreeSet<String>>,
     /// Build requirements that the distribution does not package. A package that lists such a requirement in `prefers`

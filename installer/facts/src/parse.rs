@@ -221,7 +221,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 let expected = query
                     .blocks
                     .get(&path)
-                    .ok_or_else(|| record.wrong("no managed block is expected in this file"))?;
+                    .ok_or_else(|| record.wrong("the tool did not request the managed block of this file"))?;
                 facts.blocks.insert(path, expected.shared().into());
             }
             "module" => {

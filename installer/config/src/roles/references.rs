@@ -158,7 +158,8 @@ impl Check<'_> {
                 "checks that select one host",
                 rules().map(|rule| rule.name.as_str()),
             );
-            let message = format!("`{}` is not a check that selects exactly one host", name.value);
+            let message =
+                format!("`{}` is not a check that finds exactly one host, such as a leader", name.value);
             self.diagnostics.push(Diagnostic::new(&name.place, message).help(help));
         }
     }

@@ -141,8 +141,8 @@ pub struct OnOneHost {
     pub is: std::collections::BTreeMap<String, String>,
     /// The label for all other values in messages; the value itself by default.
     pub other: Option<String>,
-    /// JSON pointers to values in the same response that must confirm the match. The first pointer that exists is used.
-    /// If its value is 0 or false, the host does not count as a match.
+    /// JSON pointers to an additional condition in the same response. The first pointer that exists is used. If its
+    /// value is 0 or false, the host does not count as having the expected value.
     #[serde(default)]
     pub confirmed_by: Vec<String>,
     /// The label in messages for a host that reports a matching value, but is not confirmed by `confirmed_by`.

@@ -176,7 +176,8 @@ fn env_secret_problem(value: &str, declared: Option<&Variable>) -> Option<String
 }
 
 /// The help for an invalid secret; `None` if the secret is valid. A role's secret must match the format that its
-/// variable declares in `form`. Without a `form`, it must be a single word, because programs read it from a file.
+/// variable declares in `form`. Without a `form`, it must be printable ASCII without spaces, and at least
+/// `SHORTEST` characters long.
 fn secret_problem(secret: &str, declared: Option<&Variable>) -> Option<String> {
     let is_word = secret.len() >= SHORTEST && secret.chars().all(|c| c.is_ascii_graphic());
     match declared.map(|variable| &variable.form) {

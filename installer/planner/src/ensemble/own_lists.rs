@@ -91,8 +91,8 @@ pub(super) fn leaves_last(roster: &Roster<'_>) -> Option<(HostName, LeavesLast)>
     let any = |is_it: fn(&Report) -> bool| roster.reports().any(|(_, report)| is_it(report));
     if leaving.is_empty() {
         // No member list on disk contains a leaving server, but a remaining server may still be running with its old
-        // list. The lists cannot confirm which host is the tie-breaker, so any host could claim to be. Therefore no
-        // server waits for the tie-breaker in this case.
+        // list. The tie-breaker is the leaving server that keeps voting meanwhile. Without a list that contains it, any
+        // host could claim to be the tie-breaker, so no server waits for it.
         let mut running = roster.former.iter().filter(|former| former.may_run && any(|it| it.is_outdated));
         let (Some(tie_breaker), None) = (running.next(), running.next()) else { return None };
         return Some((tie_breaker.host.name.clone(), LeavesLast { stopped_before: 0, preparation: None }));

@@ -47,7 +47,7 @@ impl Restoration<'_> {
         for unit in desired.units.iter().rev().filter(|unit| self.stops(unit)).filter(may_run) {
             steps.push(Step::new(
                 Action::Stop(Stop::new(unit.name.clone())),
-                "the restore replaces data that it uses",
+                "the restore replaces data that this service uses",
             ));
         }
         for (role, part) in self.restored_on(host) {
