@@ -34,8 +34,8 @@ pub struct DesiredHost {
     pub packages: Vec<DesiredPackage>,
     /// Whether packages from the tool's repository are excluded from system updates.
     pub holds_packages: bool,
-    /// Files by path.
-    pub files: BTreeMap<HostPath, ManagedFile>,
+    /// Files by path. Hosts with the same roles share the files that are not host-specific, to save memory.
+    pub files: BTreeMap<HostPath, Arc<ManagedFile>>,
     /// Units in start order.
     pub units: Vec<ManagedUnit>,
     /// Units that belong to none of the host's current roles, but that an earlier run may have left on the host. At
@@ -59,7 +59,7 @@ pub struct DesiredHost {
     /// Packages whose versions are queried to check role requirements, whether or not they are to be installed.
     pub looked_at: Vec<PackageName>,
     /// The scripts that the host's roles provide for the `verify`, `backup` and `restore` commands, by template name.
-    pub scripts: BTreeMap<String, Text>,
+    pub scripts: Arc<BTreeMap<String, Text>>,
     /// The trusted package signing keys. If empty, signatures are not verified.
     pub keys: Vec<PackageKey>,
     /// The mirrors that the host downloads packages from; `None` if all are uploaded from the operator's machine.
@@ -181,7 +181,7 @@ pub struct ManagedFile {
 
 impl ManagedFile {
     /// Creates a root-owned, world-readable file and pairs it with its path; `None` if `path` is not a valid host path.
-    pub(crate) fn public(path: &str, content: String, roles: Vec<RoleName>) -> Option<(HostPath, Self)> {
+    pub(crate) fn public(path: &str, content: String, roles: Vec<RoleName>) -> Option<(HostPath, Arc<Self>)> {
         let file = Self {
             content: content.into(),
             owner: "root".into(),
@@ -194,7 +194,7 @@ impl ManagedFile {
             waits_for_restart: false,
             added_without_restart: None,
         };
-        Some((path.parse().ok()?, file))
+        Some((path.parse().ok()?, Arc::new(file)))
     }
 
     /// Whether a unit that was started with the content `old` must restart to pick up the new content.

@@ -190,7 +190,7 @@ mod tests {
             packages: Vec::new(),
             files: files
                 .iter()
-                .map(|(path, content)| (path.parse().unwrap(), file(content)))
+                .map(|(path, content)| (path.parse().unwrap(), file(content).into()))
                 .collect::<BTreeMap<_, _>>(),
             units: Vec::new(),
             left: Vec::new(),
@@ -202,7 +202,7 @@ mod tests {
             facts: Vec::new(),
             looked_at: Vec::new(),
             holds_packages: true,
-            scripts: BTreeMap::new(),
+            scripts: Default::default(),
             keys: Vec::new(),
             mirrors: None,
             mirrored: BTreeSet::new(),
@@ -228,7 +228,7 @@ mod tests {
         let mode = |path: &str| fs_err::metadata(out.join(path)).unwrap().permissions().mode() & 0o7777;
         assert_eq!(mode("a/etc/x"), 0o640);
         let mut secret = hosts(&[("/etc/x", "1")]);
-        secret[0].files.values_mut().for_each(|file| file.secret = true);
+        secret[0].files.values_mut().for_each(|file| std::sync::Arc::make_mut(file).secret = true);
         write(&secret, &out).unwrap();
         assert_eq!(mode("a/etc/x"), 0o600, "a secret is for its owner only");
         write(&hosts(&[("/etc/z", "3")]), &out).unwrap();

@@ -1,6 +1,7 @@
 //! The drop-ins that make units wait for the mounts of their data directories.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use crate::desired::{MOUNTS_DROP_IN, ManagedFile};
 use crate::resolve::ClusterHost;
@@ -17,7 +18,7 @@ pub(super) fn drop_in(
     on_host: &[&Role],
     role: &Role,
     unit: &RoleUnit,
-) -> Option<(HostPath, ManagedFile)> {
+) -> Option<(HostPath, Arc<ManagedFile>)> {
     let is_read = |other: &&&Role| {
         other.name == role.name || unit.reads_roles.iter().any(|name| name.value == other.name)
     };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::sync::Arc;
 
 use crate::desired::{Caller, MODULES_FILE, ManagedFile, Opening, SYSCTL_FILE, SystemSetting};
 use crate::resolve::{Cluster, ClusterHost};
@@ -72,7 +73,7 @@ pub(super) fn settings(cluster: &Cluster, host: &ClusterHost, roles: &[&Role]) -
 
 /// The files that apply the kernel settings at boot. Changing them restarts no unit, because the settings are also
 /// applied to the running system.
-pub(super) fn files(settings: &[SystemSetting], roles: &[&Role]) -> BTreeMap<HostPath, ManagedFile> {
+pub(super) fn files(settings: &[SystemSetting], roles: &[&Role]) -> BTreeMap<HostPath, Arc<ManagedFile>> {
     let (mut modules, mut sysctls) = (String::new(), String::new());
     for setting in settings {
         // Writing to a string cannot fail.

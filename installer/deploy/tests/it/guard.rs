@@ -11,7 +11,7 @@ fn sshd(content: &str) -> Vec<DesiredHost> {
     let mut hosts = three(&[]);
     for host in &mut hosts {
         let mut file = host.files.values().next().unwrap().clone();
-        file.content = content.into();
+        std::sync::Arc::make_mut(&mut file).content = content.into();
         host.files.insert(config(), file);
     }
     hosts
@@ -50,7 +50,7 @@ fn a_unit_that_was_reloaded_reads_the_old_file_again() {
     let (bench, packages) = Bench::settled();
     let mut hosts = sshd("Port 22\n");
     for host in &mut hosts {
-        host.files.get_mut(&config()).unwrap().only_with = Some(unit(0));
+        std::sync::Arc::make_mut(host.files.get_mut(&config()).unwrap()).only_with = Some(unit(0));
     }
     let done = bench.apply(&hosts, &packages);
     let kept = done.plans[0].steps.iter().find_map(|step| match &step.action {

@@ -373,7 +373,8 @@ fn with_three_members() -> (Bench, Packages) {
 fn with_one_member(leaves_stopped: bool) -> [DesiredHost; 3] {
     let mut hosts = three(&[(0, 7), (1, 7)]);
     hosts[0].units[0].protocol = if leaves_stopped { Protocol::OwnLists } else { Protocol::SharedList };
-    hosts[0].files.get_mut(&crate::bench::path(&0)).unwrap().waits_for_restart = leaves_stopped;
+    std::sync::Arc::make_mut(hosts[0].files.get_mut(&crate::bench::path(&0)).unwrap()).waits_for_restart =
+        leaves_stopped;
     let left: Vec<ManagedUnit> = vec![hosts[0].units[0].clone()];
     for host in &mut hosts[1..] {
         let (roles, wanted, files, units) = Default::default();
@@ -470,7 +471,8 @@ fn a_stopped_member_comes_back_before_the_others_get_a_larger_majority() {
     let grow = |stopped: &[&str], change: &dyn Fn(&Bench)| {
         let (bench, packages, mut hosts) = growing(&["a", "b", "c"], &["a", "b", "c", "d", "e"], true);
         for host in &mut hosts {
-            host.files.get_mut(&crate::bench::path(&0)).unwrap().waits_for_restart = true;
+            std::sync::Arc::make_mut(host.files.get_mut(&crate::bench::path(&0)).unwrap())
+                .waits_for_restart = true;
         }
         for name in stopped {
             bench.hosts.host(name).units.get_mut(&unit(0)).unwrap().active = "inactive".to_owned();
@@ -618,7 +620,7 @@ fn health_is_read_again_unless_no_service_can_have_noticed_the_change() {
         let mut desired = three(&[]);
         let mut file =
             crate::bench::desired("a", &[(0, 0)].into(), &[false; 3]).files.into_values().next().unwrap();
-        file.roles = vec![role.parse().unwrap()];
+        std::sync::Arc::make_mut(&mut file).roles = vec![role.parse().unwrap()];
         desired[0].files.insert("/etc/note".parse().unwrap(), file);
         // The unit stops after the first facts.
         bench.hosts.host("a").gathered = 0;

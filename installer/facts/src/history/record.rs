@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -160,7 +161,11 @@ impl Record {
             address: desired.address,
             packages: built.collect(),
             provided: provided.into_iter().map(|package| package.name.clone()).collect(),
-            files: desired.files.clone(),
+            files: desired
+                .files
+                .iter()
+                .map(|(path, file)| (path.clone(), ManagedFile::clone(file)))
+                .collect(),
             blocks: desired.blocks.clone(),
             system: desired.system.clone(),
             units: desired.units.iter().map(unit).collect(),
@@ -332,7 +337,7 @@ impl Record {
         let policy = self.policy.filter(|_| host.is_some_and(|(host, role)| host.has(role.as_str())));
         let desired = DesiredHost {
             packages: ours.chain(self.provided.iter().map(|name| package(name, true))).collect(),
-            files,
+            files: files.into_iter().map(|(path, file)| (path, Arc::new(file))).collect(),
             blocks: self.blocks,
             system: self.system,
             units: units?,

@@ -91,7 +91,11 @@ fn files_with<'a>(
     desired: &'a DesiredHost,
     text: &'a str,
 ) -> impl Iterator<Item = (&'a HostPath, &'a ManagedFile)> {
-    desired.files.iter().filter(move |(_, file)| file.secret && contains(&file.content, text))
+    desired
+        .files
+        .iter()
+        .map(|(path, file)| (path, &**file))
+        .filter(move |(_, file)| file.secret && contains(&file.content, text))
 }
 
 fn contains(content: &str, secret: &str) -> bool {

@@ -3,7 +3,7 @@
 
 use super::Set;
 use super::units::reads;
-use config::desired::{DesiredHost, ManagedFile, Setting};
+use config::desired::{DesiredHost, Setting};
 
 /// Describes how a host's desired state changes from one plan of a run to the next. Each difference is worded like a
 /// plan step.
@@ -11,7 +11,7 @@ pub fn preview(now: &DesiredHost, next: &DesiredHost) -> Vec<String> {
     let changed = || {
         next.files
             .iter()
-            .filter(|(path, file)| now.files.get(*path).map(ManagedFile::digest) != Some(file.digest()))
+            .filter(|(path, file)| now.files.get(*path).map(|file| file.digest()) != Some(file.digest()))
     };
     let verb = |path| if now.files.contains_key(path) { "replace" } else { "create" };
     let mut steps: Vec<String> = changed().map(|(path, _)| format!("{} {path}", verb(path))).collect();

@@ -152,7 +152,7 @@ fn who_follows_the_page_does_what_the_plan_does() {
 fn a_secret_is_not_on_the_page() {
     let mut desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
     let path = "/etc/zookeeper/zoo.cfg".parse().unwrap();
-    let file = desired[0].files.get_mut(&path).unwrap();
+    let file = std::sync::Arc::make_mut(desired[0].files.get_mut(&path).unwrap());
     file.secret = true;
     file.content = "hunter2\n".into();
     let page = page(desired);

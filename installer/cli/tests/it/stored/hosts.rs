@@ -133,7 +133,7 @@ fn records_of_all_formats_open_whole() {
         assert_eq!(desired.files.len(), then["files"].as_object().unwrap().len());
         for (path, file) in &desired.files {
             for key in ["content", "owner", "group", "mode"] {
-                assert_eq!(json!(file)[key], then["files"][path.as_str()][key], "{path}");
+                assert_eq!(json!(**file)[key], then["files"][path.as_str()][key], "{path}");
             }
         }
         assert_eq!(

@@ -2,6 +2,8 @@
 //! differ in only a few files, so one host is rendered in full and only the host-specific parts are rendered for the
 //! rest.
 
+use std::sync::Arc;
+
 use super::Work;
 use crate::desired::{DesiredHost, Text};
 use crate::render::context::Item;
@@ -99,6 +101,7 @@ impl<'a> Work<'_, 'a> {
             }
             if !is_empty {
                 let managed = desired.files.get_mut(path).filter(|managed| managed.roles.len() == 1)?;
+                let managed = Arc::make_mut(managed);
                 managed.note = self.note(file, template, &content).ok()?;
                 managed.content = content;
             }

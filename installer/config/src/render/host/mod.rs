@@ -8,6 +8,7 @@ mod texts;
 mod units;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rayon::prelude::*;
 use secrecy::ExposeSecret as _;
@@ -231,7 +232,7 @@ impl<'a> Work<'_, 'a> {
             packages,
             files: std::mem::take(&mut self.files)
                 .into_iter()
-                .map(|(path, (file, _))| (path, file))
+                .map(|(path, (file, _))| (path, Arc::new(file)))
                 .chain(of_system)
                 .chain(drop_ins)
                 .collect(),
@@ -245,7 +246,7 @@ impl<'a> Work<'_, 'a> {
             flag_folders: roles.iter().flat_map(|role| &role.flag_folders).map(flag_directory).collect(),
             facts,
             looked_at: looked_at.into_iter().cloned().collect(),
-            scripts,
+            scripts: Arc::new(scripts),
             keys: Vec::new(),
             mirrors: None,
             mirrored: BTreeSet::new(),

@@ -72,7 +72,8 @@ fn an_update_of_the_tool_and_its_rollback_do_not_restart_docker() {
     let now = agent(&tempfile::tempdir().unwrap(), &[("m1", 1), ("m2", 2), ("m3", 3)]);
     let released = |member: &str| {
         let mut agent = now.clone();
-        agent.files.get_mut(&path(DROP_IN)).unwrap().content = RELEASED.replace("MEMBER", member).into();
+        std::sync::Arc::make_mut(agent.files.get_mut(&path(DROP_IN)).unwrap()).content =
+            RELEASED.replace("MEMBER", member).into();
         agent
     };
     assert!(!restarts_docker(&released(own_member(&now)), &now));
