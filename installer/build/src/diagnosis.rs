@@ -139,12 +139,12 @@ mod tests {
                    /usr/bin/ld: cannot find -lnothing: No such file or directory\n\
                    /var/tmp/rpm-tmp.x: 31: no-such-program: not found\n\
                    make: g++: No such file or directory\n";
-        insta::assert_snapshot!(hints(log), @"
-        `zlib.h` is missing; install: apt-get install -y zlib1g-dev
-        `sasl/nothing.h` is missing; find the package that brings it: apt-file search sasl/nothing.h
-        `libnothing` is missing; find the package that brings it: apt-file search /usr/lib64/libnothing.so
-        `no-such-program` is missing; find the package that brings it: apt-file search /usr/bin/no-such-program
-        `g++` is missing; install: apt-get install -y g++
+        insta::assert_snapshot!(hints(log), @r"
+        `zlib.h` is missing; install it with: apt-get install -y zlib1g-dev
+        `sasl/nothing.h` is missing; find the package that provides it: apt-file search sasl/nothing.h
+        `libnothing` is missing; find the package that provides it: apt-file search /usr/lib64/libnothing.so
+        `no-such-program` is missing; find the package that provides it: apt-file search /usr/bin/no-such-program
+        `g++` is missing; install it with: apt-get install -y g++
         ");
     }
 
@@ -152,17 +152,17 @@ mod tests {
     fn a_patch_that_does_not_apply_is_named_with_file_and_hunk() {
         let log = "+ echo 'Patch #1 (no-build-date.patch):'\nPatch #1 (no-build-date.patch):\npatching file src/Makefile.am\n\
                    Hunk #2 FAILED at 113.\n1 out of 2 hunks FAILED -- saving rejects to file src/Makefile.am.rej\n";
-        insta::assert_snapshot!(hints(log), @"the patch no-build-date.patch does not apply: its hunk 2 does not fit src/Makefile.am at line 113");
+        insta::assert_snapshot!(hints(log), @"the patch no-build-date.patch does not apply: hunk 2 failed in src/Makefile.am at line 113");
     }
 
     #[test]
     fn the_machine_may_be_at_fault() {
         let log = "cc1plus: fatal error: write error: No space left on device\n\
                    g++: fatal error: Killed signal terminated program cc1plus\nconfigure: error: cannot find libz\n";
-        insta::assert_snapshot!(hints(log), @"
-        the disk is full: free some space, or build on another one with --out
-        a compiler ran out of memory: give --jobs 1, or --memory with less than there is
-        configure says: cannot find libz
+        insta::assert_snapshot!(hints(log), @r"
+        the disk is full: free some space, or pass --out with a directory on another disk
+        a compiler ran out of memory: pass --jobs 1, or set --memory below the available memory
+        configure failed: cannot find libz
         ");
         assert_eq!(hints("everything is fine\n+ exit 0\n"), "");
     }

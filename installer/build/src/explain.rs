@@ -87,10 +87,10 @@ mod tests {
             &[("gcc", "13"), ("vim", "9")],
         );
         let text: Vec<_> = differences(&old, &new).iter().map(ToString::to_string).collect();
-        insta::assert_snapshot!(text.join("\n"), @"
-        macro m: gone, was 1
+        insta::assert_snapshot!(text.join("\n"), @r"
+        macro m: removed (was 1)
         patch a: ca978112ca1b → two
-        version: new, 2
+        version: added (2)
         installed gcc: 12 → 13
         ");
         assert_eq!(differences(&old, &old), []);

@@ -97,9 +97,9 @@ mod tests {
     #[test]
     fn a_patch_that_says_nothing_of_itself_is_refused() {
         let refused = |text| names(text, &recipe("1", &[])).unwrap_err();
-        insta::assert_snapshot!(refused("Versions: 1 to 2\n\n--- a/x\n"), @"
-        specs/patches/x/a.patch: does not say why it is there
-        Begin it with `Why: …` and `Versions: FIRST to LAST`.
+        insta::assert_snapshot!(refused("Versions: 1 to 2\n\n--- a/x\n"), @r"
+        specs/patches/x/a.patch: the `Why:` header is missing
+        Start the file with `Why: …` and `Versions: FIRST to LAST`.
         ");
         assert!(refused("Why: x\n\n--- a/x\n").contains("the `Versions:` header is missing"));
         assert!(refused("Why: x\n").contains("not a valid patch"));

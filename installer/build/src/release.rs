@@ -317,25 +317,25 @@ pub(crate) mod tests {
         let ring = format!(
             "[packages.a]\nversion = \"1\"\nneeds = [\"b\"]\n{DIRECTORY}[packages.b]\nversion = \"1\"\nneeds = [\"a\"]\n{DIRECTORY}"
         );
-        insta::assert_snapshot!(refused(&ring), @"
-        specs/releases/t.toml:5:9: `a` and `b` need each other, so none can be built first
-          help: remove one of their `needs`
+        insta::assert_snapshot!(refused(&ring), @r"
+        specs/releases/t.toml:5:9: dependency cycle involving `a` and `b`
+          help: remove a `needs` entry from one of these packages
         ");
         let many = "[packages.a]\nversion = \"1-2\"\nneeds = [\n  \"z\"]\n\
                     sources.s = { kind = \"folder\", path = \"../p\" }\n\
                     sources.t = { kind = \"git\", url = \"u\", commit = \"main\" }\n\
                     sources.u = { kind = \"deb\", packages = [\"x\"], version_of = \"y\" }\n";
         insta::assert_snapshot!(refused(many), @r#"
-        specs/releases/t.toml:4:11: "1-2" cannot be a version in RPM
+        specs/releases/t.toml:4:11: "1-2" is not a valid RPM version
           help: use letters, digits and `._+~^`
         specs/releases/t.toml:6:3: this release has no package `z`
           help: the packages are `a`
-        specs/releases/t.toml:7:39: "../p" leaves the folder `specs`
-          help: give a path relative to `specs`, without `..`
-        specs/releases/t.toml:8:49: "main" is not a commit
-          help: give all 40 hexadecimal digits
-        specs/releases/t.toml:9:60: "y" is not among the `packages` of this source
-          help: name one of them
+        specs/releases/t.toml:7:39: "../p" is not inside the `specs` directory
+          help: use a path relative to `specs`, without `..`
+        specs/releases/t.toml:8:49: "main" is not a valid commit ID
+          help: use all 40 hexadecimal digits
+        specs/releases/t.toml:9:60: "y" is not listed in this source's `packages`
+          help: use one of the listed packages
         "#);
         let key = format!("[packages.a]\nversion = \"1\"\nnedes = []\n{DIRECTORY}");
         insta::assert_snapshot!(refused(&key), @r"
@@ -343,9 +343,9 @@ pub(crate) mod tests {
           help: did you mean `needs`?
         ");
         let key = "[packages.a]\nversion = \"1\"\nsources.s = { kind = \"folder\", path = \"p\", x = 1 }";
-        insta::assert_snapshot!(refused(key), @"
+        insta::assert_snapshot!(refused(key), @r"
         specs/releases/t.toml:5:44: unknown key `x` in [packages.a.sources.s]
-          help: the keys here are `kind` and `path`
+          help: the valid keys are `kind` and `path`
         ");
     }
 
@@ -368,9 +368,9 @@ pub(crate) mod tests {
         assert_eq!(left_out(&[]), ["a", "z"]);
         assert_eq!(left_out(&["zookeeper-c"]), ["a"]);
         let misspelt = text.replace("exclude_with.zookeeper-c", "exclude_with.zookeper-c");
-        insta::assert_snapshot!(parse(&misspelt).unwrap_err(), @"
-        specs/releases/t.toml:6:136: no package of this release prefers `zookeper-c`
-          help: add it to the `prefers` of the package that uses it, or correct the name
+        insta::assert_snapshot!(parse(&misspelt).unwrap_err(), @r"
+        specs/releases/t.toml:6:136: no package in this release lists `zookeper-c` in `prefers`
+          help: add it to `prefers` in the package that uses it, or correct the name
         ");
     }
 

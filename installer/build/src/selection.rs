@@ -210,7 +210,7 @@ mod tests {
             assert_eq!(requested.len() + left.len(), if named.is_empty() { 2 } else { named.len() });
             left
         };
-        insta::assert_snapshot!(left(&[], &options).concat(), @"image is not built, since its source is not given; to have it: docker save -o image.tar i; then --source s=image.tar");
+        insta::assert_snapshot!(left(&[], &options).concat(), @"skipped image: its source was not supplied; to build it, run: docker save -o image.tar i; then pass --source s=image.tar");
         assert!(left(&["image"], &options).is_empty());
         fs_err::write(store.join("image.tar"), "").unwrap();
         assert!(left(&[], &options).is_empty(), "the mirror has it");
@@ -221,15 +221,15 @@ mod tests {
         let release = parse(&text).unwrap();
         assert!(release.check_overrides(&options).is_ok());
         options.overrides = BTreeMap::from([("t".to_owned(), store.clone())]);
-        insta::assert_snapshot!(release.check_overrides(&options).unwrap_err(), @"
-        there is no source `t`
+        insta::assert_snapshot!(release.check_overrides(&options).unwrap_err(), @r"
+        unknown source `t`
         the sources are `s`
         ");
         let directory = parse(&format!("[packages.a]\nversion = \"1\"\n{DIRECTORY}")).unwrap();
         options.overrides = BTreeMap::from([("s".to_owned(), store.clone())]);
-        insta::assert_snapshot!(directory.check_overrides(&options).unwrap_err(), @"
-        --source s=…: release t takes `s` from this program or the distribution
-        leave the option out, or take a release that builds it from upstream's source
+        insta::assert_snapshot!(directory.check_overrides(&options).unwrap_err(), @r"
+        --source s=…: cannot override the source `s`: in release t, it is provided by this tool or by the distribution
+        omit the option, or use a release that builds it from upstream source
         ");
     }
 }

@@ -188,7 +188,7 @@ mod tests {
         assert_eq!(judge(&http(None), &ok), None);
         assert_eq!(judge(&http(Some("\"true\"")), &ok), None);
         let Some(why) = judge(&http(Some("leader")), &ok) else { panic!("must not pass") };
-        insta::assert_snapshot!(why, @r#"http://10.0.0.1:80/health: `leader` is not in the answer `{"health":"true"}`"#);
+        insta::assert_snapshot!(why, @r#"http://10.0.0.1:80/health: expected `leader` in the response, found `{"health":"true"}`"#);
         let Some(why) = judge(&http(None), &bytes("HTTP/1.1 503 No\r\n\r\n")) else { panic!() };
         insta::assert_snapshot!(why, @"http://10.0.0.1:80/health: HTTP status 503");
         let metric = http(Some("\"slave/registered\":1"));

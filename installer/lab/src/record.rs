@@ -234,9 +234,9 @@ mod tests {
     #[test]
     fn a_subnet_has_an_end() {
         let error = record("10.1.2.0/25").grow(3, 30).unwrap_err();
-        insta::assert_snapshot!(error, @"
-        10.1.2.0/25 has no room for 33 hosts: the first has the address 10.1.2.101
-        give a larger one with --subnet
+        insta::assert_snapshot!(error, @r"
+        10.1.2.0/25 is too small for 33 hosts: host addresses start at 10.1.2.101
+        choose a larger subnet with --subnet
         ");
         assert!(record("10.1.2.0/25").grow(3, 23).is_ok(), "the last usable address is 10.1.2.126");
     }
@@ -244,9 +244,9 @@ mod tests {
     #[test]
     fn masters_are_an_odd_number() {
         let mut record = record("172.24.197.0/24");
-        insta::assert_snapshot!(record.clone().grow(2, 0).unwrap_err(), @"
-        2 masters: an even number tolerates no more failures than one less
-        give --masters an odd number, for example 1 or 3
+        insta::assert_snapshot!(record.clone().grow(2, 0).unwrap_err(), @r"
+        the number of masters must be odd, but is 2: an even number adds no fault tolerance
+        pass an odd number to --masters, for example 1 or 3
         ");
         record.grow(1, 0).unwrap();
         assert!(record.clone().grow(2, 1).is_err(), "an inventory that is there grows, and would be refused");

@@ -106,17 +106,17 @@ mod tests {
     fn everything_is_named_at_once() {
         let tools: Vec<&Tool> = TO_BOOT.iter().chain(TO_BUILD).collect();
         let some = |program: &str| !["systemd-nspawn", "debootstrap", "unshare", "setsid"].contains(&program);
-        insta::assert_snapshot!(missing(&tools, false, some, true).unwrap(), @"
-        a lab cannot be run here:
+        insta::assert_snapshot!(missing(&tools, false, some, true).unwrap(), @r"
+        cannot run a lab on this machine:
           missing: systemd-nspawn, unshare, setsid, debootstrap
-          not root: booting hosts needs namespaces, mounts and a bridge
-        install what is missing: apt-get install -y debootstrap systemd-container util-linux
+          not running as root, which is required to create namespaces, mounts and a bridge
+        install the missing packages: apt-get install -y debootstrap systemd-container util-linux
         run the same command as root, for example with sudo
         ");
-        insta::assert_snapshot!(missing(&tools, true, some, false).unwrap(), @"
-        a lab cannot be run here:
+        insta::assert_snapshot!(missing(&tools, true, some, false).unwrap(), @r"
+        cannot run a lab on this machine:
           missing: systemd-nspawn, unshare, setsid, debootstrap
-        install what is missing: dnf install -y debootstrap systemd-container util-linux
+        install the missing packages: dnf install -y debootstrap systemd-container util-linux
         ");
     }
 

@@ -65,8 +65,8 @@ mod tests {
     fn gives_up_and_says_what_was_last_seen() {
         let result: Result<(), _> =
             until("the sun", "wait for morning", SHORT, 5 * SHORT, || Ok(Seen::NotYet("dark".to_owned())));
-        insta::assert_snapshot!(result.unwrap_err(), @"
-        waited 0 s for the sun; last: dark
+        insta::assert_snapshot!(result.unwrap_err(), @r"
+        timed out after 0s waiting for the sun; last state: dark
         wait for morning
         ");
     }

@@ -316,7 +316,7 @@ mod tests {
     #[test]
     fn a_refusal_says_what_is_allowed() {
         let error = "Agent One".parse::<RoleName>().unwrap_err();
-        insta::assert_snapshot!(error, @"`Agent One` is not a role name: use lower-case letters, digits and `-`, beginning with a letter");
+        insta::assert_snapshot!(error, @"`Agent One` is not a valid role name: use lower-case letters, digits and `-`, starting with a letter");
     }
 
     #[test]

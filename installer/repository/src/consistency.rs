@@ -108,11 +108,11 @@ mod tests {
         let another = |manifest: &mut Manifest| {
             manifest.builds.get_mut("mesos").unwrap().key = Digest::of("another");
         };
-        insta::assert_snapshot!(problem(another), @"the packages in dist are not from one build: net-modules was built with another mesos (4a640b3bf585) than the one beside it (ae448ac86c4e)");
-        insta::assert_snapshot!(problem(|manifest| { manifest.builds.remove("mesos"); }), @"the packages in dist are not from one build: net-modules was built with mesos, which is not among them");
+        insta::assert_snapshot!(problem(another), @"the packages in dist are not from the same build: net-modules was built against mesos (4a640b3bf585), but the repository has a different build (ae448ac86c4e)");
+        insta::assert_snapshot!(problem(|manifest| { manifest.builds.remove("mesos"); }), @"the packages in dist are not from the same build: net-modules was built against mesos, which is missing from the repository");
         insta::assert_snapshot!(
-            problem(|manifest| manifest.builds.get_mut("mesos").unwrap().rpms.clear()), @"the packages in dist are not from one build: no build says that it made mesos.rpm"
+            problem(|manifest| manifest.builds.get_mut("mesos").unwrap().rpms.clear()), @"the packages in dist are not from the same build: mesos.rpm does not belong to any build in build.json"
         );
-        insta::assert_snapshot!(problem(|manifest| manifest.identity = Some(Digest::of(""))), @"the packages in dist are not from one build: its builds are 48dbc4c10fee, but it says that it is e3b0c44298fc");
+        insta::assert_snapshot!(problem(|manifest| manifest.identity = Some(Digest::of(""))), @"the packages in dist are not from the same build: build.json is inconsistent: its builds have the digest 48dbc4c10fee, but it records the digest e3b0c44298fc");
     }
 }

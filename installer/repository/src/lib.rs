@@ -349,9 +349,9 @@ mod tests {
         assert_eq!(distro(&repository, "x86_64", "rocky").unwrap(), "el8");
         assert_eq!(distro(&repository, "x86_64", "debian").unwrap(), "debian12");
         let error = distro(&repository, "aarch64", "debian").unwrap_err().to_string();
-        insta::assert_snapshot!(error.replace(root.as_str(), "dist"), @"
-        release `lab` in dist has no packages for debian 1 aarch64; there are packages for debian12 x86_64, el8 aarch64, el8 x86_64
-        Build them with the profile of that distribution: calico-mesos-install build --release lab --distro PROFILE --out dist
+        insta::assert_snapshot!(error.replace(root.as_str(), "dist"), @r"
+        release `lab` in dist has no packages for debian 1 aarch64, only for debian12 x86_64, el8 aarch64, el8 x86_64
+        Build them with that distribution's profile: calico-mesos-install build --release lab --distro PROFILE --out dist
         ");
         // Built before package sets recorded their target distribution.
         repository.sets.iter_mut().for_each(|set| Arc::make_mut(set).manifest.hosts = None);
@@ -443,9 +443,9 @@ mod tests {
         let (_directory, root) = repository(&[]);
         let error = Repository::open(&root, "lab").unwrap_err().to_string().replace(root.as_str(), "dist");
         insta::assert_snapshot!(error, @r"
-        dist has no packages of release `lab`
+        dist has no packages for release `lab`
         Build them: calico-mesos-install build --release lab --out dist
-        If they are in another folder, name it as `repo` under [packages].
+        If they are in another directory, set `repo` under [packages].
         ");
     }
 
@@ -465,8 +465,8 @@ mod tests {
         fs_err::write(set.path(package), "short").unwrap();
         let error = set.verify(package).unwrap_err().to_string().replace(root.as_str(), "dist");
         insta::assert_snapshot!(error, @r"
-        dist/lab/debian12/x86_64/mesos.rpm is not the package that was built: its size is 5 bytes, but build.json says 17 bytes
-        Build it again, or copy the repository again from the machine that built it.
+        dist/lab/debian12/x86_64/mesos.rpm is not the package that was built: its size is 5 bytes, but build.json lists 17 bytes
+        Rebuild it, or copy the repository again from the machine that built it.
         ");
         fs_err::remove_file(set.path(package)).unwrap();
         assert!(matches!(set.verify(package), Err(RepositoryError::Read { .. })));

@@ -91,7 +91,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
     };
     assert_eq!(notes(&stdout(&run(directory.path(), &["init"]))), "");
     insta::assert_snapshot!(notes(include_str!("../stored/0.4.0/inventories/init.toml")), @r#"
-    note: `init` has these settings and this inventory does not; the output of `init` explains them:
+    note: this inventory is missing these default settings, which the output of `init` explains:
       [[hosts]] roles = ["agent", "task-dns", "task-logs"]
       [vars] docker_log_max_size = "10m"
       [vars] marathon_options = { mesos_role = "marathon" }
@@ -200,12 +200,12 @@ fn errors_are_plain_lines_and_end_with_status_2() {
     assert_eq!(stdout(&output), "");
     let told = stderr(&output).replace(directory.path().to_str().unwrap(), "HOME");
     insta::assert_snapshot!(told, @r"
-        inventory.toml:6:17: there is no identity file HOME/key-{1..2}
-          help: write ranges in `ssh` of hosts and groups, where each host gets its own
-        inventory.toml:10:10: unknown role `mastre`
-          help: did you mean `master`?
-        error: 2 mistakes; nothing was contacted
-        ");
+    inventory.toml:6:17: identity file HOME/key-{1..2} does not exist
+      help: a range is expanded only in the `ssh` table of a host or group, where it assigns one file to each host
+    inventory.toml:10:10: unknown role `mastre`
+      help: did you mean `master`?
+    error: found 2 errors; no host was contacted
+    ");
 
     let output = run(directory.path(), &["validate", "inventory.toml", "--json"]);
     assert_eq!(output.status.code(), Some(2));

@@ -370,22 +370,22 @@ mod tests {
             "a{1..99999999999999999999}",
         ];
         insta::assert_snapshot!(texts.map(refusal).join("\n"), @r"
-        a brace of a range is missing; write every range with both braces and none inside, for example `agent-{1..3}` → `{1..3`
-        a brace of a range is missing; write every range with both braces and none inside, for example `agent-{1..3}` → `}1`
-        a brace of a range is missing; write every range with both braces and none inside, for example `agent-{1..3}` → `}{1..2}`
-        a brace of a range is missing; write every range with both braces and none inside, for example `agent-{1..3}` → `{1,{2,3}}`
-        `{}` is not a range; write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}` → `{}`
-        `{3}` is not a range; write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}` → `{3}`
-        `{..}` is not a range; write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}` → `{..}`
-        `{1..x}` is not a range; write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}` → `{1..x}`
-        `{-1..2}` is not a range; write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}` → `{-1..2}`
-        `{1...3}` is not a range; write two numbers with two dots between, or a list: `{1..3}`, `{1,3,7..9}` → `{1...3}`
+        unbalanced braces in a range; enclose each range in one pair of braces, without nesting, for example `agent-{1..3}` → `{1..3`
+        unbalanced braces in a range; enclose each range in one pair of braces, without nesting, for example `agent-{1..3}` → `}1`
+        unbalanced braces in a range; enclose each range in one pair of braces, without nesting, for example `agent-{1..3}` → `}{1..2}`
+        unbalanced braces in a range; enclose each range in one pair of braces, without nesting, for example `agent-{1..3}` → `{1,{2,3}}`
+        `{}` is not a valid range; write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}` → `{}`
+        `{3}` is not a valid range; write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}` → `{3}`
+        `{..}` is not a valid range; write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}` → `{..}`
+        `{1..x}` is not a valid range; write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}` → `{1..x}`
+        `{-1..2}` is not a valid range; write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}` → `{-1..2}`
+        `{1...3}` is not a valid range; write two numbers separated by two dots, or a list: `{1..3}`, `{1,3,7..9}` → `{1...3}`
         the step of `{1..3..0}` is 0; write a step of 1 or more → `{1..3..0}`
-        `{1,,2}` has an empty item; write something before and after every comma: `{1,3}` → `{1,,2}`
-        the bounds of `{1.2..3}` have different numbers of parts; write as many numbers in both: `{1.250..2.13}` → `{1.2..3}`
-        `{1.2..1.256}` has a part of an address above 255; write numbers from 0 to 255 between the dots → `{1.2..1.256}`
-        `{1..10001}` stands for more than 10000 hosts; write a smaller range → `{1..10001}`
-        `a{1..200}{1..200}` stands for more than 10000 hosts; write a smaller range → `a{1..200}{1..200}`
+        `{1,,2}` has an empty item; write an item before and after every comma: `{1,3}` → `{1,,2}`
+        the bounds of `{1.2..3}` have different numbers of octets; write the same number of octets in both bounds: `{1.250..2.13}` → `{1.2..3}`
+        `{1.2..1.256}` has an octet above 255; write numbers from 0 to 255 between the dots → `{1.2..1.256}`
+        `{1..10001}` expands to more than 10000 hosts; write a smaller range → `{1..10001}`
+        `a{1..200}{1..200}` expands to more than 10000 hosts; write a smaller range → `a{1..200}{1..200}`
         `{1..99999999999999999999}` has a number that is too large; use numbers with at most 18 digits → `{1..99999999999999999999}`
         ");
         assert_eq!(expand("a{1..10000}").len(), 10_000);

@@ -294,15 +294,15 @@ mod tests {
         no host matches `agnet-1` → did you mean `agent-1`?
         no host matches `web` → the hosts are `master-1`, `agent-1`, `agent-2` and `both`
         no host matches `@agnet` → did you mean `@agent`?
-        no host matches `@web` → the groups are `gpu` and `rack_a`, the roles `agent`, `master` and `zookeeper`
+        no host matches `@web` → the groups are `gpu` and `rack_a`; the roles are `agent`, `master` and `zookeeper`
         no host matches `agent` → `agent` is a role: write `@agent`
         no host matches `gpu` → `gpu` is a group: write `@gpu`
         no host matches `@gup` → did you mean `@gpu`?
         no host matches `x-*` → the hosts are `master-1`, `agent-1`, `agent-2` and `both`
-        the selector `` has an empty part → write names, globs, @roles or @groups with commas between
-        the selector `a,,b` has an empty part → write names, globs, @roles or @groups with commas between
-        the selector `@` has an empty part → write names, globs, @roles or @groups with commas between
-        `[` is not a glob: unclosed character class; missing ']' → use `*`, `?`, `[abc]` or `{a,b}`
+        the host selector `` has an empty item → write a comma-separated list of names, globs, @roles or @groups
+        the host selector `a,,b` has an empty item → write a comma-separated list of names, globs, @roles or @groups
+        the host selector `@` has an empty item → write a comma-separated list of names, globs, @roles or @groups
+        `[` is not a valid glob: unclosed character class; missing ']' → use `*`, `?`, `[abc]` or `{a,b}`
         the selector `!*` excludes all hosts → remove some of its exclusions
         the selector `agent-1,!agent-*` excludes all hosts → remove some of its exclusions
         ");

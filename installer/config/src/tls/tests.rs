@@ -443,16 +443,16 @@ fn certificates_of_others_need_only_what_services_use() {
     assert_eq!(today.duration_until(replace_from).as_hours() / 24, 59);
 
     issue("extendedKeyUsage=serverAuth");
-    insta::assert_snapshot!(found(&bench, today).1, @"
-    inventory.toml:8:8: /operator/all.der is not for clients
-      help: have a certificate made with the extended key usage `serverAuth, clientAuth`: members of an ensemble are servers and clients of each other
+    insta::assert_snapshot!(found(&bench, today).1, @r"
+    inventory.toml:8:8: /operator/all.der cannot be used by TLS clients
+      help: get a certificate with the extended key usage `serverAuth, clientAuth`: ensemble members are both servers and clients of each other
     ");
     let external =
         "mode = \"off\"\n[external.etcd]\nendpoints = [\"https://e.example.org:2379\"]\nca = \"ca.pem\"\n";
     bench.tls = format!("{external}cert = \"all.der\"\nkey = \"all.key\"");
-    insta::assert_snapshot!(found(&bench, today).1, @"
-    inventory.toml:10:8: /operator/all.der is not for clients
-      help: have a certificate made with the extended key usage `clientAuth`: the hosts are clients of `etcd`
+    insta::assert_snapshot!(found(&bench, today).1, @r"
+    inventory.toml:10:8: /operator/all.der cannot be used as a client certificate
+      help: get a certificate with the extended key usage `clientAuth`: the hosts are clients of `etcd`
     ");
 }
 
@@ -477,15 +477,15 @@ fn an_authority_between_the_root_and_a_host_belongs_behind_the_hosts_certificate
     assert_eq!(bench.load(Access::Read, today).unwrap().1.to_string(), "");
     fs_err::write(bench.path("all.pem"), [all[1].as_slice(), &all[0]].concat()).unwrap();
     let diagnostics = bench.load(Access::Read, today).unwrap().1.to_string();
-    insta::assert_snapshot!(diagnostics.replace(bench.path("").as_str(), "/operator/"), @"
-    inventory.toml:8:8: the host's own certificate is number 2 in /operator/all.pem, and must be the first
-      help: put it at the beginning of the file, and those of the authorities behind it
+    insta::assert_snapshot!(diagnostics.replace(bench.path("").as_str(), "/operator/"), @r"
+    inventory.toml:8:8: the host's own certificate is at position 2 in /operator/all.pem, but must be first
+      help: move it to the start of the file, followed by the CA certificates
     ");
     fs_err::write(bench.path("all.pem"), all.concat()).unwrap();
     bench.tls = bench.tls.replace("ca.pem", "between.pem");
     let diagnostics = bench.load(Access::Read, today).unwrap().1.to_string();
-    insta::assert_snapshot!(diagnostics.replace(bench.path("").as_str(), "/operator/"), @"
-    inventory.toml:7:6: /operator/between.pem holds no root CA certificate
-      help: write that of the root into `ca`; an authority between the root and a certificate goes behind that certificate, into the same file
+    insta::assert_snapshot!(diagnostics.replace(bench.path("").as_str(), "/operator/"), @r"
+    inventory.toml:7:6: /operator/between.pem contains no root CA certificate
+      help: set `ca` to the root certificate; append any intermediate CA certificates to the file of the certificate that they issued
     ");
 }

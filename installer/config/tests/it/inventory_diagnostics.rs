@@ -427,26 +427,26 @@ roles = ["mastre"]
 vars = { mesos_agent_port = true }
 "#;
     insta::assert_snapshot!(told(text), @r#"
-        inventory.toml:6:1: unknown key `colour` in [cluster]
-          help: the keys here are `containerizers`, `listen`, `name` and `release`; variables of roles belong into `[vars]`
-        inventory.toml:9:11: `192.168.7.1/16` is an address in a network, not a network
-          help: write `ip_pool = "192.168.0.0/16"`
-        inventory.toml:10:1: unknown variable `mesos_log_dri`
-          help: did you mean `mesos_log_dir`?
-        inventory.toml:14:11: 3 addresses for 2 names
-          see: inventory.toml:13:8: the name is here
-          help: write `address = "10.0.0.{1..2}"`, or give the name a range of 3, such as `{1..3}`
-        inventory.toml:15:10: unknown role `agnet`
-          help: did you mean `agent`?
-        inventory.toml:17:1: attributes are given to a host that has no use for them
-          help: remove them: they are for `mesos-agent`
-        inventory.toml:19:11: `10.0.0.300` is not an IPv4 address
-          help: write four numbers from 0 to 255, for example "172.24.197.101", or for several hosts "172.24.197.{101..103}"
-        inventory.toml:22:7: not TOML: key with no value
-          help: write `key = value`, one to a line; texts between double quotes, lists between `[` and `]`
-        inventory.toml:27:10: unknown role `mastre`
-          help: did you mean `master`?
-        inventory.toml:28:29: `mesos_agent_port` must be a port, not true or false
-          help: write for example `mesos_agent_port = 5051`
-        "#);
+    inventory.toml:6:1: unknown key `colour` in [cluster]
+      help: the valid keys are `containerizers`, `listen`, `name` and `release`; role variables belong in `[vars]`
+    inventory.toml:9:11: `192.168.7.1/16` is not a network address: it has host bits set
+      help: write `ip_pool = "192.168.0.0/16"`
+    inventory.toml:10:1: unknown variable `mesos_log_dri`
+      help: did you mean `mesos_log_dir`?
+    inventory.toml:14:11: the numbers of addresses and host names differ: found 3 addresses for 2 names
+      see: inventory.toml:13:8: the name is set here
+      help: write `address = "10.0.0.{1..2}"`, or use a range of 3 items in `name`, such as `{1..3}`
+    inventory.toml:15:10: unknown role `agnet`
+      help: did you mean `agent`?
+    inventory.toml:17:1: `attributes` has no effect on this host
+      help: remove the key: it applies only to hosts with the role `mesos-agent`
+    inventory.toml:19:11: `10.0.0.300` is not a valid IPv4 address
+      help: write four numbers from 0 to 255, for example "172.24.197.101", or for several hosts "172.24.197.{101..103}"
+    inventory.toml:22:7: invalid TOML: key with no value
+      help: write one `key = value` per line, with strings in double quotes and lists between `[` and `]`
+    inventory.toml:27:10: unknown role `mastre`
+      help: did you mean `master`?
+    inventory.toml:28:29: `mesos_agent_port` must be a port, not a boolean
+      help: for example, write `mesos_agent_port = 5051`
+    "#);
 }

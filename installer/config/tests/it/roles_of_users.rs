@@ -270,15 +270,15 @@ fn errors_in_the_members_of_an_ensemble() {
         assert_ne!(text, STORES);
         testkit::fixtures::rendered(&text, &stores()).unwrap_err().to_string()
     };
-    insta::assert_snapshot!(told("{1..3}", "{1..2}"), @"
-    inventory.toml:10:10: there are 2 hosts with the role `store`, an even number
-      help: use 1 or 3: 2 tolerate no more failures than 1
+    insta::assert_snapshot!(told("{1..3}", "{1..2}"), @r"
+    inventory.toml:10:10: the role `store` needs an odd number of hosts for its quorum, but has 2
+      help: use 1 or 3 hosts: 2 hosts tolerate no more failures than 1
     ");
-    insta::assert_snapshot!(told("roles = [\"store\"]", "roles = [\"store\"]\nvars = { store_number = 2 }"), @"
-    inventory.toml:11:10: `store-1` and `store-2` would both be number 2 of `store`
-      help: give each of these hosts a `store_number` of its own in its `vars`
-    inventory.toml:11:10: `store-1` and `store-3` would both be number 2 of `store`
-      help: give each of these hosts a `store_number` of its own in its `vars`
+    insta::assert_snapshot!(told("roles = [\"store\"]", "roles = [\"store\"]\nvars = { store_number = 2 }"), @r"
+    inventory.toml:11:10: `store-1` and `store-2` would both have member number 2 in `store`
+      help: set a unique `store_number` in the `vars` of each of these hosts
+    inventory.toml:11:10: `store-1` and `store-3` would both have member number 2 in `store`
+      help: set a unique `store_number` in the `vars` of each of these hosts
     ");
     insta::assert_snapshot!(told("[\"jail\"]", "[\"jial\"]"), @"
     inventory.toml:5:19: unknown containerizer `jial`
@@ -326,54 +326,54 @@ fn diagnostics_in_templates() {
         ("no such template", told(&FILE.replace("web/conf", "web/cnf"), "x")),
     ];
     insta::assert_snapshot!(table.map(|(what, told)| format!("# {what}\n{told}\n")).join("\n"), @r"
-        # a name that is not there
-        templates/web/conf:1:13: template: unknown name `nmae`
-          help: did you mean `name`?
+    # a name that is not there
+    templates/web/conf:1:13: template: unknown name `nmae`
+      help: did you mean `name`?
 
-        # in a condition, where Tera takes it for false
-        templates/web/conf:1:12: template: unknown name `web_prot`
-          help: there are no names here
+    # in a condition, where Tera takes it for false
+    templates/web/conf:1:12: template: unknown name `web_prot`
+      help: there are no available names
 
-        # below a list
-        templates/web/conf:1:58: template: unknown name `adress`
-          help: did you mean `address`?
+    # below a list
+    templates/web/conf:1:58: template: unknown name `adress`
+      help: did you mean `address`?
 
-        # outside of its loop
-        templates/web/conf:1:45: template: unknown name `a`
-          help: the names here are `cluster`, `ensembles`, `exports`, `host`, `registry_logins`, `secrets`, `tls` and `vars`
+    # outside of its loop
+    templates/web/conf:1:45: template: unknown name `a`
+      help: the available names are `cluster`, `ensembles`, `exports`, `host`, `registry_logins`, `secrets`, `tls` and `vars`
 
-        # in a filter's argument
-        templates/web/conf:1:29: template: unknown name `hots`
-          help: did you mean `host`?
+    # in a filter's argument
+    templates/web/conf:1:29: template: unknown name `hots`
+      help: did you mean `host`?
 
-        # a variable of a role that is far away
-        templates/web/conf:1:9: template: unknown name `mesos_master_port`
-          help: there are no names here
+    # a variable of a role that is far away
+    templates/web/conf:1:9: template: unknown name `mesos_master_port`
+      help: there are no available names
 
-        # an item without each
-        templates/web/conf:1:4: template: unknown name `item`
-          help: the names here are `cluster`, `ensembles`, `exports`, `host`, `registry_logins`, `secrets`, `tls` and `vars`
+    # an item without each
+    templates/web/conf:1:4: template: unknown name `item`
+      help: the available names are `cluster`, `ensembles`, `exports`, `host`, `registry_logins`, `secrets`, `tls` and `vars`
 
-        # a part of a text
-        templates/web/conf:1:14: template: unknown name `first`
-          help: there are no names here
+    # a part of a text
+    templates/web/conf:1:14: template: unknown name `first`
+      help: there are no available names
 
-        # a block without its end
-        templates/web/conf:1:19: template: Unexpected end of input
-          help: values are written `{{ name }}`, blocks `[% if … %]` … `[% endif %]`, comments `[# … #]`
+    # a block without its end
+    templates/web/conf:1:19: template: Unexpected end of input
+      help: write values as `{{ name }}`, blocks as `[% if … %]` … `[% endif %]`, and comments as `[# … #]`
 
-        # a filter that is not there
-        templates/web/conf:1:16: template: Unknown filter `shout`
-          help: use a name that Tera knows, with the arguments that it takes
+    # a filter that is not there
+    templates/web/conf:1:16: template: Unknown filter `shout`
+      help: check that Tera defines this name, and that the arguments are correct
 
-        # a filter that does not fit
-        templates/web/conf:1:4: template: Invalid type for the value, expected `&[Value]` but got `string`
-          help: use a name of the context, with filters that fit its type
+    # a filter that does not fit
+    templates/web/conf:1:4: template: Invalid type for the value, expected `&[Value]` but got `string`
+      help: check that the variable is defined and that its filters accept its type
 
-        # no such template
-        roles/web.toml:3:12: there is no template `web/cnf`
-          help: did you mean `web/conf`?
-        ");
+    # no such template
+    roles/web.toml:3:12: template `web/cnf` does not exist
+      help: did you mean `web/conf`?
+    ");
 }
 
 #[test]
@@ -396,9 +396,9 @@ fn what_templates_may_name() {
 fn what_is_not_json_is_refused() {
     let role = FILE.replace("/etc/web.conf", "/etc/web.json");
     insta::assert_snapshot!(told(&role, "{\n  \"name\": {{ host.name }}\n}\n"), @r#"
-        templates/web/conf:1:1: for master-1 this is not JSON: expected value (line 2, column 11: `"name": master-1`)
-          help: write values with the filter `json`: {{ name | json }}
-        "#);
+    templates/web/conf:1:1: the output for master-1 is not valid JSON: expected value (line 2, column 11: `"name": master-1`)
+      help: quote values with the `json` filter: {{ name | json }}
+    "#);
     assert_eq!(told(&role, "{\n  \"name\": {{ host.name | json }}\n}\n"), "no mistakes");
 }
 

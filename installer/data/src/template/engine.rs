@@ -484,30 +484,30 @@ mod tests {
     #[test]
     fn errors_in_a_part_are_told_where_they_are() {
         let names = |text, part| parse(text, part).unwrap().unknown_names(&Shape::of::<Context>());
-        insta::assert_snapshot!(names("[% include 'part.tera' %]{{ own }}", "\n[% set own = 1 %][% if nmae %]x[% endif %]"), @"
+        insta::assert_snapshot!(names("[% include 'part.tera' %]{{ own }}", "\n[% set own = 1 %][% if nmae %]x[% endif %]"), @r"
         specs/part.tera:2:24: template: unknown name `nmae`
           help: did you mean `name`?
         specs/x.tera:1:29: template: unknown name `own`
-          help: the names here are `name`
+          help: the available names are `name`
         ");
         let refused = |text, part| parse(text, part).unwrap_err();
-        insta::assert_snapshot!(refused("[% include 'part.tera' %]", "\n[% if %]"), @"
+        insta::assert_snapshot!(refused("[% include 'part.tera' %]", "\n[% if %]"), @r"
         specs/part.tera:2:7: template: Found `%}` but expected one of: integer, float, string, bool, ident, `-`, `not`, `<`, `{`, `[` or `(`
-          help: values are written `{{ name }}`, blocks `[% if … %]` … `[% endif %]`, comments `[# … #]`
+          help: write values as `{{ name }}`, blocks as `[% if … %]` … `[% endif %]`, and comments as `[# … #]`
         ");
-        insta::assert_snapshot!(refused("\n [% include 'prat.tera' %]", ""), @"
+        insta::assert_snapshot!(refused("\n [% include 'prat.tera' %]", ""), @r"
         specs/x.tera:2:13: template: Unknown template `prat.tera`
-          help: use a name that Tera knows, with the arguments that it takes
+          help: check that Tera defines this name, and that the arguments are correct
         ");
         insta::assert_snapshot!(refused("[% include 'part.tera' %]", "[% include 'part.tera' %]"), @r#"
         specs/x.tera:1:1: template: Circular include detected for template 'part.tera'. Include chain: `["part.tera", "part.tera"]`
-          help: use a name that Tera knows, with the arguments that it takes
+          help: check that Tera defines this name, and that the arguments are correct
         "#);
         let rendered =
             parse("[% include 'part.tera' %]", "\n{{ name.more }}").unwrap().render(&Context { name: "n" });
-        insta::assert_snapshot!(rendered.unwrap_err(), @"
+        insta::assert_snapshot!(rendered.unwrap_err(), @r"
         specs/part.tera:2:9: template: Field `more` is not defined.
-          help: use a name of the context, with filters that fit its type
+          help: check that the variable is defined and that its filters accept its type
         ");
     }
 }

@@ -40,8 +40,8 @@ fn a_record_that_is_not_the_hosts_own_is_refused_for_that_host() {
     let (bench, _) = changed();
     forge(&bench, |record| record["host"] = json!("a"));
     insta::assert_snapshot!(only_c_fails(&bench), @r"
-    it cannot return to run run-0: the record belongs to host `a` of cluster `demo`
-    Apply the inventory of that time instead. If the host was never renamed, the record was forged: examine the host.
+    cannot roll back to run run-0: the run record belongs to host `a` of cluster `demo`
+    Apply the inventory that was used for that run instead. If the host was never renamed, the record was forged: investigate the host.
     ");
     let (bench, _) = changed();
     forge(&bench, |record| record["cluster"] = json!("other"));
@@ -139,7 +139,7 @@ fn a_record_makes_no_host_a_member_of_what_others_rely_on() {
         record["units"][1]["role"] = json!("etcd");
     });
     insta::assert_snapshot!(only_c_fails(&bench), @r"
-    it cannot return to run run-0: the record contains etcd.service of the role `etcd`, which other hosts depend on, and the inventory no longer assigns this role to the host
+    cannot roll back to run run-0: rolling back would bring back etcd.service (role `etcd`), which other hosts depend on, but the inventory no longer assigns this role to the host
     Assign the role again and run `apply`.
     ");
 }
@@ -174,8 +174,8 @@ fn only_packages_of_the_repository_are_sent() {
     }
     forge(&bench, |record| record["packages"][0]["sha256"] = json!("0".repeat(64)));
     insta::assert_snapshot!(only_c_fails(&bench), @r"
-    it cannot return to run run-0: zookeeper-1-1.x86_64 is neither on the host nor, as the same build, in [packages] repo
-    Restore the repository of that time, or apply an inventory with the current packages.
+    cannot roll back to run run-0: zookeeper-1-1.x86_64 is no longer on the host, and `[packages] repo` does not contain the same build
+    Restore the repository that was used for that run, or apply an inventory with the current packages.
     ");
 }
 

@@ -93,22 +93,22 @@ fn full() -> MemoryHost {
 #[test]
 fn everything_is_set_with_its_reason_and_then_nothing_is_left() {
     let (host, desired) = (with(full()), desired("ip_pool_ipip = true"));
-    insta::assert_snapshot!(of_system(&apply(&host, &desired)).join("\n"), @"
-    write the tool's block in /etc/hosts (required by host)
+    insta::assert_snapshot!(of_system(&apply(&host, &desired)).join("\n"), @r"
+    write the managed block in /etc/hosts (required by host)
     reload NetworkManager.service (/etc/NetworkManager/conf.d/calico.conf changes)
     set module ip_tables (it is not loaded)
     set module xt_set (it is not loaded)
     set module nf_conntrack (it is not loaded)
     set module ipip (it is not loaded)
-    set sysctl net.ipv4.ip_forward = 1 (it is 0)
-    set sysctl net.netfilter.nf_conntrack_max = 1000000 (the kernel does not have it yet)
-    set access for 10.0.0.1/32 10.0.0.2/32 (10.0.0.1/32 10.0.0.2/32 is missing in firewalld)
-    set port 179/tcp for the cluster (firewalld runs and does not let it through)
-    set port 5051/tcp for the cluster (firewalld runs and does not let it through)
-    set port 5051/tcp for 192.168.0.0/16 (firewalld runs and does not let it through)
-    set label svirt_sandbox_file_t of /etc/calico (it is etc_t, and SELinux goes by it)
-    set protocol 4 for the cluster (firewalld runs and does not let it through)
-    set label bin_t of /calico (it is default_t, and SELinux goes by it)
+    set sysctl net.ipv4.ip_forward = 1 (the current value is 0)
+    set sysctl net.netfilter.nf_conntrack_max = 1000000 (the kernel parameter does not exist yet)
+    set access for 10.0.0.1/32 10.0.0.2/32 (firewalld does not allow 10.0.0.1/32 10.0.0.2/32)
+    set port 179/tcp for the cluster (firewalld is running and blocks this traffic)
+    set port 5051/tcp for the cluster (firewalld is running and blocks this traffic)
+    set port 5051/tcp for 192.168.0.0/16 (firewalld is running and blocks this traffic)
+    set label svirt_sandbox_file_t of /etc/calico (the current SELinux type is etc_t)
+    set protocol 4 for the cluster (firewalld is running and blocks this traffic)
+    set label bin_t of /calico (the current SELinux type is default_t)
     ");
     assert_eq!(apply(&host, &desired).steps, []);
     let host = host.hosts.host("a");

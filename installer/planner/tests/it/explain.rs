@@ -171,15 +171,15 @@ fn others_are_waited_for_where_the_graph_does() {
         .filter(|heading| heading.contains("ait"))
         .collect();
     let ours = headings.iter().position(|heading| heading.contains("mesos-master")).unwrap();
-    insta::assert_snapshot!(headings[..=ours].join("\n"), @"
-    Wait for the others of the ensemble
+    insta::assert_snapshot!(headings[..=ours].join("\n"), @r"
+    Wait for the other ensemble members
     Wait until `etcd.service` is healthy
-    Wait for the others of the ensemble
+    Wait for the other ensemble members
     Wait until `marathon-watchdog.service` is healthy
-    Wait for the others of the ensemble
+    Wait for the other ensemble members
     Wait until `zookeeper.service` is healthy
     Wait for `zookeeper`
-    Wait for the others of the ensemble
+    Wait for the other ensemble members
     Wait until `mesos-master.service` is healthy
     ");
     assert!(page.contains("healthy on 2 of 3 hosts: master-1, master-2, master-3"));

@@ -380,11 +380,11 @@ mod tests {
         let wrong = json!({"message": "Object is not valid", "details": [{"path": "/id", "errors": ["must not be empty"]}]});
         let error = |answer: &[u8]| call.read(answer).unwrap_err();
         insta::assert_snapshot!(error(&answer(422, &wrong)), @r"
-        Marathon answered to GET /v2/apps/x: status 422, Object is not valid
+        Marathon's response to GET /v2/apps/x: status 422, Object is not valid
           /id: must not be empty
         ");
-        insta::assert_snapshot!(error(b""), @"Marathon answered to GET /v2/apps/x: nothing");
-        insta::assert_snapshot!(error(b"HTTP/1.1 502 X\r\n\r\n<html>"), @"Marathon answered to GET /v2/apps/x: status 502, `<html>`");
+        insta::assert_snapshot!(error(b""), @"Marathon's response to GET /v2/apps/x: nothing");
+        insta::assert_snapshot!(error(b"HTTP/1.1 502 X\r\n\r\n<html>"), @"Marathon's response to GET /v2/apps/x: status 502, `<html>`");
         assert!(error(&answer(404, &json!({"message": "no"}))).is_unknown());
     }
 
@@ -398,7 +398,7 @@ mod tests {
         })).unwrap();
         assert_eq!(state.tasks[0].addresses, [IpAddr::from([192, 168, 0, 7])]);
         assert!(!state.is_done());
-        insta::assert_snapshot!(state.sentence(), @"1 of 3 tasks are running, 1 of them without a passed health check, 1 being started, 1 waiting to be started again; the last one that failed, on agent-2: Missing hostname");
+        insta::assert_snapshot!(state.sentence(), @"1 of 3 tasks are running, 1 of them not yet healthy, 1 starting, 1 waiting to be restarted; last task failure on agent-2: Missing hostname");
         assert!(
             AppState::read(&json!({"instances": 1, "tasksRunning": 1, "deployments": []})).unwrap().is_done()
         );

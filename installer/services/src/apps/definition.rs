@@ -396,19 +396,19 @@ mod tests {
             "container": {"type": "DOCKER", "docker": {"network": "USR", "parameters": [{"key": "net", "management-ui": 1}]}},
         }));
         insta::assert_snapshot!(bad.unwrap_err(), @r#"
-        the app /Shop/web- has 12 mistakes:
-          /ipadress: Marathon does not know this key; did you mean `ipAddress`?
-          /id: `Shop` cannot be a part of an id: use lower-case letters, digits and inner `-` and `.`
-          /id: `web-` cannot be a part of an id: use lower-case letters, digits and inner `-` and `.`
-          /mem: must be a number, 0 or more, not -1
-          /instances: must be a whole number, 0 or more, not 1.5
-          /: has both `cmd` and `args`; Marathon takes one of them
-          /: has an `ipAddress` and ports of its host; name its ports in `ipAddress.discovery`
+        the app /Shop/web- has 12 errors:
+          /ipadress: unknown key; did you mean `ipAddress`?
+          /id: `Shop` is not a valid ID component: use lowercase letters, digits, and `-` or `.` between them
+          /id: `web-` is not a valid ID component: use lowercase letters, digits, and `-` or `.` between them
+          /mem: expected a non-negative number, found -1
+          /instances: expected a non-negative integer, found 1.5
+          /: has both `cmd` and `args`; Marathon accepts only one of them
+          /: has both `ipAddress` and host ports; list the ports in `ipAddress.discovery` instead
           /container/docker/image: is missing
           /container/docker/network: must be "BRIDGE", "HOST", "NONE" or "USER"
-          /container/docker/parameters/0: needs the text `value`
+          /container/docker/parameters/0: needs a string `value`
           /ipAddress/discovery/ports/0: needs a `protocol`: "tcp" or "udp"
-          /ipAddress/discovery/ports/0: needs a `name` of lower-case letters, digits and `-`
+          /ipAddress/discovery/ports/0: needs a `name` of lowercase letters, digits and `-`
         "#);
         for (app, wrong) in [
             (json!({"id": "x"}), "needs `cmd`"),

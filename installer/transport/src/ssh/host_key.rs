@@ -217,11 +217,11 @@ mod tests {
     #[test]
     fn what_an_unknown_key_asks_for() {
         let shown = PresentedKey { endpoint: &endpoint(2222), through: None, key: KEY, problem: None };
-        insta::assert_snapshot!(shown.unknown(), @"
-        the host key of agent-1 (10.0.0.5 port 2222) is not known: ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg
-        compare the fingerprint with what `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` prints on the host itself; if it is the same, run
+        insta::assert_snapshot!(shown.unknown(), @r"
+        the host key of agent-1 (10.0.0.5 port 2222) is unknown: ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg
+        compare the fingerprint with the output of `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the host itself; if they match, run
           ssh-keyscan -t ed25519 -p 2222 10.0.0.5 >> '/home/op/my hosts'
-        or let --accept-new-host-keys record the keys of hosts that are seen for the first time
+        or pass --accept-new-host-keys to record the keys of all new hosts
         ");
         let jump = Endpoint { label: "jump host gate".into(), address: "gate".into(), ..endpoint(22) };
         let shown = PresentedKey { through: Some(&jump), ..shown };
@@ -233,14 +233,14 @@ mod tests {
         let end = endpoint(2222);
         let place = EntryPlace { file: "/home/op/my hosts".into(), line: 3 };
         let shown = PresentedKey { endpoint: &end, through: None, key: KEY, problem: None };
-        insta::assert_snapshot!(shown.changed(&place, true), @"
-        the host key of agent-1 (10.0.0.5 port 2222) is not the known one: it shows ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg, but /home/op/my hosts:3 has another: this may be a man-in-the-middle attack
-        ask the host's administrator whether it got a new key; only if so, forget the old one with
+        insta::assert_snapshot!(shown.changed(&place, true), @r"
+        the host key of agent-1 (10.0.0.5 port 2222) has changed: the server presented ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg, but /home/op/my hosts:3 lists a different key; this may be a man-in-the-middle attack
+        confirm with the host's administrator that the key was replaced; only then remove the old key with
           ssh-keygen -R '[10.0.0.5]:2222' -f '/home/op/my hosts'
         ");
-        insta::assert_snapshot!(shown.revoked(&place), @"
-        the host key of agent-1 (10.0.0.5 port 2222) is revoked: /home/op/my hosts:3 says that ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg must not be trusted any more
-        give the host a new key with `ssh-keygen -A` after removing the old one
+        insta::assert_snapshot!(shown.revoked(&place), @r"
+        the host key of agent-1 (10.0.0.5 port 2222) is revoked: according to /home/op/my hosts:3, ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg must no longer be trusted
+        remove the old key from the host, then generate a new one with `ssh-keygen -A`
         ");
     }
 }

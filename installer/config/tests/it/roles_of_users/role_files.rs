@@ -87,158 +87,158 @@ fn diagnostics_in_roles() {
         ("a variable without a value", role("[vars.x]\ntype = \"string\"\ndescription = \"The password\"\n")),
     ];
     insta::assert_snapshot!(table.map(|(what, told)| format!("# {what}\n{told}\n")).join("\n"), @r#"
-        # an unknown key
-        roles/web.toml:2:1: unknown key `pakages` in the file
-          help: did you mean `packages`?
+    # an unknown key
+    roles/web.toml:2:1: unknown key `pakages` in the file
+      help: did you mean `packages`?
 
-        # an unknown key of a file
-        roles/web.toml:5:1: unknown key `onwer` in [[files]]
-          help: did you mean `owner`?
+    # an unknown key of a file
+    roles/web.toml:5:1: unknown key `onwer` in [[files]]
+      help: did you mean `owner`?
 
-        # a relative path
-        roles/web.toml:4:8: `etc/web.conf` is not a path on a host
-          help: it must begin with `/` and have no `.`, `..`, empty part or control character in it
+    # a relative path
+    roles/web.toml:4:8: `etc/web.conf` is not a valid absolute path
+      help: the path must start with `/` and must not contain `.`, `..`, empty components or control characters
 
-        # a bad mode
-        roles/web.toml:5:8: `rw` is not a mode
-          help: write it in octal, for example "0644"
+    # a bad mode
+    roles/web.toml:5:8: `rw` is not a valid file mode
+      help: use octal digits, for example "0644"
 
-        # an unknown role
-        roles/web.toml:3:8: unknown role `zokeeper`
-          help: did you mean `zookeeper`?
+    # an unknown role
+    roles/web.toml:3:8: unknown role `zokeeper`
+      help: did you mean `zookeeper`?
 
-        # a need without a place
-        roles/web.toml:2:1: `on` is missing in [[needs]]
-          help: add `on = "cluster"`
+    # a need without a place
+    roles/web.toml:2:1: `on` is missing from [[needs]]
+      help: add `on = "cluster"`
 
-        # a circle
-        roles/web.toml:3:8: the role `web` needs itself
-          help: remove one of the `includes` or `needs`
+    # a circle
+    roles/web.toml:3:8: the role `web` depends on itself
+      help: remove one of the `includes` or `needs` entries
 
-        # a variable of another role
-        roles/web.toml:2:7: `ip_pool` is declared by the role `calico-node` too
-          see: roles/calico-node.toml: the other is here
-          help: give one of them another name
+    # a variable of another role
+    roles/web.toml:2:7: `ip_pool` is also declared by the role `calico-node`
+      see: roles/calico-node.toml: the other declaration is here
+      help: rename one of the variables
 
-        # an unknown type
-        roles/web.toml:3:8: `type` cannot be `prot`
-          help: did you mean `port`?
+    # an unknown type
+    roles/web.toml:3:8: `type` cannot be `prot`
+      help: did you mean `port`?
 
-        # a default of another type
-        roles/web.toml:4:11: `x` must be a port, not the text `x`
-          help: write for example `x = 5050`
+    # a default of another type
+    roles/web.toml:4:11: `x` must be a port, not the string `x`
+      help: for example, write `x = 5050`
 
-        # an ensemble without a port
-        roles/web.toml:2:1: `port` is missing in [ensemble]
-          help: add `port = "web_port"`
+    # an ensemble without a port
+    roles/web.toml:2:1: `port` is missing from [ensemble]
+      help: add `port = "web_port"`
 
-        # an ensemble of a port that is none
-        roles/web.toml:3:8: unknown variable `web_port`
-          help: there are no variables that fit here
+    # an ensemble of a port that is none
+    roles/web.toml:3:8: unknown variable `web_port`
+      help: there are no variables of a suitable type
 
-        # an export that names what it cannot see
-        roles/web.toml:4:13: template: unknown name `host`
-          help: the names here are `cluster`, `ensembles`, `exports` and `vars`
-        roles/web.toml:4:34: template: unknown name `ip_pool`
-          help: there are no names here
+    # an export that names what it cannot see
+    roles/web.toml:4:13: template: unknown name `host`
+      help: the available names are `cluster`, `ensembles`, `exports` and `vars`
+    roles/web.toml:4:34: template: unknown name `ip_pool`
+      help: there are no available names
 
-        # an export for the cluster that depends on a host
-        roles/web.toml:4:18: template: unknown name `y`
-          help: there are no names here
+    # an export for the cluster that depends on a host
+    roles/web.toml:4:18: template: unknown name `y`
+      help: there are no available names
 
-        # a broken export
-        roles/web.toml:4:18: template: Unexpected end of input
-          help: values are written `{{ name }}`, blocks `[% if … %]` … `[% endif %]`, comments `[# … #]`
+    # a broken export
+    roles/web.toml:4:18: template: Unexpected end of input
+      help: write values as `{{ name }}`, blocks as `[% if … %]` … `[% endif %]`, and comments as `[# … #]`
 
-        # flags of a map that is none
-        roles/web.toml:5:8: unknown variable `x`
-          help: there are no variables that fit here
+    # flags of a map that is none
+    roles/web.toml:5:8: unknown variable `x`
+      help: there are no variables of a suitable type
 
-        # a conflict about what is not there
-        roles/web.toml:3:7: unknown variable `ip_pol`
-          help: did you mean `ip_pool`?
+    # a conflict about what is not there
+    roles/web.toml:3:7: unknown variable `ip_pol`
+      help: did you mean `ip_pool`?
 
-        # a conflict that names what it cannot see
-        roles/web.toml:4:20: template: unknown name `ip_pool`
-          help: there are no names here
+    # a conflict that names what it cannot see
+    roles/web.toml:4:20: template: unknown name `ip_pool`
+      help: there are no available names
 
-        # an unknown containerizer
-        roles/web.toml:4:17: unknown containerizer `moses`
-          help: the containerizers are `docker` and `mesos`
+    # an unknown containerizer
+    roles/web.toml:4:17: unknown containerizer `moses`
+      help: the containerizers are `docker` and `mesos`
 
-        # a containerizer of another role
-        roles/web.toml:3:8: the containerizer `docker` is there twice
-          see: roles/agent.toml: the other is here
-          help: remove one
+    # a containerizer of another role
+    roles/web.toml:3:8: the containerizer `docker` is defined twice
+      see: roles/agent.toml: the other definition is here
+      help: remove one of the definitions
 
-        # a layout of nothing
-        roles/web.toml:3:9: `hosts` cannot be `everywhere`
-          help: the choices are `agents` and `masters`
+    # a layout of nothing
+    roles/web.toml:3:9: `hosts` cannot be `everywhere`
+      help: the choices are `agents` and `masters`
 
-        # an unknown port
-        roles/web.toml:3:8: unknown variable `web_port`
-          help: there are no variables that fit here
+    # an unknown port
+    roles/web.toml:3:8: unknown variable `web_port`
+      help: there are no variables of a suitable type
 
-        # a port that is none
-        roles/web.toml:3:8: `x` is not of the type port or port-range
-          see: roles/web.toml:5:7: it is declared here
-          help: use a variable of the type port or port-range
+    # a port that is none
+    roles/web.toml:3:8: `x` is not of type port or port-range
+      see: roles/web.toml:5:7: the variable is declared here
+      help: use a variable of type port or port-range
 
-        # a range from the wrong end
-        roles/web.toml:3:8: `9-8` is not a range of ports
-          help: write for example `20001-29999`, the smaller number first
+    # a range from the wrong end
+    roles/web.toml:3:8: `9-8` is not a valid port range
+      help: put the lower port first, for example `20001-29999`
 
-        # a range that is asked
-        roles/web.toml:6:8: `8000-8009` are many ports, and one is asked
-          help: name the port that answers
+    # a range that is asked
+    roles/web.toml:6:8: a health check needs a single port, not the range `8000-8009`
+      help: write the port that the health check connects to
 
-        # a range variable that is asked
-        roles/web.toml:6:8: `x` is not of the type port
-          see: roles/web.toml:7:7: it is declared here
-          help: use a variable of the type port
+    # a range variable that is asked
+    roles/web.toml:6:8: `x` is not of type port
+      see: roles/web.toml:7:7: the variable is declared here
+      help: use a variable of type port
 
-        # a range that is none
-        roles/web.toml:4:11: `x` must be a range of ports, not `0-8`
-          help: write for example `x = "20001-29999"`
+    # a range that is none
+    roles/web.toml:4:11: `x` must be a port range, not `0-8`
+      help: for example, write `x = "20001-29999"`
 
-        # a range that another's port is in
-        inventory.toml:10:20: `web` and `mesos-master` would both listen on port 5050/tcp
-          help: give a variable another value, for example `mesos_master_port`
+    # a range that another's port is in
+    inventory.toml:10:20: `web` and `mesos-master` would both listen on port 5050/tcp
+      help: change the port with a variable, for example `mesos_master_port`
 
-        # a range that nothing is in
-        no mistakes
+    # a range that nothing is in
+    no mistakes
 
-        # a map that is none
-        roles/web.toml:4:8: all entries of the map would be written to one path
-          help: put `{{ item.key }}` into the path
+    # a map that is none
+    roles/web.toml:4:8: all entries of the map would be written to the same path
+      help: add `{{ item.key }}` to the path
 
-        # one path for all of a map
-        roles/web.toml:4:8: all entries of the map would be written to one path
-          help: put `{{ item.key }}` into the path
+    # one path for all of a map
+    roles/web.toml:4:8: all entries of the map would be written to the same path
+      help: add `{{ item.key }}` to the path
 
-        # a key of nothing
-        roles/web.toml:4:8: `{{ item.key }}` stands for nothing
-          help: say which map the file is written for: `each = "vars.NAME"` or `each = "host.attributes"`
+    # a key of nothing
+    roles/web.toml:4:8: the path contains `{{ item.key }}`, but `each` is not set
+      help: set the map to iterate over: `each = "vars.NAME"` or `each = "host.attributes"`
 
-        # a file that another role writes
-        roles/web.toml:4:8: /etc/mesos/zk is written twice, and differently, by `mesos` and `web`
-          see: roles/mesos.toml: the other is here
-          help: write it in one role and name that role in `includes` or `needs` of the other
+    # a file that another role writes
+    roles/web.toml:4:8: /etc/mesos/zk is written by both `mesos` and `web`, with different content or settings
+      see: roles/mesos.toml: the other file is defined here
+      help: write the file in only one role, and list that role in the other role's `includes` or `needs`
 
-        # a unit that another role runs
-        roles/web.toml:3:8: `etcd` and `web` both run etcd.service
-          see: roles/etcd.toml: the other is here
-          help: run it in one role and name that role in `needs` of the other
+    # a unit that another role runs
+    roles/web.toml:3:8: the roles `etcd` and `web` both define the unit etcd.service
+      see: roles/etcd.toml: the other unit is defined here
+      help: define the unit in only one role, and list that role in the other role's `needs`
 
-        # a check without a kind
-        roles/web.toml:4:1: `kind` is missing in [[units.health]]
-          help: add `kind`: `tcp`, `http`, `line` or `script`
+    # a check without a kind
+    roles/web.toml:4:1: `kind` is missing from [[units.health]]
+      help: set `kind` to `tcp`, `http`, `line` or `script`
 
-        # a variable without a value
-        inventory.toml:10:20: `web` needs a value for the variable `x`
-          see: roles/web.toml:2:7: The password
-          help: add `x = …` under `[vars]`
-        "#);
+    # a variable without a value
+    inventory.toml:10:20: `web` needs a value for the variable `x`
+      see: roles/web.toml:2:7: The password
+      help: add `x = …` under `[vars]`
+    "#);
 }
 
 #[test]
@@ -291,63 +291,63 @@ fn errors_in_requirements_facts_and_rules() {
         ("calls of a role that there is not", told("calls = [\"webb\"]\n", "x")),
     ];
     insta::assert_snapshot!(table.map(|(what, told)| format!("# {what}\n{told}\n")).join("\n"), @r#"
-        # a requirement of nothing
-        roles/web.toml:3:9: a requirement is about exactly one thing
-          help: give one of `version`, `value`, `built_for`, `majority`, `network`, `named_files` and `lasting_file`
+    # a requirement of nothing
+    roles/web.toml:3:9: a requirement must have exactly one condition
+      help: set exactly one of `version`, `value`, `built_for`, `majority`, `network`, `named_files` and `lasting_file`
 
-        # of two things
-        roles/web.toml:3:9: a requirement is about exactly one thing
-          help: give one of `version`, `value`, `built_for`, `majority`, `network`, `named_files` and `lasting_file`
+    # of two things
+    roles/web.toml:3:9: a requirement must have exactly one condition
+      help: set exactly one of `version`, `value`, `built_for`, `majority`, `network`, `named_files` and `lasting_file`
 
-        # an unknown key of it
-        roles/web.toml:6:1: unknown key `vresion` in [[requires]]
-          help: did you mean `version`?
+    # an unknown key of it
+    roles/web.toml:6:1: unknown key `vresion` in [[requires]]
+      help: did you mean `version`?
 
-        # a fact that there is not
-        roles/web.toml:6:20: unknown fact `kernle`
-          help: did you mean `kernel`?
+    # a fact that there is not
+    roles/web.toml:6:20: unknown fact `kernle`
+      help: did you mean `kernel`?
 
-        # a version without a bound
-        roles/web.toml:3:9: bounds of a version need a version and a bound
-          help: give `packages` or `fact`, and `min`, `below` or `matches`
+    # a version without a bound
+    roles/web.toml:3:9: a version condition must specify both the software to check and the allowed versions
+      help: set `packages` or `fact`, and at least one of `min`, `below` and `matches`
 
-        # a version that is none
-        roles/web.toml:6:36: `new` is not a version
-          help: write it as in "1.9", beginning with a digit, without blanks, epoch and release
+    # a version that is none
+    roles/web.toml:6:36: `new` is not a valid version
+      help: use a version such as "1.9" that starts with a digit and has no spaces, epoch or release
 
-        # a pattern that is none
-        roles/web.toml:6:40: `(` is not a regular expression, error: unclosed group
-          help: write one as in "^[0-9]+$"
+    # a pattern that is none
+    roles/web.toml:6:40: `(` is not a valid regular expression: unclosed group
+      help: write a regular expression such as "^[0-9]+$"
 
-        # a network that is none
-        roles/web.toml:6:19: `mesos_master_port` is not of the type cidr
-          see: roles/mesos-master.toml: it is declared here
-          help: use a variable of the type cidr
+    # a network that is none
+    roles/web.toml:6:19: `mesos_master_port` is not of type cidr
+      see: roles/mesos-master.toml: the variable is declared here
+      help: use a variable of type cidr
 
-        # a fact of two roles
-        roles/docker.toml:73:8: the fact `docker_version` is one of the role `web` too
-          help: give one of them another name
-        roles/web.toml:3:8: the fact `docker_version` is one of the role `docker` too
-          help: give one of them another name
+    # a fact of two roles
+    roles/docker.toml:73:8: the fact `docker_version` is also defined by the role `web`
+      help: rename one of the facts
+    roles/web.toml:3:8: the fact `docker_version` is also defined by the role `docker`
+      help: rename one of the facts
 
-        # a rule that expects nothing
-        roles/web.toml:4:9: each entry of `expect` expects exactly one thing, and there is at least one
-          help: give one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `line_for_each` and `address_of` in each
+    # a rule that expects nothing
+    roles/web.toml:4:9: `expect` must have at least one entry, each with exactly one condition
+      help: in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `line_for_each` and `address_of`
 
-        # a rule that expects two things at once
-        roles/web.toml:4:9: each entry of `expect` expects exactly one thing, and there is at least one
-          help: give one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `line_for_each` and `address_of` in each
+    # a rule that expects two things at once
+    roles/web.toml:4:9: `expect` must have at least one entry, each with exactly one condition
+      help: in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `line_for_each` and `address_of`
 
-        # a check that finds no host
-        roles/web.toml:6:6: no check `etcd-member` finds exactly one host
-          help: did you mean `etcd-leader`?
+    # a check that finds no host
+    roles/web.toml:6:6: `etcd-member` is not a check that finds exactly one host, such as a leader
+      help: did you mean `etcd-leader`?
 
-        # a script that there is not
-        roles/web.toml:5:37: there is no template `web/cnf`
-          help: did you mean `web/conf`?
+    # a script that there is not
+    roles/web.toml:5:37: template `web/cnf` does not exist
+      help: did you mean `web/conf`?
 
-        # calls of a role that there is not
-        roles/web.toml:2:10: unknown role `webb`
-          help: did you mean `web`?
-        "#);
+    # calls of a role that there is not
+    roles/web.toml:2:10: unknown role `webb`
+      help: did you mean `web`?
+    "#);
 }

@@ -103,32 +103,32 @@ fn every_error_is_found_at_once_and_the_rest_is_read() {
     let (example, diagnostics) = read(text);
     assert!(example.is_none(), "nothing is known of the release");
     insta::assert_snapshot!(diagnostics, @r#"
-    x.toml:1:1: `release` is missing in the file
+    x.toml:1:1: `release` is missing from the file
       help: add `release = "lab"`
     x.toml:1:8: expected a string, found a number
-      help: put it between double quotes: "1"
+      help: put the value in double quotes: "1"
     x.toml:2:1: unknown key `nmae` in the file
       help: did you mean `name`?
-    x.toml:3:1: `number` is missing in [inner]
+    x.toml:3:1: `number` is missing from [inner]
       help: add `number = 5`
-    x.toml:5:10: expected a whole number, found a string
+    x.toml:5:10: expected an integer, found a string
       help: write 1, without quotes
     x.toml:6:1: unknown key `x` in [[inners]]
-      help: the keys here are `names` and `number`
-    x.toml:7:1: `number` is missing in [[inners]]
+      help: the valid keys are `names` and `number`
+    x.toml:7:1: `number` is missing from [[inners]]
       help: add `number = 5`
-    x.toml:8:10: `a b` is not a host name
-      help: use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
+    x.toml:8:10: `a b` is not a valid host name
+      help: use ASCII letters, digits and `-`; each dot-separated label must have at most 63 characters, and start and end with a letter or digit
     x.toml:8:22: expected a string, found a number
-      help: put it between double quotes: "5"
-    x.toml:11:10: `a b` is not a host name
-      help: use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
+      help: put the value in double quotes: "5"
+    x.toml:11:10: `a b` is not a valid host name
+      help: use ASCII letters, digits and `-`; each dot-separated label must have at most 63 characters, and start and end with a letter or digit
     x.toml:11:22: expected a string, found a number
-      help: put it between double quotes: "5"
+      help: put the value in double quotes: "5"
     x.toml:13:8: `kind` cannot be `htpt`
       help: did you mean `http`?
-    x.toml:14:1: `kind` is missing in [[checks]]
-      help: add `kind`: `tcp` or `http`
+    x.toml:14:1: `kind` is missing from [[checks]]
+      help: set `kind` to `tcp` or `http`
     x.toml:18:1: unknown key `pth` in [[checks]]
       help: did you mean `path`?
     "#);
@@ -151,63 +151,63 @@ fn values_of_another_type() {
     x.toml:5:8: 70000 is out of range
       help: use a number from 0 to 65535
     x.toml:6:11: expected a string such as "30s", found a number
-      help: write for example `timeout = "30s"`
+      help: for example, write `timeout = "30s"`
     x.toml:7:8: `word` cannot be `gti`
       help: did you mean `git`?
     x.toml:8:9: expected a list of strings, found a string
-      help: write a list, also of one: ["git"]
-    x.toml:9:8: `a_b` is not a host name
-      help: use ASCII letters, digits and `-`, at most 63 between dots, with a letter or digit at both ends
+      help: use a list, even for a single item: ["git"]
+    x.toml:9:8: `a_b` is not a valid host name
+      help: use ASCII letters, digits and `-`; each dot-separated label must have at most 63 characters, and start and end with a letter or digit
     x.toml:10:9: expected a table, found a number
-      help: write `[inner]` above its keys
+      help: use a table with the header `[inner]`
     x.toml:11:10: expected a list of tables, found a table
-      help: write `[[inners]]` above the keys of each
-    x.toml:12:10: expected a number or a string, found true or false
+      help: start each entry with the header `[[inners]]`
+    x.toml:12:10: expected a number or a string, found a boolean
       help: write a number or a string
-    x.toml:14:1: `X` is not a variable name
-      help: use lower-case letters, digits and `_`, beginning with a letter
+    x.toml:14:1: `X` is not a valid variable name
+      help: use lower-case letters, digits and `_`, starting with a letter
     "#);
     let text = "forks = \"5\"\nport = 1.5\ntimeout = \"5 parsecs\"\nword = 5\nwords = [\"git\", \"git\", 7, \"gti\"]\nhost = 5\neither = 99999999999999999999\n\
                 inners = [5]\nmap = 5\nchecks = [5]\n";
     insta::assert_snapshot!(wrong(text), @r#"
-    x.toml:3:9: expected a whole number, found a string
+    x.toml:3:9: expected an integer, found a string
       help: write 5, without quotes
-    x.toml:4:8: expected a whole number, found a number with a fraction
-      help: write a whole number, without quotes
-    x.toml:5:11: `5 parsecs` is not a duration
-      help: write numbers with units, for example "10s", "5m" or "1h 30m"
+    x.toml:4:8: expected an integer, found a floating-point number
+      help: write an integer, without quotes
+    x.toml:5:11: `5 parsecs` is not a valid duration
+      help: use numbers with units, for example "10s", "5m" or "1h 30m"
     x.toml:6:8: expected `folder` or `git`, found a number
-      help: write for example `word = "folder"`
-    x.toml:7:17: `git` is there twice
-      help: remove one
+      help: for example, write `word = "folder"`
+    x.toml:7:17: `git` is listed twice
+      help: remove the duplicate
     x.toml:7:24: expected `folder` or `git`, found a number
-      help: write for example "folder"
-    x.toml:7:27: `words` cannot have `gti`
+      help: for example, write "folder"
+    x.toml:7:27: `words` cannot contain `gti`
       help: did you mean `git`?
     x.toml:8:8: expected a string, found a number
-      help: put it between double quotes: "5"
+      help: put the value in double quotes: "5"
     x.toml:9:10: the number is out of range
       help: use a smaller number
     x.toml:10:11: expected a table, found a number
-      help: write `[[inners]]` above its keys
+      help: use a table with the header `[[inners]]`
     x.toml:11:7: expected a table, found a number
-      help: write `[map]` above its keys
+      help: use a table with the header `[map]`
     x.toml:12:11: expected a table, found a number
-      help: write `[[checks]]` above its keys
+      help: use a table with the header `[[checks]]`
     "#);
     insta::assert_snapshot!(wrong("words = []\nport = -1\nword = {}\nhost = [\"a\"]\nflag = [1]\nforks = {}"), @r"
-    x.toml:3:9: `words` is empty
-      help: write at least one
+    x.toml:3:9: `words` must not be empty
+      help: add at least one item
     x.toml:4:8: -1 is out of range
       help: use a number from 0 to 65535
     x.toml:5:8: expected a string, found a table
-      help: put the text between double quotes
+      help: put the value in double quotes
     x.toml:6:8: expected a string, found a list
-      help: give one text between double quotes, without `[` and `]`
+      help: use a single string in double quotes, without `[` and `]`
     x.toml:7:8: expected true or false, found a list
       help: write true or false, without quotes
-    x.toml:8:9: expected a whole number, found a table
-      help: write a whole number, without quotes
+    x.toml:8:9: expected an integer, found a table
+      help: write an integer, without quotes
     ");
 }
 
@@ -216,9 +216,9 @@ fn a_key_in_the_wrong_table_is_told_where_it_belongs() {
     let text = "name = \"n\"\nnumber = 5\n[inner]\nnumber = 1\nrelease = \"r\"\n";
     insta::assert_snapshot!(read(text).1, @r"
     x.toml:2:1: unknown key `number` in the file
-      help: it is a key of `[inner]` or `[[inners]]`
+      help: this key belongs in `[inner]` or `[[inners]]`
     x.toml:5:1: unknown key `release` in [inner]
-      help: it belongs to the top of the file: write it there instead of in `[inner]`; keys below a header belong to its table
+      help: move this key to the top level of the file; it is currently in `[inner]`, because in TOML a key belongs to the table header above it
     ");
 }
 
@@ -227,30 +227,30 @@ fn every_syntax_error_is_reported_at_once() {
     let diagnostics =
         |text: &str| Document::parse(&Source::new("x.toml", text)).into_diagnostics().to_string();
     insta::assert_snapshot!(diagnostics("a = \nb = \"x\nc 1\n[t\ne = [1, 2\n"), @r#"
-    x.toml:1:5: not TOML: a value is missing
-      help: write a value behind the `=`, or remove the line
-    x.toml:2:7: not TOML: the text does not end
-      help: put texts between double quotes, on one line: name = "value"
-    x.toml:3:3: not TOML: key with no value
-      help: write `key = value`, one to a line; texts between double quotes, lists between `[` and `]`
-    x.toml:4:3: not TOML: unclosed table
-      help: write `key = value`, one to a line; texts between double quotes, lists between `[` and `]`
-    x.toml:5:10: not TOML: unclosed array
-      help: lists are written `[1, 2]`; look for the `]` or the comma that is missing above
+    x.toml:1:5: invalid TOML: a value is missing
+      help: add a value after the `=`, or remove the line
+    x.toml:2:7: invalid TOML: unterminated string
+      help: put strings in double quotes, on one line: name = "value"
+    x.toml:3:3: invalid TOML: key with no value
+      help: write one `key = value` per line, with strings in double quotes and lists between `[` and `]`
+    x.toml:4:3: invalid TOML: unclosed table
+      help: write one `key = value` per line, with strings in double quotes and lists between `[` and `]`
+    x.toml:5:10: invalid TOML: unclosed array
+      help: write lists as `[1, 2]`; check for a missing `]` or comma above
     "#);
     insta::assert_snapshot!(diagnostics("[a]\nd = 1\nd = 2\n[a]\ne = 1\n"), @r"
-    x.toml:3:1: not TOML: duplicate key
-      help: give every key once; entries of a list of tables begin with `[[name]]`
-    x.toml:4:2: not TOML: this table is there twice
-      help: write all its keys below the first; only a list, `[[name]]`, has several
+    x.toml:3:1: invalid TOML: duplicate key
+      help: set each key only once; start each entry in a list of tables with `[[name]]`
+    x.toml:4:2: invalid TOML: duplicate table
+      help: move all its keys under the first header; only `[[name]]` headers can be repeated
     ");
 }
 
 #[test]
 fn nothing_follows_from_what_a_syntax_error_hides() {
     insta::assert_snapshot!(read("release = \nnmae = 1\n").1, @r"
-    x.toml:1:11: not TOML: a value is missing
-      help: write a value behind the `=`, or remove the line
+    x.toml:1:11: invalid TOML: a value is missing
+      help: add a value after the `=`, or remove the line
     x.toml:2:1: unknown key `nmae` in the file
       help: did you mean `name`?
     ");

@@ -139,12 +139,12 @@ fn an_include_that_leads_back_to_itself_ends() {
 
 #[test]
 fn errors_are_shown_with_their_line() {
-    insta::assert_snapshot!(load("Host a\n  Port ssh\n").unwrap_err(), @"
-    CONFIG:2: `Port ssh`: a port is a number from 1 to 65535
-    correct the line; `ssh -G HOST` shows how OpenSSH understands the file
+    insta::assert_snapshot!(load("Host a\n  Port ssh\n").unwrap_err(), @r"
+    CONFIG:2: `Port ssh`: expected a port from 1 to 65535
+    fix the line; `ssh -G HOST` shows how OpenSSH interprets the file
     ");
     insta::assert_snapshot!(load("User \"a\n").unwrap_err(), @r#"
-    CONFIG:1: `User "a`: a quotation mark is missing its partner
-    correct the line; `ssh -G HOST` shows how OpenSSH understands the file
+    CONFIG:1: `User "a`: unclosed quote
+    fix the line; `ssh -G HOST` shows how OpenSSH interprets the file
     "#);
 }
