@@ -9,7 +9,8 @@ framework_registration() {
     for row in "${lines[@]}"; do
         split_fields "$row"
         # An inactive one may be restarting, or may have been replaced.
-        [[ ${fields[1]} == "$1" && (-z $found${3-} || ${fields[2]} == true) ]] || continue
+        [[ ${fields[1]} == "$1" && (-z $found || ${fields[2]} == true) ]] || continue
+        [[ ${3-} != active || ${fields[2]} == true ]] || continue
         has=''
         [[ $2 != role=* ]] || has="role=${fields[3]}"
         [[ " $2" != *' user='* ]] || has+="${has:+ }user=${fields[4]}"
