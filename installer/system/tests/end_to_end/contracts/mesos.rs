@@ -165,8 +165,9 @@ fn a_killed_task_gets_ten_seconds_in_docker_and_three_otherwise(lab: &Lab) {
     let volumes = json!([{"containerPath": "/srv", "hostPath": "/srv", "mode": "RW"}]);
     let docker = json!({"type": "DOCKER", "docker": {"image": "task:1"}, "volumes": volumes});
     for (name, container, flushes) in [("slow-docker", docker, true), ("slow", Value::Null, false)] {
-        let flush = format!(": >/srv/{name}.begun; /bin/sleep 6; : >/srv/{name}.done; exit");
-        let cmd = format!("trap \"{flush}\" TERM; : >/srv/{name}.ready; /bin/sleep 3600 & wait");
+        // The stub's SIGTERM also reaches a child that the handler has just started, which would cut the sleep short.
+        let flush = format!("trap \"\" TERM; : >/srv/{name}.begun; /bin/sleep 6; : >/srv/{name}.done; exit");
+        let cmd = format!("f() {{ {flush}; }}; trap f TERM; : >/srv/{name}.ready; /bin/sleep 3600 & wait");
         launch(lab, name, json!({"cmd": cmd, "container": container}));
         lab.eventually_on("agent-1", "the task's signal handler", &format!("test -e /srv/{name}.ready"));
         remove(lab, name);
