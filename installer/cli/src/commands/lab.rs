@@ -324,6 +324,7 @@ fn down(output: &Output, dir: &Utf8Path) -> Result<Counts, lab::Error> {
     done.hosts.iter().for_each(|name| output.json_host(name, LabState::Gone, true));
     match done.hosts.len() {
         0 => output.text(&format!("there is no lab in {dir}; any leftovers were removed")),
+        1 => output.text("1 host was deleted"),
         hosts => output.text(&format!("{hosts} hosts were deleted")),
     }
     if let Some(kept) = &done.kept_inventory {

@@ -209,7 +209,8 @@ fn a_healthy_cluster_passes_every_check() {
     let skipped = world.checks().into_iter().filter(|check| check.level == Level::Skipped);
     let skipped: BTreeMap<String, String> = skipped.map(|check| (check.seen, check.name)).collect();
     let (open, others): (Vec<_>, Vec<_>) = skipped.iter().partition(|(_, name)| *name == "strangers-refused");
-    let open: Vec<&str> = open.iter().map(|(seen, _)| seen.split(' ').next().unwrap()).collect();
+    let open: Vec<&str> =
+        open.iter().map(|(seen, _)| seen.trim_start_matches("the ").split(' ').next().unwrap()).collect();
     assert_eq!(open, ["Marathon", "etcd", "masters"], "without credentials and TLS");
     assert_eq!(
         others,

@@ -155,7 +155,8 @@ fn a_service_that_would_not_come_back_refuses_the_run() {
 #[test]
 fn the_plan_of_a_single_master_names_the_outage() {
     let reason = |masters| Site::new(masters, 1).reboot("m1").unwrap().plans[0].steps[1].reason.clone();
-    assert!(reason(1).contains("zookeeper, etcd, mesos-master will be down"), "{}", reason(1));
+    let outage = "zookeeper, etcd, mesos-master, marathon-watchdog, marathon, mesos-dns will be down";
+    assert!(reason(1).contains(outage), "{}", reason(1));
     assert_eq!(reason(3), "rolling reboot");
 }
 

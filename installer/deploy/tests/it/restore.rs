@@ -250,7 +250,7 @@ fn the_first_member_starts_alone_and_the_scheduler_last() {
     }
     let steps = done.plans.iter().flat_map(|plan| &plan.steps);
     let starts = steps.filter(|step| step.action.to_string() == "start etcd.service");
-    let joins = Vec::from_iter(starts.map(|step| step.reason.contains("joins m1")));
+    let joins = Vec::from_iter(starts.map(|step| step.reason.contains("joins the ensemble on m1")));
     assert_eq!(joins[1..], [true, true]);
 }
 

@@ -142,7 +142,7 @@ pub fn few(items: impl IntoIterator<Item = impl ToString>) -> String {
     let first = commas(items.by_ref().take(5));
     match items.count() {
         0 => first,
-        others => format!("{first} and {others} others"),
+        more => format!("{first} and {more} more"),
     }
 }
 

@@ -194,7 +194,7 @@ pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     match count.saturating_sub(names.len()) {
         _ if count == 0 => "none are running".to_owned(),
         0 => names.join(", "),
-        more => format!("{} and {more} others", names.join(", ")),
+        more => format!("{} and {more} more", names.join(", ")),
     }
 }
 

@@ -358,7 +358,7 @@ fn lines_for_each(
         })
         .collect();
     let count = others.len();
-    verdict(wrong.is_empty(), &format!("{} for each of {count} other hosts", lines.with), || wrong.join("; "))
+    verdict(wrong.is_empty(), &format!("{} for each other host ({count})", lines.with), || wrong.join("; "))
 }
 
 fn address_of(proof: &Proof<'_>, wanted: &AddressOf, value: &Json) -> Result<String, String> {

@@ -42,7 +42,7 @@ pub(super) fn notices<'a>(
     let text = |((place, reason), hosts): ((Place, Reason), Vec<String>)| {
         let mut named = hosts.get(..NAMED.min(hosts.len())).unwrap_or_default().join(", ");
         if hosts.len() > NAMED {
-            named += &format!(" and {} others", hosts.len() - NAMED);
+            named += &format!(" and {} more", hosts.len() - NAMED);
         }
         match reason {
             Reason::Unsupported(keyword) => {

@@ -87,7 +87,7 @@ fn members_of_ensembles_that_run_are_changed_safely_or_not_at_all() {
         (
             three,
             &[("m1", "etcd", etcd(all)), ("m2", "etcd", "member leader cluster=8".into())],
-            &["m1 in 7", "m2 in 8"],
+            &["m1 in cluster 7", "m2 in cluster 8"],
         ),
         (three, &beside("member leader number=1"), &[]),
         // The single server would pause until the new ones serve with it.

@@ -274,7 +274,11 @@ fn two_of_five_servers_go_on_only_if_a_run_has_stopped_a_leaving_one() {
     }
     stop(&mut bench, "m4", "enabled");
     stop(&mut bench, "m5", "enabled");
-    assert!(bench.findings().contains("Start ZooKeeper on 10.0.0.4, 10.0.0.5:"), "{}", bench.findings());
+    assert!(
+        bench.findings().contains("Start ZooKeeper on 10.0.0.4, 10.0.0.5, which"),
+        "{}",
+        bench.findings()
+    );
     stop(&mut bench, "m4", "disabled");
     assert!(!bench.findings().contains("fail membership"), "{}", bench.findings());
 }
