@@ -38,12 +38,14 @@ pub struct DesiredHost {
     pub files: BTreeMap<HostPath, Arc<ManagedFile>>,
     /// Units in start order.
     pub units: Vec<ManagedUnit>,
-    /// Units that belong to none of the host's current roles, but that an earlier run may have left on the host. At
-    /// first this lists only ensemble (quorum) members and units that run tasks, which must be stopped in the right
-    /// order. Once the host's receipt, the record of earlier runs, has been read, it also lists every other removed
-    /// unit, and each unit has its cleanup script.
+    /// Units that belong to none of the host's current roles, but that an earlier run may have left on the host.
+    ///
+    /// The list is filled in two stages. Rendering adds the quorum members and the units that run tasks, because these
+    /// must be stopped in the right order. The second stage follows once the host's receipt (its record of earlier
+    /// runs) has been read. That stage adds all other removed units, and gives each unit its cleanup script.
     pub left: Vec<ManagedUnit>,
-    /// The network policy, if this host applies it for the cluster.
+    /// The cluster's Calico network policy. It is set only on the one host that applies the policy for the whole
+    /// cluster.
     pub policy: Option<Arc<DesiredPolicy>>,
     /// The address that the host's services listen on.
     pub address: std::net::IpAddr,
@@ -53,14 +55,14 @@ pub struct DesiredHost {
     pub system: Vec<SystemSetting>,
     /// Flag directories, in which a program reads every file as an option.
     pub flag_folders: Vec<FlagDirectory>,
-    /// The values to gather from the host by running scripts ("facts"). The host's roles define these scripts, and
-    /// their requirements are checked against the values.
+    /// The "facts" to gather: values that scripts print on the host. The host's roles provide the scripts, and the
+    /// roles' requirements are checked against the printed values.
     pub facts: Vec<HostFact>,
     /// Packages whose versions are queried to check role requirements, whether or not they are to be installed.
     pub looked_at: Vec<PackageName>,
     /// The scripts that the host's roles provide for the `verify`, `backup` and `restore` commands, by template name.
     pub scripts: Arc<BTreeMap<String, Text>>,
-    /// The trusted package signing keys. If empty, signatures are not verified.
+    /// The public keys that are trusted to sign packages. If there are none, package signatures are not verified.
     pub keys: Vec<PackageKey>,
     /// The mirrors that the host downloads packages from; `None` if all are uploaded from the operator's machine.
     pub mirrors: Option<Mirrors>,
@@ -77,7 +79,8 @@ pub struct FlagDirectory {
     pub path: HostPath,
     /// The program that reads the directory.
     pub program: String,
-    /// The inventory map from which additional option files are written: `host.attributes` or `vars.NAME`.
+    /// The name of the inventory table with which the operator adds options: `host.attributes` or `vars.NAME`. Each
+    /// entry of that table is written to this directory as a file.
     pub given_by: String,
 }
 
@@ -109,7 +112,8 @@ impl DesiredHost {
         }
     }
 
-    /// Upgrades an HTTP health check to HTTPS if the service on its port uses TLS.
+    /// Returns `check` with its HTTP probe changed to HTTPS, if one of the host's units has an HTTPS health check on
+    /// the same port. Otherwise returns `check` unchanged.
     pub fn secured(&self, mut check: HealthCheck) -> HealthCheck {
         let on_port =
             self.units.iter().flat_map(|unit| &unit.health).filter(|other| other.port == check.port);
@@ -151,7 +155,7 @@ impl DesiredPackage {
     }
 }
 
-/// A managed file.
+/// A file that the tool writes to a host and keeps up to date.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedFile {
     /// Its content.
@@ -174,7 +178,8 @@ pub struct ManagedFile {
     /// Whether writing the file is delayed until right before the unit that reads it restarts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_restart: bool,
-    /// Matches the parts of the content that can be added or removed without restarting the units that read the file.
+    /// A regular expression for text in this file that running units do not need. Adding or removing such text does not
+    /// restart the units that read the file.
     #[serde(skip)]
     pub added_without_restart: Option<Pattern>,
 }
@@ -197,7 +202,7 @@ impl ManagedFile {
         Some((path.parse().ok()?, Arc::new(file)))
     }
 
-    /// Whether a unit that was started with the content `old` must restart to pick up the new content.
+    /// Whether a unit that was started while this file contained `old` must restart to pick up the file's new content.
     pub fn outdates(&self, old: &[u8]) -> bool {
         let (Some(added), Ok(old)) = (&self.added_without_restart, str::from_utf8(old)) else { return true };
         added.removed_from(&self.content) != old && added.removed_from(old) != *self.content
@@ -209,16 +214,17 @@ impl ManagedFile {
     }
 }
 
-/// A block in a shared file, between two marker lines. The rest of the file is left unchanged.
+/// A block of lines that the tool manages inside a shared file such as `/etc/hosts`. Two marker lines delimit the
+/// block, and the rest of the file is left unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedBlock {
-    /// Its lines.
+    /// The lines of the block.
     pub content: Text,
     /// The roles that require the block.
     pub roles: Vec<RoleName>,
 }
 
-/// The file that loads kernel modules at boot; containers do not need it.
+/// The file that lists the kernel modules to load at boot. A host that is itself a container does not need this file.
 pub const MODULES_FILE: &str = "/etc/modules-load.d/calico-mesos-install.conf";
 /// The file that sets kernel parameters at boot.
 pub const SYSCTL_FILE: &str = "/etc/sysctl.d/90-calico-mesos-install.conf";
@@ -233,57 +239,62 @@ pub struct ManagedUnit {
     pub name: UnitName,
     /// The role that defines the unit.
     pub role: RoleName,
-    /// The unit restarts when one of these packages changes. The first package's version is shown as the service
-    /// version.
+    /// The packages that the unit depends on: a change to any of them restarts the unit. The version of the first
+    /// package in this list is shown as the version of the service.
     pub packages: Vec<PackageName>,
     /// The managed files that the unit reads. Changing one restarts the unit.
     pub reads: Vec<HostPath>,
-    /// Roles that must be healthy in the whole cluster before this unit starts.
+    /// The roles that this unit depends on. Their units must be healthy on all hosts before this unit starts.
     pub needs: Vec<RoleName>,
     /// Whether the unit is a member of a quorum.
     pub quorum: bool,
     /// How the unit's ensemble, the hosts that run the service together, tracks its membership.
     #[serde(skip)]
     pub protocol: Protocol,
-    /// Set if this member is leaving its ensemble, but must keep running until the remaining members have removed it
-    /// from their member lists.
+    /// Set on a member that is leaving its ensemble (such as ZooKeeper) but cannot stop yet. The member must keep
+    /// running until the remaining members have removed it from their member lists.
     #[serde(skip)]
     pub leaves_last: Option<LeavesLast>,
     /// The number of hosts that may restart the unit at the same time.
     #[serde(default)]
     pub rolling: Rolling,
-    /// A string that appears only in the leader's health check response.
+    /// A string that identifies the leader of a replicated service: it appears only in the leader's health check
+    /// response.
     #[serde(default)]
     pub leader: Option<String>,
     /// A string that appears in the leader's health check response once the leader is ready.
     #[serde(default)]
     pub leader_has: Option<String>,
-    /// The settings to apply to the service before it starts. Cluster-wide settings are applied on one host only.
+    /// Settings that are stored in a service rather than in a file, to be applied before this unit starts. A
+    /// cluster-wide setting is listed on one host only.
     #[serde(default)]
     pub settings: Vec<Setting>,
-    /// The special start procedure, if any, for a host that is not yet a member of the ensemble.
+    /// The procedure for starting the unit on a host that has not yet joined the unit's ensemble (such as an etcd
+    /// cluster). `None` if an ordinary start is enough.
     #[serde(default)]
     pub first_start: Option<FirstStart>,
-    /// The health checks, in addition to the unit being active.
+    /// The checks that must pass for the unit to count as healthy. In addition, systemd must report the unit as active.
     pub health: Vec<HealthCheck>,
-    /// A shell script that prints why the restarted unit has not yet rejoined its cluster, and prints nothing once it
-    /// has.
+    /// A shell script that checks whether the unit has rejoined its cluster after a restart. The script prints nothing
+    /// if the unit has rejoined, and otherwise prints the reason why not.
     #[serde(default)]
     pub rejoined: Option<Text>,
-    /// A shell script that removes what the stopped service leaves behind.
+    /// A shell script that cleans up after the service has been stopped. It removes leftovers such as processes and
+    /// network interfaces.
     #[serde(default)]
     pub cleanup: Option<Text>,
     /// The timeout for the unit to become healthy after it starts.
     #[serde(rename = "patience")]
     pub timeout: Duration,
-    /// Whether to stop waiting for the service to become healthy after its second crash. This is set if nothing will
-    /// fix the cause of the crashes during the wait.
+    /// Whether the wait for the service to become healthy fails as early as the service's second crash. This is set
+    /// when no other step of the run can fix the cause of the crashes during the wait.
     #[serde(skip)]
     pub gives_up_on_crashes: bool,
-    /// The configuration that the service stores on its first start and cannot change later, if any.
+    /// Set if the service stores part of its configuration on its first start and cannot change that part later. A
+    /// Mesos agent does this with its resources and attributes.
     #[serde(default)]
     pub identity: Option<Identity>,
-    /// Set if the service runs tasks, as a Mesos agent does.
+    /// Describes the tasks that the service runs, as a Mesos agent does; `None` if the service runs no tasks.
     #[serde(default)]
     pub tasks: Option<Tasks>,
     /// Set if restarting this unit kills tasks that other services run on the host. The value is the name of the fact
@@ -306,24 +317,27 @@ pub enum Protocol {
     OwnLists,
     /// Each member is started with a fixed quorum size, as Mesos masters are.
     FixedQuorum {
-        /// Whether a leaving member stops before the others restart.
+        /// Whether a member that leaves the ensemble must stop before the remaining members restart.
         leaves_stopped: bool,
     },
 }
 
 impl Protocol {
-    /// Whether a leaving member must be stopped before the other members remove it.
+    /// Whether a member that leaves the ensemble must be stopped before the remaining members remove it from their
+    /// member lists.
     pub fn leaves_stopped(self) -> bool {
         matches!(self, Self::OwnLists | Self::FixedQuorum { leaves_stopped: true })
     }
 }
 
-/// A leaving member that keeps voting while the remaining members restart with the shorter member list.
+/// Describes the member that leaves its ensemble (such as ZooKeeper) last. This member keeps voting while the remaining
+/// members restart with the shorter member list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeavesLast {
-    /// The number of other leaving members, which must stop before the remaining members restart.
+    /// The number of other members that also leave the ensemble. They must stop before the remaining members restart.
     pub stopped_before: usize,
-    /// What this member does before the remaining members restart; `None` if the ensemble has no majority.
+    /// How the last member to leave prepares for the restart of the remaining members; `None` if the ensemble has no
+    /// majority.
     pub preparation: Option<Preparation>,
 }
 
@@ -337,24 +351,25 @@ pub enum Preparation {
     StepDown,
 }
 
-/// The tasks that a service runs. They survive a service restart unless the service's identity or a file in `ended_by`
-/// changes.
+/// The tasks that a service such as a Mesos agent runs. They normally survive a restart of the service. A restart kills
+/// them if a path in `ended_by` has changed, or if the configuration in the service's [`Identity`] has changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tasks {
     /// The name of the fact (a script output gathered from the host) that lists the tasks. Its value is the number of
     /// tasks followed by the task names, separated by spaces.
     pub listed_by: FactName,
-    /// If one of these paths changes, the next restart of the service kills the tasks. Directories have a trailing `/`.
+    /// The configuration files and directories that running tasks depend on. If one of them changes, the next restart
+    /// of the service kills the tasks. Directories have a trailing `/`.
     pub ended_by: Vec<String>,
 }
 
-/// The image that a unit runs.
+/// The container image that a unit runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnitImage {
     /// The image name, which can contain a digest.
     pub name: String,
-    /// The name of the fact (a script output gathered from the host) that reports the image's current digest. If a
-    /// different digest was recorded earlier, that digest follows.
+    /// The name of the fact (a script output gathered from the host) that reports the image's current digest. If the
+    /// host recorded a different digest earlier, the script prints that earlier digest after the current one.
     pub digest: FactName,
 }
 
@@ -369,30 +384,35 @@ pub enum Rolling {
     AgentsAtOnce,
 }
 
-/// How to start a unit on a host that is not yet a member of the ensemble.
+/// How to start a unit on a host that has not yet joined the unit's ensemble, the group of hosts that run the service
+/// together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FirstStart {
     /// The name of the fact (a script output gathered from the host) that reports whether the host is an ensemble
     /// member.
     pub fact: FactName,
-    /// A shell script that starts the unit by calling `start`.
+    /// The shell script that creates or joins the ensemble. It starts the unit by calling the shell function `start`.
     pub script: String,
-    /// The names of the existing members; empty for a new ensemble.
+    /// The hosts that are already members of the ensemble that this host joins; empty if the ensemble is being created.
     pub joins: Vec<HostName>,
-    /// Whether the host joins as a new member even if it still has ensemble data, because that data is stale.
+    /// Whether the host must join the ensemble as a new member. Any data that the host still has from an earlier
+    /// membership is stale, and does not count as having joined.
     #[serde(default)]
     pub anew: bool,
 }
 
-/// The identity that a service persists on its first start. The service fails to start if the configured identity
-/// differs later.
+/// The "identity" of a service: the configuration that it stores on its first start, such as a Mesos agent's resources
+/// and attributes. The service fails to start if this configuration later differs from the stored copy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
-    /// The files, and directories with a trailing `/`, that configure the identity.
+    /// The configuration files whose values the service stores on its first start. An entry with a trailing `/` is a
+    /// directory of such files.
     pub files: Vec<String>,
-    /// Files that change the identity only when their existing content is replaced. Creating one of them does not.
+    /// Further configuration files whose values the service stores. Replacing the content of one of these files
+    /// invalidates the stored values, but creating the file does not.
     pub replaced: Vec<String>,
-    /// The stored state to delete, so that the service starts with a new identity.
+    /// The path at which the service keeps the stored configuration. Deleting this path lets the service start with a
+    /// changed configuration.
     pub kept_in: HostPath,
 }
 
@@ -414,11 +434,11 @@ pub struct Setting {
     /// The shell script that prints the current value, or fails if it cannot determine the value. The script gets the
     /// desired value in `$wanted`.
     pub read: Text,
-    /// The shell script that applies the desired value, `$wanted`. Its first argument is the value that an earlier run
-    /// applied, or empty.
+    /// The shell script that applies the desired value, which it gets in `$wanted`. The script's argument `$1` is the
+    /// value that an earlier run applied, or empty.
     pub write: Text,
-    /// Whether the unit's own service stores the setting. The unit must then be running before the setting can be
-    /// applied.
+    /// Whether the setting is stored in the service of the unit that declares the setting. That unit must then be
+    /// running before the setting can be applied.
     #[serde(default)]
     pub stored_by_unit: bool,
     /// A role whose units must have started or restarted on all hosts before the setting is applied.
@@ -427,7 +447,7 @@ pub struct Setting {
     /// Whether the running service can revert the setting at any time.
     #[serde(default)]
     pub recurs: bool,
-    /// Whether the value is the fingerprint of a secret.
+    /// Whether `wanted` holds the fingerprint of a secret rather than a plain value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fingerprint: bool,
 }
@@ -480,7 +500,7 @@ impl FactKind {
 pub struct HealthCheck {
     /// The address to connect to.
     pub address: std::net::IpAddr,
-    /// The TCP port; 0 for a script.
+    /// The TCP port to connect to; 0 if the check runs a script instead.
     pub port: u16,
     /// The request and the expected response.
     pub probe: Probe,
@@ -516,8 +536,10 @@ pub enum Probe {
         /// The text that the response must contain.
         contains: String,
     },
-    /// Runs a script and expects a substring in its output. This variant is never deserialized, so that the tool cannot
-    /// execute a script from a run record that is stored on a host.
+    /// Runs a script and expects a substring in its output.
+    ///
+    /// This variant is never deserialized. Health checks are also read from run records, which are stored on the hosts,
+    /// and the tool must not execute a script that comes from there.
     #[serde(skip_deserializing)]
     Script {
         /// The script.

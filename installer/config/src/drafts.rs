@@ -1,7 +1,8 @@
 //! Drafts: secrets, keys and certificates that a run has generated but not yet saved on the operator's machine.
 //!
-//! A missing file either never existed or was lost, and only the state of the hosts shows which. Nothing is therefore
-//! written until the host checks have passed, and a refused run leaves no files behind.
+//! A run generates a secret or key when its file is missing. That is right for a new cluster, but wrong if the file was
+//! lost, and only the state of the hosts shows which case applies. Drafts are therefore saved only after the checks of
+//! the hosts have passed, so a refused run leaves no files behind.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -16,18 +17,19 @@ use model::Digest;
 /// The secrets, keys and certificates that a run has generated and not yet saved.
 #[derive(Debug, Clone, Default)]
 pub struct Drafts {
-    /// The pending writes in order, grouped by the lock file to hold while writing them.
+    /// The files to write, in order. They are grouped by the lock file that must be held while they are written.
     pub(crate) files: Vec<(Utf8PathBuf, Vec<Draft>)>,
-    /// Like `files`, but for writes that only record information. Their failures are ignored, so that a run also works
-    /// with a read-only directory.
+    /// Further files to write, grouped by lock file. These only record information, such as which cluster owns a
+    /// directory. A failure to write them is ignored, so that a run also works with a read-only directory.
     pub(crate) optional: Vec<(Utf8PathBuf, Vec<Draft>)>,
-    /// The secrets file and the CA key, if this run generates them from scratch, as it does for a new cluster.
+    /// The paths of the secrets file and of the CA key, each only if this run generates it from scratch, as for a new
+    /// cluster.
     pub begun: Vec<Utf8PathBuf>,
-    /// Plan lines that describe the generated secrets and CAs.
+    /// The lines to show in the plan, one for each generated secret or CA.
     pub lines: Vec<String>,
 }
 
-/// A pending write to a file. The file is deleted if `text` is `None`.
+/// A pending write of `text` to the file at `path`. If `text` is `None`, the file is deleted instead.
 #[derive(Debug, Clone)]
 pub(crate) struct Draft {
     path: Utf8PathBuf,
@@ -80,8 +82,8 @@ impl Drafts {
     /// Writes the files, each atomically and with mode 0600.
     ///
     /// # Errors
-    /// A file cannot be written, or has changed since it was read. A change is an error because concurrent runs must
-    /// not use different secrets.
+    /// A file cannot be written, or has changed since it was read. A changed file is not overwritten, because two
+    /// concurrent runs would then use different secrets.
     pub fn save(&self) -> Result<(), SaveError> {
         self.files.iter().try_for_each(|(lock, files)| save(lock, files))?;
         self.optional.iter().for_each(|(lock, files)| drop(save(lock, files)));

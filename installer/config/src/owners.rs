@@ -19,8 +19,8 @@ pub enum Kept {
     Certificates,
 }
 
-/// A secrets file or certificate directory that this inventory refers to, but that other clusters use. Whether this
-/// cluster already uses it too can only be determined from the state of the hosts.
+/// A secrets file or certificate directory that this inventory refers to, but that other clusters use. This cluster may
+/// already be sharing it with them, or may not have used it yet; only the state of the hosts shows which.
 #[derive(Debug, Clone)]
 pub struct Shared {
     /// Whether the path is a secrets file or a certificate directory.
@@ -31,7 +31,7 @@ pub struct Shared {
     pub marked_in: Utf8PathBuf,
     /// The names of the other clusters that use the path.
     pub others: Vec<String>,
-    /// Whether this cluster is also listed as an owner.
+    /// Whether the current cluster is listed as an owner of the path, in addition to the other clusters.
     pub is_own: bool,
 }
 
@@ -61,8 +61,8 @@ impl Shared {
     }
 }
 
-/// The clusters listed in the `# belongs to:` comment of `text`. The result is empty if there is no such comment,
-/// because the operator or an earlier version of the tool wrote the file.
+/// The cluster names listed in the `# belongs to:` comment of `text`; empty if there is no such comment. The comment is
+/// missing in files that the operator or an earlier version of the tool wrote.
 pub(crate) fn named_in(text: &str) -> Vec<String> {
     let names = text.lines().filter_map(|line| line.strip_prefix(MARK)).flat_map(|names| names.split(','));
     names.map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()

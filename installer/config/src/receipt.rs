@@ -17,16 +17,16 @@ use model::{
 use policy::Applied;
 
 /// The receipt format version. Format 1 has no `origin` field. Early format 1 receipts also have no `data` field;
-/// `Facts::derive_data` fills it in for them.
+/// `Facts::derive_data` fills in `data` for those receipts.
 const FORMAT: Format = Format(2);
 
-/// The tool version and inputs that produced a desired state. It distinguishes changes caused by a tool update from
-/// changes made by the operator.
+/// The tool version and the input files from which a host's desired state was rendered. Comparing two origins shows
+/// whether a change comes from a tool update or from the operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// The version of the tool.
     pub version: String,
-    /// The digest of the inventory and of the operator's own data files, if it is known.
+    /// One digest over the inventory and the operator's own roles, templates and specs; `None` if it is not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inputs: Option<Digest>,
 }
@@ -37,8 +37,8 @@ impl Origin {
         Self { version: env!("CARGO_PKG_VERSION").to_owned(), inputs }
     }
 
-    /// The origin to assume for stored files that do not record one. All versions of the tool that wrote such files had
-    /// the same version number, 0.1.0.
+    /// The `Origin` to assume for a stored file that does not record which tool version wrote it. Every build of the
+    /// tool that wrote such files had the version number 0.1.0.
     pub fn unrecorded() -> Self {
         Self { version: "0.1.0".to_owned(), inputs: None }
     }
@@ -54,8 +54,8 @@ impl Origin {
     }
 }
 
-/// Everything that a run installed on a host. Once the run is confirmed, the receipt contains no timestamps, so that
-/// equal host states have equal receipts.
+/// A record of everything that a run installed on a host. The receipt of a completed run contains no timestamps, so
+/// that equal host states have equal receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     /// The format version.
@@ -70,9 +70,11 @@ pub struct Receipt {
     /// The digest of the host's machine ID when the receipt was written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<Digest>,
-    /// The digest of the member lists of all ensembles, such as ZooKeeper and etcd. It makes the receipt change
-    /// whenever the membership does, so that even an otherwise unchanged host gets a new run record. A rollback needs a
-    /// run record that has the current members.
+    /// The digest of the member lists of all ensembles, such as ZooKeeper and etcd.
+    ///
+    /// A rollback needs a run record that has the current members, but a host gets a new run record only if something
+    /// on it changes. With this digest, a membership change alters the receipt of every host, so every host gets a new
+    /// record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Digest>,
     /// The host's roles.
@@ -83,12 +85,12 @@ pub struct Receipt {
     pub files: BTreeMap<HostPath, Digest>,
     /// The enabled and started units.
     pub units: Vec<UnitName>,
-    /// The units that read each file. When a file is no longer required, this determines which units its removal
-    /// affects.
+    /// For each managed file, the units that read it. When a file is no longer required, this shows which units are
+    /// affected by removing the file.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub readers: BTreeMap<HostPath, Vec<UnitName>>,
-    /// For each package, whether any version of it was installed before the tool's first run. `reset` keeps such
-    /// packages.
+    /// For each package, whether the host already had it, in any version, before the tool first ran there. `reset`
+    /// keeps the packages that the host already had.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub found: BTreeMap<PackageName, bool>,
     /// The files that existed with their desired content before the tool's first run.
@@ -100,15 +102,15 @@ pub struct Receipt {
     /// The units that were running before the tool's first run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub found_units: BTreeSet<UnitName>,
-    /// The data directories of the services, each with whether it already had content before the tool's first run.
-    /// `reset` never deletes a directory that already had content.
+    /// The data directories of the services. The value is true if the directory already had content before the tool
+    /// first ran on the host; `reset` never deletes such a directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub data: BTreeMap<HostPath, bool>,
-    /// For each data directory, the mount points other than `/` that contained it. They let a later run detect that a
-    /// file system is no longer mounted, even if that mount is not declared anywhere.
+    /// For each data directory, the mount points (other than `/`) above it when the receipt was written. A later run
+    /// uses them to detect that a file system is no longer mounted, even if no configuration declares that mount.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub mounts: BTreeMap<HostPath, BTreeSet<HostPath>>,
-    /// The settings stored in services, with their values.
+    /// The values of the settings that the tool stored inside services rather than in files, by setting name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub settings: BTreeMap<SettingName, String>,
     /// The netgroups and networks that the tool applied from the inventory. Only the host that applies the network
@@ -124,12 +126,12 @@ pub struct Receipt {
     /// The fingerprints of the package signing keys that earlier runs imported.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub keys: BTreeSet<KeyFingerprint>,
-    /// Whether a run is in progress, or was interrupted before it was confirmed as complete. In that case the receipt
-    /// lists everything that the run may have installed, and there is no run record for it.
+    /// Whether the run that wrote this receipt is still in progress or was interrupted. If so, the receipt lists
+    /// everything that the run may have installed, and the run has no run record.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unconfirmed: bool,
-    /// The first `apply` that started on this host after the last confirmed (completed) run. `rollback` reverts that
-    /// `apply`.
+    /// The name of the `apply` run that left this host unfinished. If several runs were interrupted in a row, this is
+    /// the earliest of them. `rollback` reverts that run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub begun_by: Option<RunName>,
 }
@@ -170,13 +172,14 @@ impl Receipt {
         self.files.keys().find(|path| path.as_str().ends_with("/tls/ca.pem"))
     }
 
-    /// Whether a run has written the file, or was about to.
+    /// Whether the tool has written the file at `path`, or was about to write it when a run was interrupted. This is
+    /// false for a file that already had the desired content before the tool first ran.
     pub fn wrote(&self, path: &HostPath) -> bool {
         self.files.contains_key(path) && !self.found_files.contains(path)
     }
 
-    /// Merges this receipt with `other`. The result lists everything that may be on the host if a run is interrupted
-    /// between the two states.
+    /// Merges this receipt with `other`. A run moves the host from the state in one receipt to the state in the other,
+    /// and the result lists everything that may be on the host if that run is interrupted.
     #[must_use]
     pub fn with(mut self, other: &Self) -> Self {
         for (path, digest) in &other.files {
@@ -211,24 +214,25 @@ impl Receipt {
         self
     }
 
-    /// Serializes the receipt as JSON with one entry per line, which the fact-gathering script relies on.
+    /// Serializes the receipt as JSON with one entry per line. The script that gathers a host's state relies on this
+    /// layout.
     pub fn to_text(&self) -> String {
         // Serialization cannot fail: the values are strings, numbers and maps with string keys.
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
-    /// Parses a receipt of this or an earlier format; `None` if it is damaged.
+    /// Parses a receipt in the current or an earlier format; `None` if the receipt is damaged.
     ///
     /// # Errors
-    /// A later version wrote it.
+    /// A later version of the tool wrote the receipt.
     pub fn from_text(text: &[u8]) -> Result<Option<Self>, LaterFormat> {
         FORMAT.of_json(text)?;
         let receipt = serde_json::from_slice(text).ok().filter(Self::is_regular);
         Ok(receipt.map(|receipt| Self { format: FORMAT.0, ..receipt }))
     }
 
-    /// Whether the receipt is plausible. The lists must be within their size limits, because their entries become plan
-    /// steps. In addition, no unit or block may be listed twice, and `origin` must be valid.
+    /// Whether the receipt is plausible. No list may exceed its size limit, because list entries become plan steps. No
+    /// unit and no managed block may be listed twice. The tool version in `origin` must be well-formed.
     fn is_regular(&self) -> bool {
         let Self { units, blocks, system, keys, packages, files, replaced_files, .. } = self;
         let lengths = [blocks.len(), keys.len(), packages.len(), files.len(), replaced_files.len()];

@@ -95,14 +95,15 @@ fn load_with(
     let text = source.text();
     let lines = file::parse(path, text)?;
     let is_written = |line: &&Line| matches!(line.given, Given::Text(_));
-    // Open permissions are accepted if every entry only refers to an environment variable. Such a file contains no
-    // secret and may come from git, which does not preserve permissions.
+    // Accept a secrets file that other users can read if all its entries only refer to environment variables. Such a
+    // file contains no secret. It may also come from git, which does not preserve permissions.
     if let Some(exposed) = exposed.filter(|_| lines.is_empty() || lines.iter().any(|line| is_written(&line)))
     {
         return Err(SecretsError::Exposed(exposed));
     }
     cluster.secrets = file::values(&lines, cluster, access, environment).map_err(wrong)?;
-    // Do not require registry passwords if the command is read-only and the secrets file is missing or empty.
+    // Require the registry passwords, with one exception: a read-only command does not need them while the secrets file
+    // is missing or empty.
     if access == Access::Issue || !text.is_empty() {
         require_passwords(path, cluster)?;
     }
@@ -166,8 +167,9 @@ pub fn as_placeholder(name: &VarName) -> (String, String) {
     (seen, remedy)
 }
 
-/// Reads the secrets file, treating a missing file as empty. If the file's permissions are too open, this also returns
-/// an error value, which the caller raises if the file turns out to contain a secret.
+/// Reads the secrets file, treating a missing file as empty. If the file's permissions are too open, the content is
+/// returned together with the error about them. The caller reports that error only if the file turns out to contain a
+/// secret.
 fn read(path: &Utf8Path) -> Result<(Vec<u8>, Option<Exposed>), SecretsError> {
     match read_private(path) {
         Ok(bytes) => Ok((bytes, None)),

@@ -5,16 +5,16 @@ use model::RoleName;
 /// The hosts that serve packages to other hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mirrors {
-    /// The role of these hosts.
+    /// The role that makes a host a package mirror.
     pub role: RoleName,
-    /// Their HTTP servers, as `ADDRESS:PORT`, in the order in which they are tried.
+    /// The HTTP servers of the mirrors, as `ADDRESS:PORT`, in the order in which they are tried.
     pub servers: Vec<String>,
 }
 
 impl Mirrors {
     /// The dnf and yum repository ID of the mirrors.
     pub const REPOSITORY: &str = "calico-mesos-install-mirror";
-    /// The file that defines this repository.
+    /// The path of the `.repo` file that defines the mirrors' package repository on a host.
     pub const REPO_FILE: &str = "/etc/yum.repos.d/calico-mesos-install-mirror.repo";
     /// The file with the trusted signing keys. It is uploaded over SSH and not downloaded from a mirror, because a key
     /// from a mirror could not be used to verify that same mirror.
@@ -24,7 +24,7 @@ impl Mirrors {
     pub(super) fn repo_file(&self) -> String {
         let (id, keys) = (Self::REPOSITORY, Self::KEY_FILE);
         let mut urls: Vec<String> = self.servers.iter().map(|server| format!("http://{server}/")).collect();
-        // Sorting makes the file identical on all hosts, so that their plans match.
+        // Sort the URLs, so that the file is identical on all hosts and the hosts' plans show the same change.
         urls.sort();
         format!(
             "[{id}]\n\

@@ -67,7 +67,7 @@ pub enum Opening {
     },
 }
 
-/// The clients that a firewall accepts.
+/// The clients from which a firewall rule accepts connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Caller {
     /// Everyone.
@@ -79,14 +79,16 @@ pub enum Caller {
 }
 
 impl SystemSetting {
-    /// Whether the setting is reverted once no role requires it. This applies to firewall rules and SELinux labels.
+    /// Whether the tool reverts the setting once no role requires it. The tool does so for firewall rules and SELinux
+    /// labels.
     pub fn is_taken_back(&self) -> bool {
         matches!(self, Self::Access { .. } | Self::Open { .. } | Self::Label { .. })
     }
 
-    /// The setting as stored in the host's receipt, the record of what was installed. The networks of the ipset are
-    /// omitted, because deleting the ipset only needs its name. Listing them would also change every host's receipt
-    /// whenever a host is added to the cluster.
+    /// Returns the setting in the form that is stored in the host's receipt, the record of what was installed.
+    ///
+    /// That form omits the networks of the firewalld ipset. They are not needed, because the ipset is deleted by name.
+    /// They would also make every host's receipt change whenever a host is added to the cluster.
     #[must_use]
     pub fn for_receipt(&self) -> Self {
         match self {
@@ -95,7 +97,8 @@ impl SystemSetting {
         }
     }
 
-    /// Whether the setting refers to the tool's own ipset, in which case only the tool can have created it.
+    /// Whether the setting is, or refers to, the firewalld ipset that the tool creates for the cluster's networks. Only
+    /// the tool can have created such a setting.
     pub fn is_named_ours(&self) -> bool {
         matches!(self, Self::Access { .. } | Self::Open { from: Caller::Cluster, .. })
     }

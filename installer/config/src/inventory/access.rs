@@ -38,7 +38,7 @@ pub(super) struct AccessTable {
 }
 
 impl AccessTable {
-    /// The settings with resolved paths.
+    /// Converts the `[access]` table to an `Access`, and resolves the path of the secrets file.
     pub(super) fn check(self, base: &PathBase, document: &mut Document) -> Access {
         Access {
             from: self.from.into_iter().map(|network| network.0).collect(),

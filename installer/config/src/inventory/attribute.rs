@@ -15,24 +15,28 @@ use model::diagnostic::{Document, InvalidValue, Place, STRING_OR, Spanned};
 /// The attributes of a host or group. An empty string removes an attribute inherited from a group.
 pub(super) type Attributes = BTreeMap<AttributeName, Spanned<Attribute>>;
 
-/// The value of an attribute, or one value per host if it contains a range. Numbers keep their notation.
+/// The values of an agent attribute: a single value, or one value per host if the attribute contains a range such as
+/// `{1..3}`. Numbers keep their notation.
 #[derive(Debug, Clone)]
 pub(super) struct Attribute(Vec<String>, Option<Pattern>);
 
-/// The attribute values for the host at `index`.
+/// Returns each attribute's value for one host. `index` is the host's position among the hosts that its `[[hosts]]`
+/// table defines.
 pub(super) fn texts(attributes: &Attributes, index: usize) -> BTreeMap<String, String> {
     let text = |value: &Attribute| value.0.get(index).or(value.0.first()).cloned().unwrap_or_default();
     attributes.iter().map(|(name, value)| (name.to_string(), text(value))).collect()
 }
 
-/// The attributes that are removed with an empty string, and their source locations.
+/// Returns the names and source locations of the attributes that are set to an empty string. An empty string removes
+/// the attribute that the host inherits from a group.
 pub(super) fn removed(attributes: &Attributes) -> impl Iterator<Item = (&str, &Place)> {
     let is_removed = |value: &Attribute| value.0.iter().all(String::is_empty);
     let removed = attributes.iter().filter(move |(_, value)| is_removed(value));
     removed.map(|(name, value)| (name.as_str(), &value.place))
 }
 
-/// Expands ranges to one value per host, and rejects ranges that do not match the number of hosts.
+/// Expands each attribute that contains a range, such as `{1..3}`, to one value per host. Reports an error if the
+/// number of values differs from `hosts`.
 pub(super) fn spread(
     attributes: &mut Attributes,
     names: Option<&Pattern>,

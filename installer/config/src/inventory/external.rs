@@ -17,7 +17,8 @@ use model::{HostName, RoleName};
 pub struct External {
     /// The service's servers, each as a host name or IPv4 address, and a port.
     pub members: Vec<(String, u16)>,
-    /// The key under which the servers are listed; `None` if the table lists no servers.
+    /// The TOML key (`servers` or `endpoints`) that lists the servers in `[external.ROLE]`; `None` if neither key is
+    /// set.
     pub written: Option<Written>,
     /// Whether the servers use TLS.
     pub tls: bool,
@@ -153,7 +154,7 @@ pub(super) fn is_server(text: &str) -> bool {
     is_name || text.parse::<Ipv4Addr>().is_ok()
 }
 
-/// Validates the tables and resolves their paths.
+/// Validates the `[external.ROLE]` tables, and resolves the file paths in them.
 pub(super) fn check(
     tables: BTreeMap<Spanned<RoleName>, ExternalTable>,
     base: &PathBase,
@@ -196,9 +197,9 @@ impl ExternalTable {
                 );
                 return None;
             }
-            // Neither key has a value. If parts of the document were dropped as invalid, the server list may be one of
-            // them and already has an error. Otherwise the missing key is reported later, once the role definition
-            // shows whether it should be `servers` or `endpoints`.
+            // Neither `servers` nor `endpoints` is set. If invalid parts of the document were dropped, the server list
+            // may have been among them, and then already has an error. If nothing was dropped, a later check reports
+            // the missing key, because only the role definition shows which of the two keys is needed.
             (None, None) if is_incomplete => return None,
             (None, None) => (Vec::new(), None, false),
         };

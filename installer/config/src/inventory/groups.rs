@@ -46,7 +46,8 @@ pub(super) struct GroupTable {
     ssh: Option<OwnSshTable>,
 }
 
-/// All groups by name. Each group counts its members while the host tables are read.
+/// All host groups of the inventory, by name. While the `[[hosts]]` tables are read, each group keeps a count of its
+/// hosts.
 pub(super) struct Groups(BTreeMap<GroupName, Shared>);
 
 /// The settings that hosts inherit from a group.
@@ -55,7 +56,7 @@ pub(super) struct Shared {
     pub(super) containerizers: Option<Vec<Spanned<ContainerizerName>>>,
     pub(super) listen: Option<Everywhere>,
     ssh: OwnSsh,
-    /// The number of hosts in the group so far.
+    /// The number of this group's hosts that have been read so far.
     members: usize,
     group: Group,
 }
@@ -88,13 +89,13 @@ impl Groups {
         self.0.get(name)
     }
 
-    /// The containerizers of all groups.
+    /// Every containerizer name that any group sets.
     pub(super) fn containerizers(&self) -> impl Iterator<Item = &Spanned<ContainerizerName>> {
         self.0.values().filter_map(|group| group.containerizers.as_ref()).flatten()
     }
 
-    /// Adds one host to the member count of each group in `names`, and returns the SSH settings that this host inherits
-    /// from the groups. Settings that no group defines come from `otherwise`.
+    /// Returns the SSH settings that the next host inherits from its groups, which are listed in `names`. Settings that
+    /// no group defines come from `otherwise`. The call also counts the host as a member of each group.
     pub(super) fn next_host_ssh(&mut self, names: &[GroupName], otherwise: &Ssh) -> Ssh {
         names.iter().fold(otherwise.clone(), |ssh, name| match self.0.get_mut(name) {
             Some(group) => {
@@ -107,8 +108,8 @@ impl Groups {
 
     /// Whether the group exists. Reports an error if it does not.
     pub(super) fn has(&self, name: &Spanned<GroupName>, document: &mut Document) -> bool {
-        // If no group exists and parts of the document were dropped as invalid, the group tables may be among those
-        // parts. Do not report a second error then.
+        // Do not report the group as unknown if the `[groups]` tables may have been dropped as invalid, because they
+        // then already have an error. That is possible if the document has errors and no group is left.
         if !(self.0.contains_key(&name.value) || self.0.is_empty() && document.is_incomplete()) {
             // Suggest similar names only if there are few groups. Otherwise this could be slow: every host could refer
             // to a different unknown group, and each would be compared with thousands of names.
@@ -121,8 +122,8 @@ impl Groups {
         self.0.contains_key(&name.value)
     }
 
-    /// Checks that the ranges in each group's SSH settings have one value per member. Returns the groups' variables and
-    /// attributes, which are merged into the hosts later, once roles are known.
+    /// Checks that each range (such as `{1..3}`) in a group's SSH settings has one value per host of the group. Returns
+    /// the groups' variables and attributes. These are merged into the hosts later, once the roles are known.
     pub(super) fn finish(self, document: &mut Document) -> BTreeMap<GroupName, Group> {
         let finish = |(name, shared): (GroupName, Shared)| {
             if shared.members > 0 {

@@ -74,7 +74,8 @@ pub(super) struct Defaults<'a> {
     pub(super) listen: Option<Everywhere>,
 }
 
-/// All hosts, expanded from ranges.
+/// Validates the `[[hosts]]` tables and returns all their hosts. A table with a range, such as `agent-{1..3}`, yields
+/// several hosts.
 pub(super) fn check(
     tables: Vec<Spanned<HostTable>>,
     defaults: &Defaults<'_>,
@@ -108,7 +109,7 @@ impl HostTable {
         self.containerizers.as_deref().unwrap_or_default()
     }
 
-    /// The names and addresses of the hosts; empty if they are invalid.
+    /// The name and address of each host that this table defines; empty if the names or addresses are invalid.
     fn places(&self, taken: &mut Taken, document: &mut Document) -> Vec<(HostName, IpAddr)> {
         let names = self.name.as_ref().and_then(|name| expand(name, document, |text, _| host_name(text)));
         let addresses = self.address.as_ref().and_then(|address| expand(address, document, host_address));
@@ -262,8 +263,9 @@ fn check_ssh_endpoints(hosts: &[Host], document: &mut Document) {
     }
 }
 
-/// Rejects cycles of jump hosts. The check follows the same rules as connecting does: in a list of jump hosts, only the
-/// first one's own `jump` setting applies, and a host is never its own jump host.
+/// Rejects cycles of SSH jump hosts. The check follows jump hosts in the same way as a connection does. If a host has a
+/// list of jump hosts, the chain continues only with the `jump` setting of the first one in the list. A host that names
+/// itself as its jump host is reached directly.
 fn check_jump_cycles(hosts: &[Host], document: &mut Document) {
     let by_name: HashMap<&str, &Host> = hosts.iter().map(|host| (host.name.as_str(), host)).collect();
     let before = |host: &Host| {
@@ -277,8 +279,8 @@ fn check_jump_cycles(hosts: &[Host], document: &mut Document) {
             way.push(host);
             next = before(host);
         }
-        // There is a cycle only if the chain of jump hosts returns to itself. If it joins a chain that was visited
-        // earlier, the rest has already been checked.
+        // The walk stopped at a host that was already visited. That is a cycle only if the host is part of the current
+        // chain. If the host belongs to an earlier chain, its jump hosts have already been checked.
         let Some(circle) = next.and_then(|end| way.iter().position(|host| host.name == end.name)) else {
             continue;
         };

@@ -29,8 +29,8 @@ pub(super) struct Merged {
     pub(super) warnings: Diagnostics,
 }
 
-/// Merges the inventory in `source` with its included files. `identity` is the inventory's canonical path, as `read`
-/// returns it.
+/// Merges the inventory in `source` with its included files. The parameter `identity` is the canonical path of the
+/// inventory file, in the form that `read` returns. It is used to detect include cycles.
 pub(super) fn merge(
     source: &Source,
     identity: Utf8PathBuf,
@@ -64,7 +64,8 @@ struct Files<'a> {
     is_key: json::IsKey,
     /// The stack of files currently being included, each with its display name.
     open: Vec<(Utf8PathBuf, String)>,
-    /// The files merged so far, each with the location of its first byte.
+    /// The canonical paths of the files merged so far. Each is paired with a source location that points at the start
+    /// of that file.
     done: Vec<Spanned<Utf8PathBuf>>,
     size: usize,
     root: Table,
@@ -162,8 +163,8 @@ fn unreadable(at: &Place, name: &Utf8Path, error: &std::io::Error) -> Diagnostic
     Diagnostic::new(at, message).help(help)
 }
 
-/// The name of an included file in messages. It is built from the inventory path as the user typed it, so it is
-/// relative to the current directory if that path is.
+/// Returns the path to show in messages for an included file. It is derived from the inventory path as the user typed
+/// it. So if the user typed a relative path, the result is also relative to the current directory.
 fn name_of(written: &str, including: &Source) -> Utf8PathBuf {
     let is_piped = including.directory().is_none() && super::is_piped(including.name().into());
     let directory =
@@ -179,20 +180,21 @@ fn name_of(written: &str, including: &Source) -> Utf8PathBuf {
     name
 }
 
-/// The position in the document, which selects the merge rules.
+/// The part of the inventory that is being merged. Each part has its own merge rules.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Level {
     /// The top level, where host lists are concatenated.
     Top,
-    /// `[vars]`, where an empty string removes an earlier value of the variable. If the earlier value is a string, the
-    /// empty string replaces it instead.
+    /// The `[vars]` table. Here an empty string removes the value that an earlier file gave the variable. The exception
+    /// is an earlier value that is a string: the variable then becomes the empty string.
     Vars,
     /// A table inside `[vars]`, where an empty string removes a key.
     InVariable,
     Other,
 }
 
-/// Merges `later` into `earlier`, key by key. Values other than tables are replaced.
+/// Merges the table `later` into `earlier`, key by key. If both have a key and its values are not tables, the value
+/// from `later` replaces the one from `earlier`.
 fn merge_tables(earlier: &mut Table, later: Table, level: Level) {
     earlier.place = later.place;
     let keys = earlier.entries.iter().map(|entry| entry.key.value.clone());

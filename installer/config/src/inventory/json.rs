@@ -1,11 +1,13 @@
-//! Included files in JSON: the keys of an inventory, a list of hosts, or all outputs of `terraform output -json`.
+//! Parses JSON files that an inventory includes. Such a file contains an object with inventory keys, a list of hosts,
+//! or the whole output of `terraform output -json`.
 
 use model::diagnostic::{Diagnostic, Diagnostics, Entry, Kind, Source, Spanned, Table, Value, few};
 
 /// A predicate that returns whether a word is a top-level inventory key, or a close misspelling of one.
 pub(super) type IsKey = fn(&str) -> bool;
 
-/// Whether a file is JSON, by its name or its beginning. No TOML file begins with `{` or `[{`.
+/// Whether a file is JSON, judging by a `.json` extension or by its first characters. No TOML file begins with `{` or
+/// `[{`.
 pub(super) fn is_json(source: &Source) -> bool {
     let text = source.text().trim_start();
     source.name().ends_with(".json") || text.strip_prefix('[').unwrap_or(text).trim_start().starts_with('{')
@@ -52,8 +54,8 @@ fn is_output(entry: &Entry) -> bool {
     !table.entries.is_empty() && table.entries.iter().all(is_known)
 }
 
-/// Unwraps the outputs whose names are inventory keys, or close misspellings of them. Other outputs are ignored with a
-/// warning.
+/// Returns the values of the Terraform outputs that are named like an inventory key, or like a close misspelling of
+/// one. Other outputs are ignored with a warning.
 fn outputs(table: Table, is_key: IsKey, warnings: &mut Diagnostics) -> Vec<Entry> {
     let (used, ignored): (Vec<_>, Vec<_>) = table.entries.into_iter().partition(|entry| is_key(&entry.key));
     if let Some(first) = ignored.first() {

@@ -10,7 +10,7 @@ use model::diagnostic::{InvalidValue, STRING_OR};
 
 pub use transport::ssh::Target as JumpHost;
 
-/// The jump hosts used to reach a host, outermost first.
+/// The SSH jump hosts used to reach a host, starting with the one that the operator's machine connects to.
 #[derive(Debug, Clone)]
 pub(super) struct Jump(pub(super) Vec<JumpHost>);
 

@@ -34,9 +34,11 @@ pub enum LoadError {
     NotText(Diagnostics),
 }
 
-/// Reads the inventory at `path`, or from standard input for `-`, along with its included files. Relative paths are
-/// resolved against the inventory's directory, or against the current directory if the inventory is piped. `home`
-/// replaces `~`. Validation errors are part of the result.
+/// Reads the inventory at `path` along with its included files. The path `-` stands for standard input.
+///
+/// Relative paths in the inventory are resolved against the inventory's directory, or against the current directory if
+/// the inventory is piped. A leading `~` is replaced by `home`. Errors in the inventory's content are returned inside
+/// the `Ok` value.
 ///
 /// # Errors
 /// The file does not exist or cannot be read.
@@ -84,8 +86,9 @@ fn read_file(path: &Utf8Path) -> io::Result<(Utf8PathBuf, Vec<u8>)> {
 /// limit is needed because the secrets file may be in a very large directory.
 const MOST_NEIGHBOURS: usize = 200;
 
-/// Finds other clusters whose inventories use this secrets file. Searches the inventory's directory, the secrets file's
-/// directory, and the direct subdirectories of the latter.
+/// Returns the names of other clusters whose inventories use the secrets file `file`. Their inventories are searched
+/// for in the directory of this inventory, in the directory of `file`, and in the direct subdirectories of the
+/// directory of `file`.
 pub(crate) fn others_with_secrets(inventory: &Inventory, file: &Utf8Path) -> Vec<String> {
     let entries = |directory: &Utf8Path| -> Vec<Utf8PathBuf> {
         let entries = directory.read_dir_utf8().into_iter().flatten().flatten();
@@ -141,7 +144,8 @@ pub fn check_files(inventory: &Inventory, for_logins: bool) -> (Diagnostics, Dia
                 "a range is expanded only in the `ssh` table of a host or group, where it assigns one \
                  file to each host",
             )),
-            // A path with a range expands to one file per host. Add only one note for all those files.
+            // A key path with a range, such as `agent-{1..3}/key`, expands to one file per host. Add only one note for
+            // all of these files.
             false if notes.iter().any(|note| note.place == key.place) => {}
             false => notes.push(missing.help("the keys from ssh-agent and `~/.ssh/config` are used instead")),
         }

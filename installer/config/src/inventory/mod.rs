@@ -59,11 +59,12 @@ use model::{ContainerizerName, GroupName, HostName, PackageName, RoleName, VarNa
 pub struct Inventory {
     /// The source file.
     pub source: Source,
-    /// The canonical paths of the included files in merge order, each with the location of its first byte.
+    /// The canonical paths of the included files, in merge order. Each is paired with a source location that points at
+    /// the start of that file.
     pub included: Vec<Spanned<Utf8PathBuf>>,
     /// Warnings about input that is valid but probably unintended.
     pub warnings: Diagnostics,
-    /// The base for relative paths in the inventory file itself.
+    /// The directories against which relative paths and `~` in the main inventory file are resolved.
     pub(crate) base: PathBase,
     /// The cluster's name.
     pub name: String,
@@ -75,11 +76,11 @@ pub struct Inventory {
     pub(crate) containerizers_place: Place,
     /// Every containerizer name that appears in the inventory, with its source location.
     pub(crate) containerizers_at: Vec<Spanned<ContainerizerName>>,
-    /// The source of the packages.
+    /// The `[packages]` settings: where the RPM packages come from, and how they reach the hosts.
     pub packages: Packages,
-    /// The general SSH settings.
+    /// The `[ssh]` settings, which apply to all hosts unless a host or group overrides them.
     pub ssh: Ssh,
-    /// The limits for changes and failures during a run.
+    /// The `[rollout]` limits, such as how many hosts a run changes at a time and how many may fail.
     pub rollout: Rollout,
     /// The networks that may connect to the cluster's ports, and the path of the secrets file.
     pub access: Access,
@@ -89,7 +90,7 @@ pub struct Inventory {
     pub registries: BTreeMap<String, Registry>,
     /// Variables for all hosts.
     pub vars: Vars,
-    /// External services, by role.
+    /// Existing services outside the cluster, by the name of the role that each one replaces.
     pub external: BTreeMap<RoleName, External>,
     /// The groups of hosts.
     pub groups: BTreeMap<GroupName, Group>,
@@ -104,14 +105,15 @@ pub struct Inventory {
     pub(crate) incomplete: bool,
 }
 
-/// The source of the packages.
+/// The `[packages]` settings: where the RPM packages come from, and how they reach the hosts.
 #[derive(Debug, Clone)]
 pub struct Packages {
     /// The output directory of the `build` command. The path is absolute if the inventory's directory is absolute.
     pub repo: Utf8PathBuf,
     /// Packages that come from the hosts' own repositories. Any version of them is accepted.
     pub provided: Vec<Spanned<PackageName>>,
-    /// The files with the trusted package signing keys. If empty, signatures are not verified.
+    /// The files with the public keys that are trusted to sign packages. If there are none, package signatures are not
+    /// verified.
     pub keys: Vec<Spanned<Utf8PathBuf>>,
     /// The source location of `distribution = "mirror"` in the inventory. `None` means that no mirrors are used, and
     /// the operator's machine uploads packages to every host.
@@ -120,7 +122,7 @@ pub struct Packages {
     pub hold: bool,
 }
 
-/// The common settings of a group that are merged into its hosts later.
+/// The attributes and variables of a host group. They are merged into the group's hosts when the inventory is resolved.
 #[derive(Debug, Clone)]
 pub struct Group {
     /// Attributes of the group's hosts; an empty string removes an attribute.
@@ -144,8 +146,8 @@ pub struct Host {
     pub(crate) listen_place: Option<Place>,
     /// The host's groups. A later group's settings override an earlier group's.
     pub groups: Vec<GroupName>,
-    /// The roles that the inventory assigns to the host, directly or through groups. Roles that these roles include are
-    /// not listed.
+    /// The roles that the inventory assigns to the host, directly or through groups. A role can include further roles;
+    /// those are not listed here.
     pub roles: Vec<Spanned<RoleName>>,
     /// The containerizers of this agent.
     pub containerizers: BTreeSet<ContainerizerName>,
@@ -153,7 +155,7 @@ pub struct Host {
     pub(crate) containerizers_place: Option<Place>,
     /// The host's own agent attributes; an empty string removes an attribute set by a group.
     pub attributes: BTreeMap<String, String>,
-    /// The variables set in the host's own `[[hosts]]` table. All hosts that this table defines share the map.
+    /// The variables set in the host's own `[[hosts]]` table. If that table defines several hosts, they share this map.
     pub vars: Arc<Vars>,
     /// The effective SSH settings: the host's own override those of its groups, which override `[ssh]`.
     pub ssh: Ssh,
@@ -161,10 +163,11 @@ pub struct Host {
     pub place: Place,
 }
 
-/// Values of variables by name, not yet checked against their declarations.
+/// Variable values by name, as written in the inventory. They have not yet been checked against the variables'
+/// declarations in the role files.
 pub type Vars = BTreeMap<Spanned<VarName>, Value>;
 
-/// The base of relative paths.
+/// The directories against which relative paths and `~` are resolved.
 #[derive(Debug, Clone, Default)]
 pub struct PathBase {
     /// The inventory's directory.
@@ -187,8 +190,8 @@ impl PathBase {
     }
 }
 
-/// Whether the path refers to standard input or another open file descriptor. The parent directory of such a path is
-/// unrelated to the cluster's files.
+/// Whether the path refers to standard input or another open file descriptor, such as `/dev/fd/3`. The parent directory
+/// of such a path cannot serve as the base for relative paths in the inventory.
 fn is_piped(path: &Utf8Path) -> bool {
     path == "-" || path == "/dev/stdin" || path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd")
 }

@@ -3,7 +3,7 @@
 //!
 //! Source: `values::parse` in src/common/values.cpp at 0.28.2, `Resources::validate` in src/common/resources.cpp.
 
-/// A value that an agent offers.
+/// The value of a Mesos agent's resource or attribute.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Offer {
     /// `4`, `0.5`.

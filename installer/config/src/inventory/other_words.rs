@@ -33,8 +33,9 @@ pub(super) const HOST_KEY_HINTS: [(&str, &str); 26] = [
     ("zone", "attributes = { zone = \"…\" }"),
 ];
 
-/// Builds hints for names that appear in the `vars` of a host or group but are not variables. `keys` are the valid keys
-/// of the enclosing `table`. They end up in `vars` by mistake when they are written below a `vars` table header.
+/// Builds the hints for known names that are not variables, but appear in the `vars` of a host or group. `keys` are the
+/// valid keys of the enclosing `table`. Such a key ends up in `vars` by mistake if it is written below the `vars` table
+/// header.
 pub(super) fn misplaced_key_hints(table: &str, keys: &[&str]) -> BTreeMap<String, String> {
     let own = keys.iter().map(|key| ((*key).to_owned(), format!("{key}` directly in `{table}")));
     let ansible_hints = ansible_hints().into_iter().map(|(word, here)| (word.to_owned(), here.to_owned()));

@@ -157,8 +157,8 @@ impl OwnSshTable {
 }
 
 impl OwnSsh {
-    /// Returns the SSH settings for the host at position `index` in the host table or group. Settings that are not set
-    /// come from `otherwise`.
+    /// Returns the SSH settings for one host. `index` is the host's position in its `[[hosts]]` table or group, and
+    /// selects the host's value from each range. Settings that `self` does not define come from `otherwise`.
     pub(super) fn over(&self, otherwise: Ssh, index: usize) -> Ssh {
         /// Returns the only value if there is just one, and otherwise the value at `index`.
         fn at<T: Clone>(all: Option<&Spanned<Vec<T>>>, index: usize) -> Option<T> {
@@ -174,7 +174,8 @@ impl OwnSsh {
         }
     }
 
-    /// Rejects ranges whose length differs from the number of hosts.
+    /// Reports each SSH setting that has a range, such as `{1..3}`, with a different number of values than there are
+    /// `hosts`.
     pub(super) fn fits(&self, hosts: usize, document: &mut Document) {
         let mut check = |count: usize, place: &Place, what: &str| {
             if count != 1 && count != hosts {

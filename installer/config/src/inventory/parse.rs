@@ -150,8 +150,8 @@ impl Parsed {
         Self::with_included(source, Utf8PathBuf::new(), base, &|_| Err(std::io::ErrorKind::NotFound.into()))
     }
 
-    /// Parses an inventory and its included files, which are loaded through `read`. `identity` is the inventory's
-    /// canonical path.
+    /// Parses an inventory and its included files, which are loaded through `read`. The parameter `identity` is the
+    /// canonical path of the inventory file.
     pub(super) fn with_included(
         source: &Source,
         identity: Utf8PathBuf,
@@ -166,8 +166,8 @@ impl Parsed {
             None => (ClusterTable::default(), source.place(0..0)),
         };
         reject_removals(&file.vars, &mut document);
-        // Report `release = ""` here. Later checks would not report it, because they assume that an empty release means
-        // that the key is missing and already has an error.
+        // Report `release = ""` here, because later checks would not. They treat an empty release as a missing key that
+        // has already been reported.
         if let Some(release) = cluster.release.as_ref().filter(|release| release.is_empty()) {
             let help = "write the name of a file in specs/releases/, for example `release = \"0.28\"`";
             document.push(Diagnostic::new(&release.place, "`release` must not be empty").help(help));
@@ -228,8 +228,8 @@ fn is_key(word: &str) -> bool {
     closest(word, keys.map(|(key, _)| key.as_str())).is_some()
 }
 
-/// Rejects empty strings in the maps of `[vars]`. An empty string means "remove the inherited key", but `[vars]` is the
-/// top level and inherits nothing.
+/// Rejects empty strings in the table-valued variables of `[vars]`. In a host or group, an empty string removes an
+/// inherited key. `[vars]` inherits nothing, so there is no key to remove.
 fn reject_removals(vars: &Vars, document: &mut Document) {
     for (name, value) in vars {
         let Kind::Table(table) = &value.kind else { continue };

@@ -11,7 +11,8 @@ use model::diagnostic::{Diagnostic, Document, Spanned, quantity};
 /// message and its help text.
 type Parse<T> = fn(&str, bool) -> Result<T, (String, String)>;
 
-/// Expands the ranges in `text` and parses each value. Only the first error is reported.
+/// Expands the ranges in `text`, such as `{1..3}`, and parses each resulting string with `parse`. If several strings
+/// are invalid, only the first is reported.
 pub(super) fn expand<T>(text: &Spanned<String>, document: &mut Document, parse: Parse<T>) -> Option<Vec<T>> {
     let pattern = match Pattern::parse(text) {
         Ok(pattern) => pattern,

@@ -7,7 +7,7 @@ use model::diagnostic::InvalidValue;
 
 /// The maximum number of strings that a pattern may expand to.
 const LARGEST: usize = 10_000;
-/// The maximum number of digits, so that every number fits into 64 bits.
+/// The maximum number of digits in a range bound. The limit ensures that every bound fits into 64 bits.
 const DIGITS: usize = 18;
 
 /// A text with any number of ranges.
@@ -31,7 +31,7 @@ enum Part {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}\n{help}")]
 pub struct RangeError {
-    /// The byte range in the text.
+    /// The byte offsets of the error in the text that was parsed.
     pub span: Range<usize>,
     /// The problem.
     pub message: String,
@@ -113,9 +113,11 @@ impl Pattern {
         texts
     }
 
-    /// Expands this pattern to one string per host name in `names`, so that each range takes the value that it has in
-    /// that host name. For example, `r{1..3}` gives the rack of each host in `r{1..3}n{1..20}`. Returns `None` unless
-    /// all of this pattern's ranges also occur in `names`, in the same order.
+    /// Expands this pattern to one string for each host name that the pattern `names` expands to. Each range takes the
+    /// value that the same range has in that host name. For example, with the names `r{1..3}n{1..20}`, the pattern
+    /// `r{1..3}` yields `r2` for the host `r2n7`.
+    ///
+    /// Returns `None` unless all ranges of this pattern also occur in `names`, in the same order.
     pub fn along(&self, names: &Self) -> Option<Vec<String>> {
         let (mut rest, mut own) = (names.ranges().enumerate(), Vec::new());
         for range in self.ranges() {
@@ -138,8 +140,8 @@ impl Pattern {
         Some((0..names.len()).map(text).collect())
     }
 
-    /// Returns the pattern's text with its range resized to `count` items, keeping the first item. Returns `None`
-    /// unless the pattern has exactly one range and that range is numeric.
+    /// Returns the pattern's text with its range resized to `count` items: `a{7..9}` becomes `a{7..11}` for a count
+    /// of 5. Returns `None` unless the pattern has exactly one range and that range is numeric.
     pub fn with_len(&self, count: usize) -> Option<String> {
         let [Part::Text(before), Part::Range(items), Part::Text(after)] = self.parts.as_slice() else {
             return None;
@@ -217,7 +219,7 @@ fn too_many(text: &str) -> Refusal {
     (format!("`{text}` expands to more than {LARGEST} hosts"), "write a smaller range".to_owned())
 }
 
-/// Parses `FIRST..LAST` or `FIRST..LAST..STEP`.
+/// A parsed numeric range: `FIRST..LAST` or `FIRST..LAST..STEP`.
 struct Bounds<'a> {
     text: &'a str,
     first: u64,
@@ -225,7 +227,7 @@ struct Bounds<'a> {
     step: u64,
     /// The width to which numbers are padded.
     width: usize,
-    /// The number of dot-separated parts of each bound.
+    /// The number of IPv4 octets in each bound: 2 for `1.250..2.13`, and 1 for plain numbers.
     octets: u32,
 }
 

@@ -27,7 +27,7 @@ pub struct Registry {
 /// The login to a registry.
 #[derive(Debug, Clone)]
 pub struct RegistryLogin {
-    /// The user.
+    /// The user name with which hosts log in to the registry.
     pub user: Spanned<String>,
     /// The name under which the password is stored in the secrets file (`[access] secrets`).
     pub secret: VarName,
@@ -48,7 +48,7 @@ pub(super) struct RegistryTable {
     password_secret: Option<Spanned<VarName>>,
 }
 
-/// The registries by name, with resolved paths.
+/// Validates the `[registries]` tables, and returns the registries by name with the paths of their CA files resolved.
 pub(super) fn check(
     tables: BTreeMap<Spanned<String>, RegistryTable>,
     access: &Access,

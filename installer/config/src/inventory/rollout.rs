@@ -106,8 +106,8 @@ impl TryFrom<NumberOrText> for AgentsAtOnce {
 }
 
 impl AgentsAtOnce {
-    /// Converts the limit to a number of agents, for a cluster with `all` agents. The result is rounded up and is at
-    /// least 1, so that a run makes progress.
+    /// Converts the limit to a number of agents, for a cluster that has `all` agents. A percentage is rounded up. The
+    /// result is at least 1, so that a run makes progress.
     pub fn of(self, all: usize) -> usize {
         let number = match self {
             Self::Count(count) => usize::try_from(count).unwrap_or(usize::MAX),

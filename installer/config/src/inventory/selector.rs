@@ -33,23 +33,23 @@ enum What {
 /// A selector that is invalid or matches no host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SelectorError {
-    /// A part between two commas is empty.
+    /// The selector has an empty term, as in `a,,b`.
     Empty(String),
     /// A glob is invalid.
     BadGlob {
-        /// The part of the selector.
+        /// The selector term that contains the invalid glob.
         text: String,
-        /// The problem.
+        /// Why the glob is invalid.
         why: String,
     },
     /// A term of the selector matches no host.
     Unknown {
-        /// The part of the selector.
+        /// The selector term that matches no host.
         text: String,
         /// The help text.
         help: String,
     },
-    /// The exclusions leave no host.
+    /// No host is left after the selector's exclusions (terms that start with `!`) are applied.
     Nothing(String),
 }
 
@@ -87,9 +87,9 @@ impl std::error::Error for SelectorError {}
 pub struct Candidate<'a> {
     /// Its name.
     pub name: &'a HostName,
-    /// All its roles.
+    /// The names of all roles that the host has.
     pub roles: Vec<&'a str>,
-    /// Its groups.
+    /// The names of the inventory groups that the host is in.
     pub groups: Vec<&'a str>,
 }
 
@@ -145,10 +145,10 @@ fn split(text: &str) -> Vec<&str> {
 }
 
 impl Selector {
-    /// The selected hosts out of `hosts`.
+    /// Returns the names of the `hosts` that this selector matches.
     ///
     /// # Errors
-    /// A part matches no host, or no host is left.
+    /// A term of the selector matches no host, or the exclusions leave no host.
     pub fn select<'a>(
         &self,
         hosts: impl IntoIterator<Item = Candidate<'a>>,
@@ -160,7 +160,8 @@ impl Selector {
     /// Like `select`, but allows an empty result.
     ///
     /// # Errors
-    /// A part matches no host, unless it is a role or group for which `may_be_empty` returns true.
+    /// A term of the selector matches no host. This is not an error for a term `@name` if `may_be_empty(name)` returns
+    /// true.
     pub fn select_any<'a>(
         &self,
         hosts: impl IntoIterator<Item = Candidate<'a>>,

@@ -1,4 +1,5 @@
-//! Ranges in the variables and attributes of several hosts, which give each host a value of its own.
+//! Expands ranges such as `{1..3}` in the variables and attributes of a `[[hosts]]` table, so that each host of the
+//! table gets its own value.
 
 use std::sync::Arc;
 
@@ -8,14 +9,16 @@ use model::diagnostic::{Diagnostic, Document, Kind, Place, Spanned, Value, quant
 
 /// The variables of the hosts that one `[[hosts]]` table defines.
 pub(super) struct Spread {
-    /// The variables as written, shared by all hosts if there are no ranges.
+    /// The variables as written in the inventory. If none of them contains a range such as `{1..3}`, all hosts of the
+    /// table share this map.
     common: Arc<Vars>,
-    /// The values of variables with a range, one for each host.
+    /// For each variable that contains a range such as `{1..3}`: the expanded values, one per host.
     each: Vec<(VarName, Vec<Kind>)>,
 }
 
 impl Spread {
-    /// Expands string values that contain ranges. If the table defines a single host, braces are literal.
+    /// Expands the ranges, such as `{1..3}`, in string variables to one value per host. If the `[[hosts]]` table
+    /// defines only one host, braces are ordinary characters and nothing is expanded.
     pub(super) fn new(vars: Vars, names: Option<&Pattern>, hosts: usize, document: &mut Document) -> Self {
         let mut each = Vec::new();
         for (name, value) in vars.iter().filter(|_| hosts > 1) {
@@ -44,8 +47,9 @@ impl Spread {
     }
 }
 
-/// Expands a pattern to one value per host of a `[[hosts]]` table. If the plain expansion has a different length than
-/// `hosts`, the pattern's ranges are aligned with the same ranges in the host names, where possible.
+/// Expands `pattern` to one value per host of a `[[hosts]]` table. Normally the pattern must expand to exactly `hosts`
+/// values. If it does not, but its ranges also occur in the host name pattern `names`, each host gets the values that
+/// those ranges have in its name.
 pub(super) fn for_hosts(pattern: &Pattern, names: Option<&Pattern>, hosts: usize) -> Vec<String> {
     let along = names.filter(|_| pattern.len() != hosts).and_then(|names| pattern.along(names));
     along.unwrap_or_else(|| pattern.expand())
@@ -74,8 +78,8 @@ pub(super) fn fits(values: usize, hosts: usize, place: &Place, document: &mut Do
     }
 }
 
-/// The error for a range such as `{1..3}` in a value outside `[[hosts]]`. Such a value would apply to several host
-/// tables.
+/// The error for a range such as `{1..3}` in a value outside `[[hosts]]`. A range assigns one value to each host of a
+/// single `[[hosts]]` table, so it has no meaning in a value that several such tables share.
 pub(crate) fn only_for_hosts(name: &str, place: &Place) -> Diagnostic {
     let message = format!("`{name}` contains a range, which is allowed only in `[[hosts]]`");
     Diagnostic::new(place, message).help(

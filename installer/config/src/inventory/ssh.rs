@@ -17,7 +17,8 @@ use model::diagnostic::{Diagnostic, Document, Spanned, TimeSpan};
 pub struct Ssh {
     /// The name or IP address for SSH, if it differs from the address that other hosts use.
     pub address: Option<String>,
-    /// The jump hosts, outermost first; an empty list connects directly.
+    /// The SSH jump hosts, starting with the one that the operator's machine connects to. An empty list means a direct
+    /// connection.
     pub jump: Option<Vec<JumpHost>>,
     /// The login user.
     pub user: Option<String>,
@@ -128,7 +129,7 @@ impl Ssh {
 }
 
 impl SshTable {
-    /// The settings with resolved paths.
+    /// Validates the `[ssh]` table and converts it to an `Ssh`, with its file paths resolved.
     pub(super) fn check(self, base: &PathBase, document: &mut Document) -> Ssh {
         let mut path = |path: Option<Spanned<LocalPath>>| path.map(|path| resolve(path, base, document));
         let (identity_file, known_hosts) = (path(self.identity_file), path(self.known_hosts));

@@ -27,7 +27,8 @@ pub enum Tls {
 pub struct Generate {
     /// The directory that holds the CA and all issued certificates.
     pub dir: Utf8PathBuf,
-    /// The names of the CAs that hosts trust, at least one. The first CA issues the certificates.
+    /// The names of the CAs that hosts trust. The list is never empty, and its first entry is the CA that issues the
+    /// certificates.
     pub authorities: Vec<String>,
     /// The validity period of a host certificate.
     pub validity: Duration,
@@ -145,8 +146,8 @@ impl TlsTable {
         let dir = self.dir.map(|dir| resolve(dir, base, document).value);
         let duration = |span: &Spanned<TimeSpan>| Duration::from(span.value);
         let validity = self.validity.as_ref().map_or(365 * DAY, duration);
-        // The default of 30 days is capped at a third of the validity period, so that it also works for certificates
-        // that are valid for only a day.
+        // By default, certificates are renewed 30 days before they expire. That time is capped at a third of the
+        // validity period, so that the default also works for certificates that are valid for only a day.
         let renew_before = self.renew_before.as_ref().map_or_else(|| (30 * DAY).min(validity / 3), duration);
         let at = self.renew_before.as_ref().or(self.validity.as_ref()).map_or(place, |span| &span.place);
         if renew_before >= validity {

@@ -31,7 +31,8 @@ pub struct RoleContext<'a> {
     pub item: Option<Item<'a>>,
 }
 
-/// The per-template part of the context, restricted to what the template reads.
+/// The part of the template context that is built separately for each template. It contains only the values that the
+/// template reads.
 #[derive(Serialize)]
 pub(super) struct OwnContext<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -71,7 +72,7 @@ pub struct Item<'a> {
 }
 
 impl<'a> TlsContext<'a> {
-    /// The context for the templates of `role` on a host.
+    /// Builds the `tls` value that the templates of `role` see on `host`.
     pub fn new(host: &'a ClusterHost, cluster: &'a Cluster, role: &Role) -> Self {
         let external = role.credentials_for.as_ref().and_then(|role| cluster.ensemble(role.as_str()));
         if let (Some(ensemble), Some(role)) = (external.filter(|it| it.external), &role.credentials_for) {
@@ -100,7 +101,8 @@ impl<'a> TlsContext<'a> {
     }
 }
 
-/// The secret variables listed in `read`, or all secrets visible to `role` if `read` is `None`.
+/// Returns the secrets for a template of `role`, by name. `read` lists the secrets that the template reads; if it is
+/// `None`, all secrets that the role can see are returned.
 pub(super) fn visible_secrets<'a>(
     role: &'a Role,
     cluster: &'a Cluster,
@@ -118,8 +120,8 @@ pub(super) fn visible_secrets<'a>(
     }
 }
 
-/// The names and types that the templates of `role` can use. `item` is available only in files that are declared with
-/// `each`.
+/// The names and types that the templates of `role` can use. The name `item`, the current map entry, is available only
+/// to files that a role declares with `each` (one file per map entry).
 pub(super) fn shape(role: &Role, roles: &Catalogue) -> Shape {
     let of = |secret: bool| {
         let vars = roles.visible(role).flat_map(|role| &role.vars);

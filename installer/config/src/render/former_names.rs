@@ -1,5 +1,5 @@
-//! Deprecated names in the template context. Templates from the tool's first release use them, so they remain as
-//! aliases of their replacements. They are added to the context only if a template needs them.
+//! Deprecated names in the template context. Templates written for the tool's first release use these names, so each
+//! remains as an alias of its replacement. The aliases are added to the context only if a template needs them.
 
 use serde_json::{Value as Json, json};
 
@@ -12,7 +12,8 @@ fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
     include_str!("former_names.txt").lines().filter_map(|line| line.split_once(' '))
 }
 
-/// The deprecated names under `root`, with that prefix removed.
+/// The deprecated template names that start with `root.`, with that prefix removed. Each is paired with its
+/// replacement.
 fn below(root: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
     all().filter_map(move |(former, successor)| {
         Some((former.strip_prefix(root)?.strip_prefix('.')?, successor))
@@ -47,8 +48,8 @@ fn insert(into: &mut Shape, path: &str, shape: Shape) {
     }
 }
 
-/// Whether a template's text may read one of the deprecated fields of `host`. This text search covers the uses that the
-/// static name check cannot analyze, such as a field of an item in a filtered list.
+/// Whether a template's text may read one of the deprecated fields of `host`. This is a plain text search. It finds
+/// uses that the parser-based check for unknown names misses, such as a field of an item in a filtered list.
 pub(super) fn may_read(text: &str) -> bool {
     below("host").any(|(key, _)| {
         text.match_indices(key).any(|(at, _)| text[..at].ends_with('.') && !text[..at].ends_with("vars."))

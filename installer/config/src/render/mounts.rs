@@ -8,11 +8,10 @@ use crate::resolve::ClusterHost;
 use crate::roles::{Role, RoleUnit};
 use model::HostPath;
 
-/// The systemd drop-in that makes a unit wait for the mounts of its data directories. Returns `None` if there are no
-/// data directories, either in `role` or in the roles whose files the unit reads.
+/// The systemd drop-in that makes a unit wait for the mounts of its data directories. These are the data directories of
+/// `role` and of the other roles whose files the unit reads. Returns `None` if there are none.
 ///
-/// The drop-in is needed because systemd does not order a service after a `nofail` mount unless the service requires
-/// that mount.
+/// Without the drop-in, systemd would not wait for a mount that has the `nofail` option before starting the service.
 pub(super) fn drop_in(
     host: &ClusterHost,
     on_host: &[&Role],

@@ -17,8 +17,8 @@ pub struct Templates {
     pub(super) library: Library,
     /// Notes about uses of deprecated context names.
     notes: Diagnostics,
-    /// Whether any template needs the deprecated context names. The answer is stored because computing it takes longer
-    /// than rendering a host.
+    /// Whether any template needs the deprecated names in the template context. This flag is stored because computing
+    /// it takes longer than rendering a host.
     pub(super) has_former_names: bool,
 }
 
@@ -29,8 +29,8 @@ pub(super) struct RoleTemplate {
     pub(super) reads: Reads,
 }
 
-/// The parts of the context that a template reads. A field that holds a set of names is `None` if the template reads
-/// the whole table rather than individual names.
+/// The parts of the context that a template reads. The fields of type `Option` list the keys that the template reads
+/// from a table such as `vars`. Such a field is `None` if the template uses the table as a whole.
 #[derive(Debug, Clone)]
 pub(super) struct Reads {
     /// The names that the template reads from `vars`.
@@ -148,8 +148,8 @@ fn check_names(template: &Template, shape: &Shape, diagnostics: &mut Diagnostics
     let wrong = template.unknown_names(&former_names::shape(shape.clone()));
     let at = |all: &Diagnostics, one: &Diagnostic| all.iter().find(|other| other.place == one.place).cloned();
     notes.extend(unknown.iter().filter(|name| at(&wrong, name).is_none()).map(former_names::note));
-    // If both checks report the same place, use the diagnostic from `unknown`. That check ran without the deprecated
-    // names, so its help never suggests one.
+    // `unknown` and `wrong` come from the same check, run without and with the deprecated names. If both have an error
+    // at the same location, use the one from `unknown`, because its help never suggests a deprecated name.
     diagnostics.extend(wrong.into_iter().map(|diagnostic| at(&unknown, &diagnostic).unwrap_or(diagnostic)));
 }
 

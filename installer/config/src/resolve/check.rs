@@ -104,7 +104,8 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
 
 /// Checks each host against its roles: role dependencies, variables, ports, settings and conflicts.
 ///
-/// Returns notes about settings that have a preferred replacement.
+/// Errors are added to `diagnostics`. The return value holds notes about settings that work but have a preferred
+/// replacement.
 pub(super) fn placement(
     cluster: &Cluster,
     inventory: &Inventory,
@@ -117,8 +118,8 @@ pub(super) fn placement(
     let all_known = inventory.hosts.iter().flat_map(|host| &host.roles).all(is_known);
     let conflicts = Conflicts::new(cluster, inventory);
     let placed = cluster.hosts.iter().flat_map(|host| &host.roles).map(|role| &role.value).collect();
-    // The last host that had no errors. A host with the same configuration has no errors either, so its checks are
-    // skipped.
+    // The most recent host that passed all checks. The checks are skipped for a host with the same configuration,
+    // because it would pass them too.
     let mut right: Option<(&ClusterHost, &Host)> = None;
     for (host, asked) in cluster.hosts.iter().zip(&inventory.hosts) {
         let is_like = |(other, asked_of_other): (&ClusterHost, &Host)| {
@@ -168,9 +169,9 @@ pub(super) fn placement(
 
 /// Collects the roles that a host depends on but that no host in the cluster has.
 struct MissingRoles<'a> {
-    /// The roles of all hosts.
+    /// Every role that at least one host in the cluster has.
     placed: &'a BTreeSet<&'a RoleName>,
-    /// The missing roles, each with the roles of the host that need it.
+    /// Maps each role that no host has to the roles of the current host that depend on it.
     roles: BTreeMap<&'a RoleName, Vec<&'a Spanned<RoleName>>>,
 }
 
@@ -240,7 +241,7 @@ fn needs<'a>(
     }
 }
 
-/// One of the host's containerizers to which `need` does not apply.
+/// Returns one of the host's containerizers that does not require the role dependency `need`.
 fn other<'a>(host: &'a ClusterHost, need: &Need) -> Option<&'a ContainerizerName> {
     host.containerizers.iter().find(|name| need.containerizer.as_ref().is_some_and(|of| of.value != **name))
 }
@@ -302,7 +303,8 @@ fn containerizers(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Di
         if let Some(place) = &asked.containerizers_place {
             let (_, is_used) =
                 used.entry((place.source().name(), place.span().start)).or_insert((place, false));
-            // A host without roles may keep its `containerizers` setting, because its roles are being removed.
+            // Accept `containerizers` on a host that has no roles. Such a host is having its roles removed, and may
+            // keep the setting meanwhile.
             *is_used = *is_used || host.roles.is_empty() || dependent.iter().any(|role| host.has(role));
         }
     }
@@ -347,8 +349,8 @@ fn ports(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
     }
 }
 
-/// The variables with which the user can change the conflicting ports. They are taken from the first of the two `roles`
-/// that has such variables.
+/// The names of the variables with which the user can move a service off the conflicting ports `shared`. Only one
+/// role's variables are returned: those of `roles[0]` if it has any, and otherwise those of `roles[1]`.
 fn free(cluster: &Cluster, host: &ClusterHost, roles: [&str; 2], shared: PortRange) -> Vec<String> {
     let of = |role: &str| -> Vec<String> {
         let ports = cluster.roles.get(role).into_iter().flat_map(|role| &role.ports);
@@ -423,8 +425,8 @@ fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnosti
     }
 }
 
-/// Finds the entry in the inventory's `roles` that gives the host `role`: either `role` itself, or a role that includes
-/// it.
+/// Finds the entry in the host's `roles` list in the inventory that causes the host to have `role`. That entry is
+/// either `role` itself, or another role that includes `role`.
 fn asked(host: &ClusterHost, inventory: &Inventory, role: &Role) -> Option<Spanned<RoleName>> {
     let brought = host.roles.iter().find(|has| has.value == role.name)?;
     let mut written = inventory.hosts.iter().flat_map(|host| &host.roles);

@@ -30,11 +30,11 @@ fn overlap(one: &IpNet, other: &IpNet) -> bool {
 
 /// An address that a host has or connects to.
 struct Used<'a> {
-    /// The owner of the address, for messages.
+    /// The host, external service or variable that the address belongs to, as shown in messages.
     name: String,
     address: IpAddr,
     place: &'a Place,
-    /// The role that declares the variable in which the address appears.
+    /// If the address comes from a variable, the role that declares that variable.
     role: Option<&'a RoleName>,
 }
 
@@ -59,8 +59,8 @@ fn addresses<'a>(cluster: &'a Cluster, inventory: &'a Inventory) -> Vec<Used<'a>
     }
     for (name, value) in vars.into_iter().flatten() {
         let Some(variable) = cluster.roles.variable(name.as_str()) else { continue };
-        // In environment variables, only addresses in URLs count. A bare address there is a proxy exclusion, which may
-        // legitimately be a container address.
+        // In environment variables, only collect addresses that are part of a URL. A bare address in an environment
+        // variable is a proxy exclusion, as in `NO_PROXY`, and may legitimately be a container address.
         let only_urls = variable.kind == VarKind::Environment;
         for (address, place) in in_texts(value, only_urls) {
             all.push(Used { role: Some(&variable.role), ..used(format!("`{name}`"), address, place) });
@@ -118,7 +118,7 @@ pub(super) fn networks(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
         };
         let free = || NETWORKS.iter().find(is_free).unwrap_or(&"10.244.0.0/16");
         let place = written(var).map(|value| &value.place);
-        // A role's own variables may contain addresses from that role's network.
+        // Allow an address inside the network if the address and the network come from variables of the same role.
         let of = cluster.roles.variable(var.as_str()).map(|variable| &variable.role);
         let within =
             |used: &&Used<'_>| net.contains(&used.address) && (used.role.is_none() || used.role != of);
@@ -160,7 +160,7 @@ const DETECTED: [&str; 4] = ["cpus", "mem", "disk", "ports"];
 /// 0.28.2).
 const DEFAULT_PORTS: &str = "[31000-32000]";
 
-/// The resource tables of the host's agent, each with the name of its variable.
+/// The host's variables that define Mesos agent resources, each as the variable's name and its table of resources.
 fn resources<'a>(
     cluster: &'a Cluster,
     host: &'a ClusterHost,
@@ -250,8 +250,8 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
             let taken: Vec<_> = cluster.ports_of(host).filter(|(ports, ..)| overlaps(ports)).collect();
             if !taken.is_empty() {
                 let offer = host.place_of(cluster, var, name).filter(|_| entries.contains_key(*name));
-                // If the agent offers the default port range, the inventory has no line for that range. Point the error
-                // at the variable that moved a service's port into the range instead.
+                // If the agent offers the default port range, the inventory has no line for that range to point the
+                // error at. Point instead at the variable that sets a service's port to a value in that range.
                 let moved = taken.iter().find_map(|(_, _, port)| host.written_port(cluster, &port.port));
                 let help = format!("exclude these ports from `ports` in `{var}`");
                 let (place, help) = match (offer, moved) {

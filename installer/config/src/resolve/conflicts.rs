@@ -13,8 +13,8 @@ use data::template::{Shape, Shared};
 use model::diagnostic::{Diagnostic, Diagnostics, Place};
 use model::{ContainerizerName, VarName};
 
-/// The values that the message template of a `[[conflicts]]` rule can use, in addition to `cluster`. Only the values
-/// that the template reads are filled in. They are the same for all hosts with the same roles and variables.
+/// The values that the message template of a role's `[[conflicts]]` rule can use, in addition to `cluster`. Fields that
+/// the template does not read are left empty. The values are the same for all hosts with the same roles and variables.
 #[derive(Serialize)]
 struct Context<'a> {
     /// The host's containerizers.
@@ -23,7 +23,7 @@ struct Context<'a> {
     has_secrets: bool,
     /// The ports that the host's agent offers to tasks.
     offered: Vec<String>,
-    /// The TCP ports of the host's services, each with its role.
+    /// The TCP ports that the host's services listen on, each mapped to the name of the service's role.
     ports: BTreeMap<String, &'a str>,
     vars: BTreeMap<&'a str, &'a Json>,
 }

@@ -24,7 +24,7 @@ pub struct Credentials {
 pub struct Certificate {
     /// The certificate in PEM format, followed by any intermediate certificates.
     pub pem: String,
-    /// A summary of the certificate's owner, fingerprint and expiry.
+    /// A one-line summary of the certificate: who it was issued to, its fingerprint and its expiry.
     pub note: String,
     /// The time from which the operator should replace the certificate; `None` if the tool renews it automatically.
     pub replace_from: Option<Timestamp>,
@@ -39,8 +39,8 @@ pub struct ExternalCredentials {
     pub client: Option<(Certificate, Arc<SecretString>)>,
 }
 
-/// A certificate revocation list (CRL) that cannot be signed, because the CA key is not on this machine. A previously
-/// signed CRL is used instead if it revokes the right certificates.
+/// A certificate revocation list (CRL) that this machine cannot sign, because it does not have the CA key. A CRL that
+/// was signed earlier is used instead, provided that it revokes the right certificates.
 #[derive(Debug, Clone)]
 pub struct Unsigned {
     /// The path of the CA's private key.
@@ -51,6 +51,7 @@ pub struct Unsigned {
 }
 
 impl Unsigned {
-    /// The placeholder content of the CRL until a signed one is found. It is never written to a host.
+    /// The text that takes the place of the certificate revocation list (CRL) until a signed CRL is found. This text is
+    /// never written to a host.
     pub const STAND_IN: &str = "a list of revoked certificates that is not signed\n";
 }

@@ -106,7 +106,7 @@ impl ListedMember {
     }
 }
 
-/// All ensembles by role, including empty ones.
+/// The ensembles (groups of hosts that run one service together) by role, including those that have no members.
 pub type Ensembles = BTreeMap<RoleName, Ensemble>;
 
 /// Creates the ensembles of a cluster, and sets the member numbers of `hosts`.
@@ -145,7 +145,7 @@ pub(super) fn all(
         .collect()
 }
 
-/// The smallest majority of an ensemble.
+/// The smallest number of members that forms a majority in an ensemble of `members` members.
 pub fn majority(members: usize) -> usize {
     members / 2 + 1
 }
@@ -171,9 +171,10 @@ pub(crate) fn shape(roles: &Catalogue) -> Shape {
     Shape::Record(declared.map(|role| (role.name.to_string(), Shape::of::<Ensemble>())).collect())
 }
 
-/// Builds the member list of a role's ensemble and records each host's member number. A member without an explicit
-/// number gets its position among the role's hosts. If another member already has that number, which can happen after
-/// hosts are reordered, the member gets the lowest free number.
+/// Builds the member list of a role's ensemble, and records each host's member number (such as a ZooKeeper server ID).
+///
+/// A host that sets no number gets its position among the role's hosts, counting from 1. That number may already be
+/// taken, for example after the hosts are reordered. The host then gets the lowest free number.
 pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEnsemble) -> Vec<Member> {
     let given = |host: &ClusterHost| {
         let number = host.vars.get(&declared.number.as_ref()?.value)?.as_u64()?;
@@ -182,9 +183,9 @@ pub(super) fn members(hosts: &mut [ClusterHost], role: &Role, declared: &RoleEns
     let has_role = |host: &ClusterHost| host.has(role.name.as_str());
     let mut taken: BTreeSet<u32> = hosts.iter().filter(|host| has_role(host)).filter_map(given).collect();
     let member = |(host, place): (&mut ClusterHost, u32)| {
-        // A member number of 0 means "use the position". But if a host sets 0 explicitly while other hosts set other
-        // numbers, the user is probably counting from 0. Keep the position even if it is taken, so that the duplicate
-        // number is reported.
+        // A member number of 0 means "use the host's position". But a user who explicitly writes 0 for one host and
+        // other numbers for the rest is probably counting from 0. In that case, use the position even if another member
+        // has that number, so that the user gets an error about the duplicate.
         let is_written = declared.number.as_ref().is_some_and(|name| host.written.contains_key(name));
         let free = || [place].into_iter().chain(1..).find(|number| is_written || !taken.contains(number));
         let number = given(host).or_else(free).unwrap_or(place);

@@ -24,8 +24,8 @@ struct Context<'a> {
     exports: BTreeMap<&'a str, BTreeMap<&'a str, &'a str>>,
 }
 
-/// Renders the exports (values that a role provides to all templates) of all roles, for the cluster and for each host.
-/// A role that no host has, and that is not external, exports empty strings.
+/// Renders the exports of all roles, for the cluster and for each host. Exports are values that a role provides to all
+/// templates. If a role is neither on any host nor an external service, its exports are empty strings.
 pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, diagnostics: &mut Diagnostics) {
     let roles = cluster.roles.clone();
     let mut of_cluster = Exports::new();
@@ -67,8 +67,8 @@ pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, diagnostics: &mut Diag
     cluster.exports = of_cluster;
 }
 
-/// The names under `exports` in the template context, used to check templates for unknown names. Only the given
-/// `roles`, and the exports that `which` selects, are included.
+/// Describes the names under `exports` in the template context, so that templates can be checked for unknown names. The
+/// result covers those exports of `roles` for which `which` returns true.
 pub(crate) fn shape<'a>(roles: impl Iterator<Item = &'a Role>, which: impl Fn(&RoleExport) -> bool) -> Shape {
     let of_role = |role: &Role| {
         let picked = role.exports.iter().filter(|(_, export)| which(export));
@@ -107,8 +107,8 @@ fn insert(exports: &mut Exports, role: &Role, name: &VarName, text: &str) {
     exports.entry(role.name.clone()).or_default().insert(name.clone(), text.trim().to_owned());
 }
 
-/// The exported values that `role` can use to compute its own exports. These are the exports of the roles that `role`
-/// includes or needs.
+/// The values that the export templates of `role` see under `exports`. An export is a value that a role provides to
+/// other templates; `role` sees the exports of the roles that it includes or needs.
 fn seen<'a>(
     role: &'a Role,
     roles: &'a Catalogue,

@@ -27,15 +27,16 @@ impl ClusterHost {
 
     /// The roles that the host had at its last run, according to its `receipt`. Unknown roles are omitted.
     ///
-    /// Returns `None` if no unit was removed from the host. A quorum member counts as a removed unit only if it has a
-    /// cleanup script: quorum members are removed by a separate procedure, and stay in the receipt until then.
+    /// Returns `None` if no unit was removed from the host since that run. For this test, quorum members without a
+    /// cleanup script are ignored. A separate procedure removes quorum members, and they stay in the receipt until it
+    /// has done so.
     pub fn former_roles(&self, cluster: &Cluster, receipt: &Receipt) -> Option<BTreeSet<RoleName>> {
         let had = |unit: &&RoleUnit| {
             (!unit.quorum || unit.cleanup.is_some()) && receipt.units.contains(&unit.name.value)
         };
         let has_lost = |role: &Role| role.units.iter().filter(had).any(|unit| !self.runs(role, unit));
-        // Also count a role if one of its units was removed, even if the receipt does not list the role. After an
-        // interrupted run, the receipt lists the new units but still has the old roles.
+        // A role with a removed unit counts as a former role even if the receipt does not list the role. This case
+        // arises after an interrupted run, whose receipt lists the new units but still has the old roles.
         let former = cluster.roles.iter().filter(|role| receipt.roles.contains(&role.name) || has_lost(role));
         cluster.roles.iter().any(has_lost).then(|| former.map(|role| role.name.clone()).collect())
     }

@@ -14,8 +14,8 @@ use crate::roles::{Catalogue, Role, applies};
 use model::diagnostic::{Diagnostics, Spanned};
 use model::{ContainerizerName, RoleName};
 
-/// A resolved cluster together with all errors found so far. If there are errors, the cluster may only be used to find
-/// further errors.
+/// A resolved cluster together with all errors found so far. If there are errors, the cluster must not be deployed; it
+/// only serves to find further errors.
 #[derive(Debug, Clone)]
 pub struct Resolved {
     /// The cluster, without invalid parts.
@@ -128,8 +128,9 @@ fn attributes(host: &Host, inventory: &Inventory) -> BTreeMap<String, String> {
     all
 }
 
-/// The union of the containerizers of all agents, meaning hosts with a role whose dependencies vary by containerizer.
-/// Falls back to the list in `[cluster]` if the union is empty.
+/// Every containerizer that at least one Mesos agent uses. A host counts as an agent if one of its roles has a
+/// dependency that applies only to a certain containerizer. If no agent has a containerizer, the result is the list in
+/// `[cluster]`.
 fn containerizers(
     inventory: &Inventory,
     hosts: &[ClusterHost],
@@ -143,8 +144,8 @@ fn containerizers(
     if all.is_empty() { inventory.containerizers.clone() } else { all }
 }
 
-/// The networks that may connect to the cluster's ports. They are aggregated, because firewalld rejects overlapping
-/// entries. A /0 network is split into two /1 networks, because the kernel rejects a /0.
+/// The networks that may connect to the cluster's ports. Overlapping networks are merged, because firewalld rejects
+/// overlapping entries. A /0 network is split into two /1 networks, because the kernel rejects a /0.
 fn access(inventory: &Inventory) -> Vec<Ipv4Net> {
     // Include each host's `listen` address, because other hosts behind the same NAT see connections coming from that
     // interface address.

@@ -58,13 +58,13 @@ use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, PortR
 pub struct Cluster {
     /// Its name.
     pub name: String,
-    /// The release.
+    /// The name of the release, which determines the package versions.
     pub release: String,
     /// The packages of the release.
     pub packages: Packages,
     /// The containerizers that any agent uses.
     pub containerizers: BTreeSet<ContainerizerName>,
-    /// The package repository.
+    /// The local directory with the built packages (`[packages] repo`).
     pub repo: Utf8PathBuf,
     /// Packages that the hosts' own repositories provide.
     pub provided: BTreeSet<PackageName>,
@@ -73,7 +73,7 @@ pub struct Cluster {
     /// The hosts that serve packages to the other hosts; `None` if the operator's machine uploads the packages to every
     /// host.
     pub mirrors: Option<Mirrors>,
-    /// The limits for changes and failures during a run.
+    /// The `[rollout]` limits, such as how many hosts a run changes at a time and how many may fail.
     pub rollout: Rollout,
     /// The networks that may connect to the cluster's ports, without overlaps: the addresses of the cluster's hosts,
     /// and the networks listed in `[access]`.
@@ -82,10 +82,11 @@ pub struct Cluster {
     pub tls: bool,
     /// Whether the tool issues the certificates.
     pub issues_certificates: bool,
-    /// The certificate revocation list (CRL), if the tool issues certificates; `None` until the first certificate has
-    /// been issued.
+    /// The certificate revocation list (CRL). It is `None` unless the tool is the issuer of the certificates and has
+    /// already issued at least one.
     pub revoked: Option<Certificate>,
-    /// The required CRL content, if the CRL cannot be signed because the CA key is not on this machine.
+    /// Set if this machine cannot sign the certificate revocation list (CRL), because it does not have the CA key. The
+    /// value is used to check whether a CRL that was signed earlier can be used instead.
     pub unsigned: Option<Unsigned>,
     /// The names of the hosts with revoked certificates, by certificate serial number.
     pub revoked_hosts: BTreeMap<String, String>,
@@ -93,14 +94,14 @@ pub struct Cluster {
     pub tls_notice: Duration,
     /// The secrets file (`[access] secrets`).
     pub secrets_file: Option<Utf8PathBuf>,
-    /// The secrets that look like placeholders, such as `${NAME}`.
+    /// The names of the secrets whose values look like unexpanded placeholders, such as `${NAME}`.
     pub placeholders: Vec<VarName>,
     /// The cluster's secrets file and certificate directory, if other clusters use them too.
     pub shared: Vec<Shared>,
-    /// The secrets and certificates that are not saved yet.
+    /// The secrets and certificates that this run has generated but not yet saved on the operator's machine.
     pub drafts: Drafts,
-    /// The hosts. They start out in inventory order; a run reorders them to match the order with which the cluster was
-    /// installed.
+    /// The hosts. After resolving, they are in inventory order. A run then restores the host order that the cluster was
+    /// installed with.
     pub hosts: Vec<ClusterHost>,
     /// The index of each host in `hosts`, by name.
     pub places: BTreeMap<HostName, usize>,
@@ -112,24 +113,26 @@ pub struct Cluster {
     pub policy: Arc<Declared>,
     /// The cluster-wide values that roles provide to templates, such as connection strings.
     pub exports: Exports,
-    /// The values of variables for the cluster as a whole.
+    /// The cluster-wide variable values: the role defaults, overridden by `[vars]`.
     pub(crate) vars: HostVars,
     /// The variables of `[vars]` and of groups, with their source locations.
     pub(crate) written: WrittenVars,
-    /// The certificates for external services, by role; empty before they are read.
+    /// The certificates for connecting to external services, by role. The map is empty until the certificate files have
+    /// been read.
     pub external: BTreeMap<RoleName, ExternalCredentials>,
     /// The private registries, by name.
     pub registries: BTreeMap<String, Registry>,
-    /// The registries' CA certificates in PEM format; empty before they are read.
+    /// The CA certificates of the private registries in PEM format, by registry name. The map is empty until the
+    /// certificate files have been read.
     pub registry_cas: BTreeMap<String, String>,
     /// The values of the secret variables that are set. Like certificates, they are loaded separately from the
     /// inventory.
     pub secrets: BTreeMap<VarName, SecretString>,
-    /// The tool version, and the digest of the files that the cluster was resolved from. The code that loads those
-    /// files sets the digest later.
+    /// The tool version, and the digest of the inventory and data files that define this cluster. Resolving leaves the
+    /// digest unset; the code that loaded those files fills it in afterwards.
     pub origin: Origin,
-    /// The operator's data files that override built-in files of the same name. The code that loads the files sets this
-    /// field.
+    /// The names of the operator's role, template and spec files that override built-in files. Resolving leaves the
+    /// list empty; the code that loaded those files fills it in afterwards.
     pub copies: Vec<String>,
     /// Notes for the operator about two things: inventory settings that work but have a preferred replacement, and
     /// optional files that the command cannot use.
@@ -150,8 +153,8 @@ pub struct ClusterHost {
     pub listen: IpAddr,
     /// The inventory groups that the host is in.
     pub groups: Vec<GroupName>,
-    /// All roles of the host in dependency order: those assigned in the inventory, and those that they include. Each
-    /// has the source location of the inventory entry that it comes from.
+    /// All roles of the host in dependency order: the roles assigned in the inventory, and the roles that those
+    /// include. Each role carries the source location of the inventory entry that caused the host to have it.
     pub roles: Vec<Spanned<RoleName>>,
     /// The containerizers of this agent.
     pub containerizers: BTreeSet<ContainerizerName>,
@@ -175,14 +178,14 @@ pub struct ClusterHost {
 }
 
 impl Cluster {
-    /// The package that hosts use for a role's package: the package itself, or an alternative listed in
-    /// `[packages] provided`.
+    /// Returns the package that hosts actually use when a role requires `package`. This is `package` itself, unless
+    /// `[packages] provided` lists one of its alternatives from another vendor.
     pub fn in_place_of<'a>(&'a self, package: &'a PackageName) -> &'a PackageName {
         let mut alternatives = self.roles.iter().flat_map(|role| role.alternatives.get(package)).flatten();
         alternatives.find(|other| self.provided.contains(*other)).unwrap_or(package)
     }
 
-    /// The host's roles, without those that another of its roles includes. They serve as the shortest description of
+    /// The host's top-level roles: those that no other role of the host includes. They are the shortest way to describe
     /// the host.
     pub fn top_roles(&self, host: &ClusterHost) -> Vec<RoleName> {
         let included: BTreeSet<&RoleName> =
@@ -195,8 +198,8 @@ impl Cluster {
         self.roles_of(host).flat_map(|role| &role.logs).filter_map(|place| host.directory(place)).collect()
     }
 
-    /// The data directories of a host's services, without duplicates. Variables that are set to a system directory are
-    /// ignored.
+    /// The data directories of a host's services, without duplicates. System directories such as `/var/lib` are left
+    /// out, even if a variable sets one as a data directory.
     pub fn data_directories(&self, host: &ClusterHost) -> Vec<HostPath> {
         let directories =
             self.roles_of(host).flat_map(|role| &role.data).filter_map(|directory| host.directory(directory));
@@ -210,14 +213,14 @@ impl Cluster {
 /// The variables set in the inventory, with their source locations.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct WrittenVars {
-    /// For all hosts.
+    /// The variables in `[vars]`, which apply to all hosts.
     pub(crate) all: Vars,
-    /// For groups.
+    /// The variables of each host group.
     pub(crate) groups: BTreeMap<GroupName, Vars>,
 }
 
-/// System directories. They are never treated as a service's data directory, because purging the data would delete
-/// them.
+/// Directories that belong to the operating system. They are never treated as a service's data directory, because
+/// purging the service's data would delete them.
 const SYSTEM: [&str; 12] = [
     "/etc/default",
     "/etc/sysconfig",
@@ -245,7 +248,8 @@ impl ClusterHost {
         if self.listen.is_unspecified() { self.address } else { self.listen }
     }
 
-    /// The value that `role` exports for this host under `name`; `None` if the cluster has no host with the role.
+    /// The value named `name` that `role` provides to this host's templates, such as a connection string; `None` if no
+    /// host in the cluster has the role.
     pub fn export(&self, role: &str, name: &str) -> Option<&str> {
         self.exports.get(role)?.get(name).map(String::as_str).filter(|text| !text.is_empty())
     }
@@ -295,15 +299,16 @@ impl ClusterHost {
             Kind::Table(table) => table.get(key).map(|entry| &entry.key.place),
             Kind::List(items) => {
                 let has = |item: &&Value| matches!(&item.kind, Kind::String(text) if text.contains(key));
-                // If no item contains `key`, point at the whole list. The item may be a command-line option that is
-                // written in its one-letter form.
+                // If no item contains `key`, point at the whole list. This happens if `key` is a long command-line
+                // option and the list has the option's one-letter form.
                 Some(items.iter().find(has).map_or(&value.place, |item| &item.place))
             }
             _ => None,
         })
     }
 
-    /// Resolves a role's directory reference on this host.
+    /// Resolves a directory that a role specifies, either as a path or as the name of a variable, to its path on this
+    /// host.
     pub fn directory(&self, directory: &PathRef) -> Option<HostPath> {
         match directory {
             PathRef::Path(path) => Some(path.clone()),

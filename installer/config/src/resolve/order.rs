@@ -6,11 +6,11 @@ use super::{Cluster, ClusterHost, ensemble, exports, mirrors, policy};
 use model::diagnostic::Diagnostics;
 
 impl Cluster {
-    /// Returns the cluster as if the inventory listed its hosts in a different order. `order` lists the hosts' current
-    /// indices in the new order.
+    /// Returns the cluster as if the inventory listed its hosts in a different order. `order[n]` is the current index
+    /// of the host that moves to position `n`.
     ///
     /// # Errors
-    /// An export template fails to render with the new order.
+    /// The template of a value that a role exports fails to render with the new order.
     pub fn in_order(&self, order: &[usize]) -> Result<Self, Diagnostics> {
         let hosts: Vec<ClusterHost> = order.iter().filter_map(|at| self.hosts.get(*at)).cloned().collect();
         let places = hosts.iter().zip(0..).map(|(host, place)| (host.name.clone(), place)).collect();

@@ -22,7 +22,8 @@ use policy::{
 /// compares the name with every netgroup and network.
 const SUGGESTED: usize = 100;
 
-/// The policy of an inventory, without its invalid parts.
+/// Builds the network policy from the inventory's `[netgroups]` and `[networks]`. Invalid parts are reported and left
+/// out.
 pub(super) fn resolve(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnostics) -> Declared {
     let role = cluster.roles.iter().find_map(|role| role.policy.as_ref());
     let mut declared = role.map(|role| without_rules(cluster, role)).unwrap_or_default();
@@ -61,14 +62,14 @@ pub(super) fn in_order(cluster: &Cluster) -> Declared {
 }
 
 impl Cluster {
-    /// Returns a copy of the cluster in which `host` applies the network policy. That host also takes over `inherited`,
-    /// the netgroups and networks that other hosts applied in earlier runs.
+    /// Returns a copy of the cluster in which `host` applies the network policy. `inherited` lists the netgroups and
+    /// networks that other hosts applied in earlier runs; `host` becomes responsible for them.
     pub fn with_policy_host(&self, host: HostName, inherited: Applied) -> Self {
         let policy = Declared { host: Some(host), inherited, ..Declared::clone(&self.policy) };
         Self { policy: policy.into(), ..self.clone() }
     }
 
-    /// The role whose hosts can apply the policy.
+    /// The role that a host must have to apply the network policy.
     pub fn role_of_policy(&self) -> Option<&model::RoleName> {
         let role = self.roles.iter().find_map(|role| role.policy.as_ref())?;
         let plugins = [Kind::Network, Kind::Netgroup].map(|kind| role.plugin(kind).role.as_str());
@@ -76,7 +77,8 @@ impl Cluster {
     }
 }
 
-/// The parts of the policy that derive from the hosts and their variables rather than from rules.
+/// Builds the parts of the network policy that do not come from rules, but from the hosts and their variables. An
+/// example is the IP pool.
 fn without_rules(cluster: &Cluster, role: &RolePolicy) -> Declared {
     let first = |kind| cluster.with_role(role.plugin(kind).role.as_str()).next();
     let Some(host) = cluster.role_of_policy().and_then(|role| cluster.with_role(role.as_str()).next()) else {
@@ -102,8 +104,9 @@ fn without_rules(cluster: &Cluster, role: &RolePolicy) -> Declared {
     }
 }
 
-/// Replaces the help text of errors that occur when the user writes tables with rules into the `other_profiles`
-/// variable, which accepts only Calico profile names. The new help points to `[netgroups]` and `[networks]`.
+/// Improves the help for one mistake: writing policy rules into the variable that `role.other_profiles` names. That
+/// variable accepts only Calico profile names. The help of the resulting errors is replaced with a pointer to
+/// `[netgroups]` and `[networks]`.
 fn point_to_tables(role: &RolePolicy, inventory: &Inventory, diagnostics: &mut Diagnostics) {
     let written = inventory.vars.iter().find(|(name, _)| name.value == role.other_profiles);
     let Some(diagnostic::Kind::List(items)) = written.map(|(_, value)| &value.kind) else { return };
@@ -162,13 +165,14 @@ struct Resolver<'a> {
     groups: BTreeSet<Group>,
     /// A cache of the addresses that each host selector resolves to.
     selected: BTreeMap<String, Result<Vec<Ipv4Net>, SelectorError>>,
-    /// The number of rules so far.
+    /// The number of policy rules produced so far, which must not exceed `MOST_RULES`.
     count: usize,
     diagnostics: &'a mut Diagnostics,
 }
 
 impl Resolver<'_> {
-    /// Adds a table to the policy. A table without a valid name is only validated.
+    /// Adds one `[netgroups.NAME]` or `[networks.NAME]` table to the policy. `group` is `None` if the name is invalid;
+    /// the table is then checked for errors but not added.
     fn table(&mut self, group: Option<Group>, table: &PolicyTable, declared: &mut Declared) {
         let kind = group.as_ref().map_or(Kind::Netgroup, Group::kind);
         let mut profile = group.as_ref().map(Profile::initial).unwrap_or_default();
@@ -189,15 +193,17 @@ impl Resolver<'_> {
         declared.policy.profiles.extend(group.map(|group| (group, profile)));
     }
 
-    /// Resolves a tag that appears in a netgroup or network table, according to `kind`. In a network table, a tag that
-    /// matches the name of a network refers to that network, as it does in calicoctl (`NetworkMappedProfile`).
+    /// Resolves a tag in a policy table. `kind` tells whether the table defines a netgroup or a network. In a network's
+    /// table, a tag that equals the name of a network refers to that network, as it does in calicoctl
+    /// (`NetworkMappedProfile`).
     fn meaning(&self, tag: Tag, kind: Kind) -> Tag {
         let network =
             tag.name().filter(|_| kind == Kind::Network).and_then(|name| Group::new(kind, &name).ok());
         network.filter(|network| self.groups.contains(network)).map_or(tag, Tag::Group)
     }
 
-    /// Parses one written rule, which may expand to several rules.
+    /// Parses one policy rule from the inventory. A rule that selects hosts expands to several rules, one for each CIDR
+    /// block of those hosts.
     fn rule(&mut self, text: &Spanned<String>, kind: Kind) -> Vec<Rule> {
         let place = |span: Range<usize>| text.place.part_of_string(text, span);
         let (WrittenRule { rule, groups, hosts }, errors) = WrittenRule::parse(text);
@@ -262,8 +268,8 @@ impl Resolver<'_> {
         }
     }
 
-    /// Counts `more` rules and returns whether the total is within the limit. Reports an error when the limit is first
-    /// exceeded.
+    /// Adds `more` to the count of policy rules, and returns whether the count is still within `MOST_RULES`. Only the
+    /// call that first exceeds the limit reports an error.
     fn has_room(&mut self, more: usize, place: &Place) -> bool {
         let had_room = self.count <= MOST_RULES;
         self.count += more;

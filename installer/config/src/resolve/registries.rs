@@ -24,7 +24,7 @@ impl std::fmt::Debug for LoginContext<'_> {
 }
 
 impl Cluster {
-    /// The logins to private registries whose passwords are loaded.
+    /// The logins to private Docker registries. A login is omitted if its password has not been loaded.
     pub fn registry_logins(&self) -> impl Iterator<Item = LoginContext<'_>> {
         self.registries.iter().filter_map(|(registry, settings)| {
             let RegistryLogin { user, secret } = settings.login.as_ref()?;

@@ -30,8 +30,8 @@ const LONGEST_NAME: usize = 64;
 const HOST: &str = "{host}";
 
 impl Cluster {
-    /// Computes the ACLs of all hosts for `service`, and stores them in that service's `Ensemble`. Nothing is stored
-    /// for an external service.
+    /// Computes which keys each host may access in the key-value store `service`, such as etcd. The resulting ACLs are
+    /// stored in the service's `Ensemble`. Nothing is stored for an external service.
     pub(super) fn grant_rights(&mut self, service: &Role) {
         let rights = self.rights_in(service);
         if let Some(ensemble) = self.ensembles.get_mut(&service.name).filter(|it| !it.external) {
@@ -47,8 +47,9 @@ impl Cluster {
             let user = name.get(..LONGEST_NAME).unwrap_or(name);
             let keys = users.entry(user).or_default();
             keys.all |= host.has(service.name.as_str());
-            // `{host}` in an ACL later stands for the user name. If the user name had to be truncated, it differs from
-            // the host name, so replace `{host}` with the full host name here.
+            // When the ACL is applied, `{host}` in a key is replaced by the user name. The user name is normally the
+            // host name, but is truncated if the host name is too long. In that case, substitute the full host name
+            // here.
             let own = |key: &KeyPattern| match user == name {
                 true => key.to_string(),
                 false => key.as_str().replace(HOST, name),

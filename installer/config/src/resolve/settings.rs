@@ -71,7 +71,7 @@ fn options<'a>(words: &[&'a str], accepts: &Accepts) -> Vec<(&'a str, Cow<'a, Js
     options
 }
 
-/// A setting in the inventory.
+/// One setting that the inventory passes to a program, together with the context needed to check it.
 struct Given<'a> {
     cluster: &'a Cluster,
     host: &'a ClusterHost,
@@ -82,13 +82,14 @@ struct Given<'a> {
     var: &'a VarName,
     variable: &'a Variable,
     name: &'a str,
-    /// The setting's value. It is null for an item in a list of words, and for an option whose value was not
-    /// recognized.
+    /// The setting's value. It is JSON `null` if the setting is a bare word in a list, or a command-line option for
+    /// which no value was found.
     value: &'a Json,
 }
 
 impl Given<'_> {
-    /// The note for a setting that still works although the role offers a replacement for it.
+    /// Returns a note if the inventory passes a setting directly to the program although the role offers a replacement
+    /// for it, such as a variable. There is a note only if the setting still works.
     fn note(&self) -> Option<Diagnostic> {
         let Self { cluster, host, variable, var, name, .. } = self;
         let (given, source) =
@@ -188,8 +189,9 @@ impl Given<'_> {
             let message = format!("`{program}` cannot parse `{text}`: `{written}` must be {expected}");
             let help = match (accepts.forms.get(*name), kind.and_then(|kind| kind.meant(&text))) {
                 _ if let Some(bytes) = bytes => format!("write `{name} = {bytes}`"),
-                // For a list setting, the required format (`form`) applies to each item. If the value already matches
-                // that format, the user only forgot the list brackets, so the format is not the right help.
+                // In a list setting, each item must match the required format (`form`). If the whole value already
+                // matches that format, the user only forgot the list brackets. Describing the format would then not
+                // help.
                 (Some(form), _) if kind != Some(SettingKind::List) || !form.matches.is_match(&text) => {
                     format!("write {}", form.says)
                 }
@@ -215,8 +217,8 @@ impl Given<'_> {
         wrong(format!("`{program}` does not accept `{text}` for `{written}`"), help)
     }
 
-    /// If the release's version of the program does not support the setting `name`, describes the versions that do;
-    /// otherwise `None`.
+    /// Describes the program versions that support the setting `name`, for an error message. Returns `None` if the
+    /// version in the cluster's release supports the setting.
     fn other_supporting_versions(&self, name: &str) -> Option<String> {
         let Self { cluster, accepts, .. } = self;
         let versions = accepts.only_when.get(name).filter(|when| !when.holds(&cluster.packages));
@@ -235,7 +237,8 @@ fn is_known_release(cluster: &Cluster, role: &Role, accepts: &Accepts) -> bool {
             && !packages.any(|package| cluster.provided.contains(cluster.in_place_of(&package.value))))
 }
 
-/// Returns a note for each inventory variable whose setting names cannot be checked.
+/// Returns a note for each inventory variable whose program settings are not checked, because the role does not list
+/// the valid settings for the installed program version.
 pub fn unchecked_settings(cluster: &Cluster) -> Diagnostics {
     let mut notes = Diagnostics::new();
     for (role, (var, variable)) in
@@ -265,8 +268,8 @@ pub fn unchecked_settings(cluster: &Cluster) -> Diagnostics {
     notes.sorted()
 }
 
-/// Looks up `name` in the variable's `given` table, which lists the settings that the role sets itself. An exact name
-/// takes precedence over a `*` pattern.
+/// Looks up the setting `name` among the program settings that the role sets itself (the variable's `given` table). An
+/// entry with exactly that name takes precedence over an entry that ends in the wildcard `*`.
 fn entry<'a>(variable: &'a Variable, name: &str) -> Option<(&'a String, &'a String)> {
     let is_it = |given: &str| match given.strip_suffix('*') {
         Some(beginning) => name.starts_with(beginning),
@@ -304,7 +307,8 @@ fn plain(name: &str) -> String {
     name.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
 }
 
-/// Finds another role that writes the file for this flag.
+/// Finds a role that already writes the option file for `flag` into `directory`. The role that declares the directory
+/// does not count.
 fn other_with<'a>(
     directory: &RoleFlagDirectory,
     flag: &str,

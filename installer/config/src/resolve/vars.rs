@@ -66,12 +66,13 @@ impl HostVars {
     }
 }
 
-/// The cluster and group values that hosts inherit.
+/// The cluster-wide and per-group variable values that hosts inherit.
 pub(super) struct Values {
     /// The cluster-wide values.
     pub(super) cluster: HostVars,
     groups: BTreeMap<GroupName, BTreeMap<VarName, Json>>,
-    /// A cache of the previous host's values, because consecutive hosts usually have the same ones.
+    /// The variable values of the most recently resolved host. They are cached because consecutive hosts usually have
+    /// the same values.
     last: Option<Last>,
 }
 
@@ -83,7 +84,7 @@ struct Last {
     values: Arc<HostVars>,
 }
 
-/// The scope in which values are set.
+/// Where in the inventory a variable is set: in `[vars]`, in a group or on a host.
 #[derive(Clone, Copy)]
 enum Owner<'a> {
     Cluster,
@@ -146,8 +147,9 @@ impl Values {
     }
 }
 
-/// Merges `new` over `old`. Tables are merged key by key, and an empty string removes an inherited key. If a key in a
-/// nested table has no inherited value, an empty string is kept as its value.
+/// Merges the value `new` over the inherited value `old`. Tables are merged key by key, and a key that `new` sets to an
+/// empty string is removed. The exception is a key in a nested table (`is_inner`) that `old` does not have: such a key
+/// keeps the empty string as its value.
 fn merged(old: Json, new: &Json, is_inner: bool) -> Json {
     let Json::Object(entries) = new else { return new.clone() };
     let mut table = if let Json::Object(table) = old { table } else { Map::new() };
@@ -169,7 +171,8 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// The valid values of known variables.
+    /// Validates `vars` against the roles' declarations and returns the valid values. Unknown variables and invalid
+    /// values are reported.
     fn all(&self, vars: &Vars, owner: Owner<'_>, diagnostics: &mut Diagnostics) -> BTreeMap<VarName, Json> {
         let mut values = BTreeMap::new();
         for (name, value) in vars {
@@ -243,9 +246,9 @@ impl Check<'_> {
         values
     }
 
-    /// Whether an entry in a table-valued variable is really a separate variable that was written under the wrong TOML
-    /// header. Returns false if the program has a setting with the entry's name, or if the entry's value is not valid
-    /// for the variable of that name.
+    /// Whether `entry`, a key in the table of `variable`, is really a separate variable that was written below the
+    /// wrong TOML header. This is assumed if a variable with the entry's name exists and accepts the entry's value. It
+    /// is never assumed if the program has a setting with that name.
     fn is_misplaced_variable(&self, variable: &Variable, entry: &Entry) -> bool {
         let strayed = self.roles.variable(&entry.key);
         variable.accepts.kind(&entry.key).is_none()
@@ -278,7 +281,8 @@ impl Check<'_> {
         entries.iter().filter(is_idle).map(diagnostic).collect()
     }
 
-    /// Whether a group or host can inherit a value of the variable, or of a key of its table.
+    /// Whether the group or host `owner` can inherit a value for the variable `name`. If `key` is given, the question
+    /// is about that key in the variable's table.
     fn is_inherited(&self, owner: Owner<'_>, name: &Spanned<VarName>, key: Option<&str>) -> bool {
         let has = |vars: &Vars| match (vars.get(name).map(|value| &value.kind), key) {
             (Some(Kind::Table(table)), Some(key)) => {
@@ -297,9 +301,9 @@ impl Check<'_> {
             || default().is_some()
     }
 
-    /// Specific help for an unknown variable whose name is recognized as something else. The name may be a key of
-    /// another inventory table, a name from another tool, or a program setting that the roles configure in another way
-    /// (such as `--port` through `web_port`).
+    /// Returns specific help for an unknown variable if its name is recognized as something else. Three kinds of names
+    /// are recognized: keys of other inventory tables, names from other tools, and program settings that a role
+    /// configures in another way. For example, the variable `web_port` may set the option `--port`.
     fn not_a_variable(&self, name: &str) -> Option<String> {
         if let Some(here) = self.roles.iter().find_map(|role| role.other_names.get(name)) {
             return Some(match here.parse::<VarName>() {
@@ -377,8 +381,9 @@ impl Check<'_> {
         (!concerned).then(|| Diagnostic::new(&name.place, message()).help(without))
     }
 
-    /// Whether the host has or might have the role. In case of doubt, this returns true: the host's role list may have
-    /// been dropped as invalid, or it may contain an unknown role, which could include any other role.
+    /// Whether the host has the role, or might have it. The answer is also true if the host's role list may have been
+    /// dropped as invalid. It is true as well if the list contains an unknown role, because that role could include any
+    /// other.
     fn has(&self, host: &Host, role: &RoleName) -> bool {
         if host.roles.is_empty() && self.inventory.incomplete {
             return true;

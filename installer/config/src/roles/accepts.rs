@@ -112,7 +112,8 @@ impl Accepts {
         }
     }
 
-    /// Whether the list of known settings is meant to cover `name`. If so, `name` is an error unless it is in the list.
+    /// Whether the list of known settings is meant to be complete for names like `name`. If so, `name` is rejected
+    /// unless the list contains it. If not, an unlisted `name` is accepted.
     pub fn is_complete_for(&self, name: &str) -> bool {
         !self.names.is_empty() && self.among.as_ref().is_none_or(|among| among.is_match(name))
     }
@@ -206,8 +207,8 @@ impl SettingKind {
         Some(number.parse::<f64>().ok()? * factor)
     }
 
-    /// Guesses the intended value of a string in another program's notation: `15secs` for `15 s` or `15`, and `true`
-    /// for `yes`.
+    /// Guesses which value the user meant by `text`, which is not in this setting type's notation. For example, a
+    /// duration of `15 s` or `15` yields `15secs`, and a boolean `yes` yields `true`.
     pub fn meant(self, text: &str) -> Option<String> {
         if self == Self::Bool {
             return parse_loose_bool(text).map(|flag| flag.to_string());

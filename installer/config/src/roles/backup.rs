@@ -89,8 +89,8 @@ pub struct RoleReconcile {
 
 impl RoleBackup {
     /// Checks that the keys of `[backup]` are consistent with each other and with the rest of the role.
-    /// `has_directories` is whether the role has `data` directories, and `can_join` whether it defines how a host joins
-    /// its ensemble.
+    /// `has_directories` tells whether the role declares `data` directories. `can_join` tells whether the role defines
+    /// how a host joins the other hosts that run its service.
     pub(super) fn check(&self, has_directories: bool, can_join: bool, document: &mut Document) {
         let mut diagnostic = |at: &Spanned<String>, what: &str, help: &str| {
             document.push(Diagnostic::new(&at.place, what).help(help));

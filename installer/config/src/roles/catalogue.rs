@@ -62,8 +62,8 @@ impl Catalogue {
         diagnostics.or(catalogue)
     }
 
-    /// Drops each role's `includes`, `needs` and `files` entries whose `when` condition does not hold for the release
-    /// that consists of `packages`.
+    /// Removes the parts of each role that do not apply to the release, whose package versions are in `packages`. These
+    /// are the `includes`, `needs` and `files` entries whose `when` condition is false.
     pub(crate) fn restricted_to(mut self: Arc<Self>, packages: &Packages) -> Arc<Self> {
         if self.iter().any(Role::depends_on_release) {
             Arc::make_mut(&mut self).roles.values_mut().for_each(|role| role.restrict_to(packages));
@@ -170,8 +170,9 @@ impl Catalogue {
         vars.filter(|(_, variable)| variable.kind != VarKind::Secret)
     }
 
-    /// The variables that the template of `export`, a value that `role` provides to other templates, can use. A
-    /// cluster-wide export sees only cluster-wide variables, unless it sets `first_host`.
+    /// The variables that the template of `export` can use. An export is a value that `role` provides to other
+    /// templates. A cluster-wide export sees only cluster-wide variables, unless it sets `first_host` to use the
+    /// variables of the role's first host.
     pub fn variables_of_export<'a>(
         &'a self,
         role: &'a Role,
@@ -236,8 +237,8 @@ impl Catalogue {
     fn check_variables(&self, role: &Role, diagnostics: &mut Diagnostics) {
         let of_variables = role.vars.values().map(|variable| ("given", &variable.given, &variable.place));
         for (key, names, place) in of_variables.chain([("other_names", &role.other_names, &role.place)]) {
-            // Each value is either a variable name or a free-text description, and only names are checked. A
-            // description contains spaces, so it never parses as a name.
+            // Each value in the map is either a variable name or a free-text description. Only variable names are
+            // checked. A description contains spaces, so it never parses as a name.
             let names = names.values().filter(|instead| instead.parse::<VarName>().is_ok());
             for unknown in names.filter(|name| self.variable(name).is_none()) {
                 let help = suggestion(unknown, "variables", self.variables().map(|(name, _)| name.as_str()));

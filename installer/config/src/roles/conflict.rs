@@ -29,14 +29,14 @@ pub(crate) struct ConflictSection {
     pub(crate) remedy: String,
 }
 
-/// Settings that can contradict each other.
+/// A role's rule that detects inventory settings that contradict each other.
 #[derive(Debug, Clone)]
 pub struct Conflict {
-    /// The settings.
+    /// The settings that the rule is about. The error points at the first of them that the inventory sets.
     pub at: Vec<Spanned<Setting>>,
     /// The template of the error message.
     pub says: Template,
-    /// The variables that the template reads; `None` if it reads all.
+    /// The names that the message template reads from `vars`; `None` if the template uses `vars` as a whole.
     pub vars: Option<BTreeSet<String>>,
     /// Whether the template reads `ports`, the ports of the host's services.
     pub has_ports: bool,

@@ -192,7 +192,7 @@ impl Definition {
         self.includes.iter().map(|include| &include.role).chain(self.needs.iter().map(|need| &need.role))
     }
 
-    /// Checks for contradictions.
+    /// Checks the role's files, units and `[backup]` table for keys that contradict each other.
     pub(super) fn check(&self, document: &mut Document) {
         self.files.iter().for_each(|file| file.check(document));
         self.units.iter().for_each(|unit| unit.check(document));
@@ -210,7 +210,8 @@ impl Definition {
         self.verify.iter().filter_map(VerifyRule::script).chain(of_backup).chain(of_restore)
     }
 
-    /// The variables of type bool that enable settings of the operating system.
+    /// The names of the boolean variables that switch the role's operating system settings on or off: kernel modules,
+    /// IP protocols in the firewall, and SELinux permissive mode.
     pub(super) fn conditions(&self) -> impl Iterator<Item = &Spanned<VarName>> {
         let modules = self.kernel_modules.iter().filter_map(|module| module.when.as_ref());
         let protocols = self.protocols.iter().filter_map(|protocol| protocol.when.as_ref());

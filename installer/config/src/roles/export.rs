@@ -46,13 +46,15 @@ pub struct RoleExport {
     pub description: String,
     /// The template of the value.
     pub template: Template,
-    /// The variables that the template reads; `None` if it reads all.
+    /// The names that the export's template reads from `vars`; `None` if the template uses `vars` as a whole.
     pub vars: Option<BTreeSet<String>>,
     /// Whether there is one value for the cluster, or one for each host.
     pub scope: Scope,
-    /// Whether the cluster-wide value is rendered with the variables of the role's first host.
+    /// Whether the template of a cluster-wide export also sees per-host variables. Their values come from the first
+    /// host in the inventory that has the role.
     pub first_host: bool,
-    /// Whether the export is added automatically to a user's older copy of the role file that does not have it.
+    /// Whether this export of a built-in role is also added to an operator's copy of the role file, if that copy is
+    /// older and does not define the export.
     pub in_copies: bool,
 }
 

@@ -139,7 +139,8 @@ impl PathPattern {
     /// The placeholder for the entry's key.
     pub const KEY: &'static str = "{{ item.key }}";
 
-    /// Builds the path for the entry `key`, on a host where the variable [`Self::below`] has the value `directory`.
+    /// Builds the actual path. `key` replaces the placeholder `{{ item.key }}`. `directory` is the host's value of the
+    /// variable that the path begins with (see [`Self::below`]).
     ///
     /// # Errors
     /// The key or the directory makes the path invalid.
@@ -150,7 +151,7 @@ impl PathPattern {
         format!("{directory}{}", self.path.as_str().replace(Self::KEY, key)).parse()
     }
 
-    /// The variable that holds the directory with which the path begins.
+    /// The variable `NAME` if the path begins with `{{ vars.NAME }}`. That variable holds a directory.
     pub fn below(&self) -> Option<&VarName> {
         self.below.as_ref()
     }

@@ -58,7 +58,7 @@ use model::{PackageName, RoleName, VarName};
 pub struct Role {
     /// The role's name, derived from the name of its file.
     pub name: RoleName,
-    /// The source location of the first byte of the role file, for errors about the role as a whole.
+    /// A source location that points at the start of the role file, for errors about the role as a whole.
     pub place: Place,
     /// The variables that the role declares.
     pub vars: BTreeMap<VarName, Variable>,
@@ -66,8 +66,8 @@ pub struct Role {
     pub exports: BTreeMap<VarName, RoleExport>,
     /// The role's rules for detecting inventory settings that contradict each other.
     pub conflicts: Vec<Conflict>,
-    /// The roles that this role includes or needs, regardless of conditions on the release. This role's templates can
-    /// use the variables of those roles.
+    /// The roles that this role includes or needs, even if a `when` condition disables the dependency for the current
+    /// release. This role's templates can use the variables of those roles.
     near: BTreeSet<RoleName>,
     definition: Definition,
 }
@@ -81,8 +81,8 @@ impl Deref for Role {
 }
 
 impl Role {
-    /// How the role's ensemble tracks its membership. The protocol is `FixedQuorum` if the role has a `majority`
-    /// requirement that specifies a file with the quorum size.
+    /// How the hosts that run this role's service together track their membership. The result is `FixedQuorum` if the
+    /// role's `[[requires]]` has a `majority` entry that specifies the file with the quorum size.
     pub fn protocol(&self) -> desired::Protocol {
         let leaves_stopped = self.ensemble.as_ref().is_some_and(|ensemble| ensemble.leaves_stopped);
         let mut majorities = self.requires.iter().filter_map(|requirement| requirement.majority.as_ref());
@@ -139,8 +139,8 @@ impl Role {
         (role, document.into_diagnostics())
     }
 
-    /// Completes a user's copy of a built-in role file. Files, variables and exports that the built-in templates
-    /// require are added from `original` if the copy does not have them.
+    /// Completes an operator's copy of a built-in role file. `original` is the built-in file. If the copy is missing a
+    /// file, variable or export that the built-in templates require, the missing entry is taken from `original`.
     fn complete_from(&mut self, original: &Source) {
         let (Some(original), _) = Self::read(self.name.clone(), original) else { return };
         for (name, variable) in original.vars.into_iter().filter(|(_, variable)| variable.in_copies) {
@@ -156,7 +156,8 @@ impl Role {
         }
     }
 
-    /// Whether any entry has a `when` condition on the release.
+    /// Whether any of the role's `includes`, `needs` or `files` entries has a `when` condition on the release's package
+    /// versions.
     fn depends_on_release(&self) -> bool {
         self.includes.iter().any(|include| include.when.is_some())
             || self.needs.iter().any(|need| need.when.is_some())
@@ -176,7 +177,8 @@ impl Role {
         self.packages.iter().chain(&self.optional_packages)
     }
 
-    /// The names that `[packages] provided` can contain for this role.
+    /// The package names of this role that the inventory may list in `[packages] provided`: the role's own packages,
+    /// and their alternatives from other vendors.
     pub fn providable(&self) -> impl Iterator<Item = &PackageName> {
         self.all_packages().map(|package| &package.value).chain(self.alternatives.values().flatten())
     }

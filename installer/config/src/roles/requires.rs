@@ -191,7 +191,7 @@ pub struct LastingFile {
     pub only_with_peers: bool,
 }
 
-/// The subject of a requirement.
+/// What a role's requirement checks on a host.
 #[derive(Debug, Clone, Copy)]
 pub enum Subject<'a> {
     /// The version of a package or fact.
@@ -200,13 +200,13 @@ pub enum Subject<'a> {
     Value(&'a FactBounds),
     /// The version that a package was built for.
     BuiltFor(&'a BuiltFor),
-    /// The size of a majority.
+    /// The quorum size that a service's members are started with, which must equal their majority.
     Majority(&'a Majority),
-    /// A network.
+    /// A network that must not overlap with any other network of the host.
     Network(&'a OwnNetwork),
-    /// Files listed in another file.
+    /// Files that are listed in a JSON file and must exist on the host.
     NamedFiles(&'a NamedFiles),
-    /// A file that must not be added or removed.
+    /// A file that must not be added or removed while its service is running.
     LastingFile(&'a LastingFile),
 }
 

@@ -135,8 +135,8 @@ impl Variable {
         }
     }
 
-    /// Whether `value` means "remove the inherited value". An empty string has this meaning, unless the empty string is
-    /// itself a valid value for this variable.
+    /// Whether `value` means "remove the inherited value". An empty string has this meaning, except for variables that
+    /// accept the empty string as a value.
     pub fn is_removed_by(&self, value: &Value) -> bool {
         self.kind != VarKind::Secret && value.is_empty_text() && self.check("", value).is_err()
     }
@@ -271,7 +271,8 @@ impl Variable {
             Kind::String(text) => text.trim().parse().ok()?,
             _ => return None,
         };
-        // A number far above the default in seconds is probably meant as milliseconds, the unit that most programs use.
+        // If the number is far above the variable's default (which is in seconds), the user probably meant
+        // milliseconds, the unit that most programs use.
         let default = self.default.as_ref().and_then(Json::as_u64).filter(|default| *default > 0);
         if self.kind == VarKind::Duration
             && number % 1000 == 0
@@ -288,8 +289,9 @@ impl Variable {
         Some(format!("for example, write `{name} = \"{number}{unit}\"`"))
     }
 
-    /// Converts one entry of a table-valued variable. An empty string is accepted, and later removes the entry. If the
-    /// program parses this setting as JSON, the value may also be a table or a list.
+    /// Converts one entry of a table-valued variable for templates. An empty string is accepted as the value; it
+    /// removes the inherited entry when the tables are merged. The value may be a table or a list only if the program
+    /// parses this setting as JSON.
     fn entry(&self, entry: &Entry) -> Result<(String, Json), Diagnostics> {
         let is_json = self.accepts.kind(&entry.key) == Some(SettingKind::Json);
         let value = match &entry.value.kind {

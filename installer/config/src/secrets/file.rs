@@ -22,14 +22,14 @@ pub(super) const FORMAT: Format = Format(1);
 /// The minimum length of a secret.
 const SHORTEST: usize = 8;
 
-/// The line of one secret.
+/// One entry of the secrets file, with its line number.
 pub(super) struct Line {
     number: usize,
     pub(super) name: String,
     pub(super) given: Given,
 }
 
-/// Where a line takes its secret from.
+/// The source of a secret's value, as written in the secrets file.
 pub(super) enum Given {
     /// A literal value: `"secret"`.
     Text(String),
@@ -37,7 +37,7 @@ pub(super) enum Given {
     Variable(String),
 }
 
-/// The lines of the file, in their order.
+/// Parses the secrets file and returns its entries in file order.
 pub(super) fn parse(path: &Utf8Path, text: &str) -> Result<Vec<Line>, SecretsError> {
     let number = |span: Option<Range<usize>>| {
         let before = span.and_then(|span| text.get(..span.start)).unwrap_or_default();
@@ -105,7 +105,8 @@ impl Line {
         }
     }
 
-    /// Resolves the line's secret; `None` if it comes from an environment variable and the cluster does not use it.
+    /// Returns the name and value of this entry's secret. Returns `None` for a secret that refers to an environment
+    /// variable but that the cluster does not use.
     fn value(
         &self,
         cluster: &Cluster,
@@ -147,9 +148,11 @@ impl Line {
         }
     }
 
-    /// Returns the secret's name, the role variable that declares it (`None` for a registry password), and whether the
-    /// cluster uses the secret. The default name, `registry_password`, is accepted even if no registry uses it any
-    /// more.
+    /// Returns three things about this entry's secret: its name, the role variable that declares it (`None` for a
+    /// registry password), and whether the cluster uses it.
+    ///
+    /// Unknown names are errors. The exception is `registry_password`, the default name for registry passwords, which
+    /// is accepted even if no registry uses it any more.
     fn meaning<'a>(&self, cluster: &'a Cluster) -> Result<(VarName, Option<&'a Variable>, bool), String> {
         let known = || cluster.roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret);
         if let Some((name, variable)) = known().find(|(known, _)| known.as_str() == self.name) {
@@ -175,9 +178,9 @@ fn env_secret_problem(value: &str, declared: Option<&Variable>) -> Option<String
     }
 }
 
-/// The help for an invalid secret; `None` if the secret is valid. A role's secret must match the format that its
-/// variable declares in `form`. Without a `form`, it must be printable ASCII without spaces, and at least
-/// `SHORTEST` characters long.
+/// The help for an invalid secret; `None` if the secret is valid. If the secret's variable declares a format in `form`,
+/// the secret must match that format. Otherwise a role's secret must consist of at least `SHORTEST` printable ASCII
+/// characters, without spaces.
 fn secret_problem(secret: &str, declared: Option<&Variable>) -> Option<String> {
     let is_word = secret.len() >= SHORTEST && secret.chars().all(|c| c.is_ascii_graphic());
     match declared.map(|variable| &variable.form) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ENTER, HAS_DIGEST, LISTENS, WRITTEN_BEFORE, joined};
 
-/// Shell functions by their names, without comments.
+/// The shell functions that role scripts can call, by name. Their definitions are stored without comments.
 #[derive(Debug, Clone)]
 pub struct Library(BTreeMap<String, String>);
 

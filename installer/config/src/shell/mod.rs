@@ -7,19 +7,22 @@ pub use library::called_once;
 
 /// `enter DIRECTORY`: safely changes to a directory, even if other users can write to its parent directories.
 pub const ENTER: &str = include_str!("enter.sh");
-/// Shell functions for the package hold, which excludes packages from system updates. `read_hold` reads the held
-/// packages, and `lift_hold FILE` lets one call of the package manager ignore the hold.
+/// Shell functions for the package "hold", the configuration that excludes the cluster's packages from system updates.
+/// `read_hold` reads which packages are excluded. `lift_hold FILE` lets one call of the package manager ignore the
+/// exclusions.
 pub const HOLD: &str = include_str!("hold.sh");
-/// `listens ADDRESS PORT PATH`: whether only root or the owner of `PATH` listens on the port. This distinguishes the
-/// service from another user's process.
+/// The shell function `listens ADDRESS PORT PATH`. It tests whether every process that listens on the port belongs to
+/// root or to the owner of `PATH`. This distinguishes the real service from another user's process on that port.
 pub const LISTENS: &str = include_str!("listens.sh");
 /// `has_digest DIGEST FILE`: whether a file has the given digest.
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
-/// `written_before PATTERN`: prints the matches of a regular expression in the files that earlier runs wrote.
+/// The shell function `written_before PATTERN`. It searches the files that earlier runs of the tool wrote on the host,
+/// and prints the matches of the regular expression.
 const WRITTEN_BEFORE: &str = include_str!("written_before.sh");
 
-/// Prepends to one of the tool's own scripts the definitions of the built-in shell functions that it calls. Role
-/// scripts use the whole [`Library`] instead.
+/// Takes a script that is part of the tool, and prepends the definitions of the built-in shell functions that the
+/// script calls. Scripts from roles are linked with a [`Library`] instead, which also has the functions in
+/// `templates/lib/`.
 pub fn with_functions(script: &str) -> String {
     Library::new([]).link(script)
 }

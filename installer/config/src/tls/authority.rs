@@ -23,8 +23,8 @@ use super::certificate::Subject;
 const HOST_KEY_BITS: u32 = if cfg!(test) { 1024 } else { 2048 };
 /// The size in bits of the CA key. It is larger than the key of a host certificate, because it stays in use for longer.
 const AUTHORITY_KEY_BITS: u32 = if cfg!(test) { 1024 } else { 3072 };
-/// The minimum validity period of a CA certificate. A CA certificate is valid for longer if four times the validity
-/// period of host certificates exceeds this.
+/// The minimum validity period of a CA certificate. The actual period is this value or four times the validity period
+/// of host certificates, whichever is longer.
 const AUTHORITY_VALIDITY: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
 /// How far certificates are backdated, to allow for clock skew between hosts.
 const CLOCK_SKEW: Duration = Duration::from_secs(10 * 60);
@@ -129,8 +129,8 @@ fn certificate_builder(
     Ok(builder)
 }
 
-/// Builds a distinguished name. The common name is truncated to its limit of 64 bytes, which is harmless because the
-/// subject alternative names identify the owner.
+/// Builds a distinguished name from a common name, which is truncated to its limit of 64 bytes. Truncation is harmless,
+/// because a certificate's host is identified by its subject alternative names.
 fn name(common: &str) -> Result<X509Name, ErrorStack> {
     let mut name = X509NameBuilder::new()?;
     let short: String = common.chars().take(LONGEST_NAME).collect();

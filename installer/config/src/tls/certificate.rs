@@ -86,9 +86,11 @@ pub(super) fn belongs(key: &PKey<Private>, certificate: &X509Ref) -> bool {
     certificate.public_key().is_ok_and(|public| public.public_eq(key))
 }
 
-/// Whether one of the `authorities` issued the first certificate in `chain`, directly or through the rest of the chain.
-/// If `purpose` is given, the chain must also be valid for that purpose. Validity periods are checked separately, so
-/// that an expired certificate gets its own error and help.
+/// Whether one of the CAs in `authorities` issued the leaf certificate `chain[0]`, directly or through the intermediate
+/// certificates that follow it. If `purpose` is given, the chain must also be valid for that purpose.
+///
+/// Validity periods are ignored here. They are checked separately, so that an expired certificate gets its own error
+/// and help.
 pub(super) fn is_issued_by(
     chain: &[X509],
     authorities: &[X509],
@@ -123,7 +125,7 @@ fn is_trusted(
     X509StoreContext::new()?.init(&store.build(), first, &between, |context| context.verify_cert())
 }
 
-/// A certificate with its description.
+/// Pairs the text `pem` with a one-line summary of the certificate: `what`, followed by the fingerprint and the expiry.
 pub(super) fn described(what: &str, pem: String, certificate: &X509Ref) -> Result<Certificate, ErrorStack> {
     let fingerprint = certificate.digest(MessageDigest::sha256())?;
     let pairs: Vec<String> = fingerprint.iter().map(|byte| format!("{byte:02X}")).collect();
@@ -159,8 +161,9 @@ pub fn trusts(authorities: &[u8], chain: &[u8]) -> Option<bool> {
     is_issued_by(&chain, &authorities, None).ok()
 }
 
-/// Whether two CA files have no CA in common. In that case, a host that trusts only one file rejects certificates
-/// issued by the CAs in the other file. A CA certificate that was renewed with the same key counts as the same CA.
+/// Whether two CA bundle files have no CA in common. If so, a host that trusts one bundle rejects all certificates
+/// issued under the other. CAs are compared by public key, so a CA certificate that was renewed with the same key
+/// counts as the same CA.
 pub fn is_other_authority(one: &[u8], another: &[u8]) -> bool {
     let keys = |file: &[u8]| {
         let all = all_in(file);

@@ -13,13 +13,13 @@ pub enum TlsError {
         "{what}\nMake sure that you have read and write access to the certificate directory (`[tls] dir`)."
     )]
     File {
-        /// The operation.
+        /// A description of the file operation that failed.
         what: String,
         /// The cause.
         #[source]
         source: io::Error,
     },
-    /// A newer version of the tool wrote the directory.
+    /// The certificate directory was written by a newer version of the tool.
     #[error("{0} {1}")]
     Later(Utf8PathBuf, model::LaterFormat),
     /// The whole file is encrypted, for example by git-crypt.
@@ -39,7 +39,7 @@ pub enum TlsError {
     Damaged {
         /// The file.
         path: Utf8PathBuf,
-        /// The expected content.
+        /// What the file should have contained, such as "certificate" or "private key".
         what: &'static str,
     },
     /// Other users can read a private key.
@@ -76,13 +76,13 @@ pub enum TlsError {
     NoKey {
         /// The path of the CA key.
         key: Utf8PathBuf,
-        /// The host.
+        /// The host that needs the new certificate.
         host: model::HostName,
     },
     /// The cryptographic library reported an error.
     #[error("{what}\nPlease report this bug.")]
     Library {
-        /// The operation.
+        /// A description of the OpenSSL operation that failed.
         what: String,
         /// The library's message.
         #[source]
@@ -91,13 +91,13 @@ pub enum TlsError {
 }
 
 impl TlsError {
-    /// Adds the operation to an I/O error.
+    /// Returns a function for `map_err` that wraps an I/O error. `what` describes the operation that failed.
     pub(super) fn file(what: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
         let what = what.into();
         move |source| Self::File { what, source }
     }
 
-    /// Adds the operation to an OpenSSL error.
+    /// Returns a function for `map_err` that wraps an OpenSSL error. `what` describes the operation that failed.
     pub(super) fn library(what: impl Into<String>) -> impl FnOnce(ErrorStack) -> Self {
         let what = what.into();
         move |source| Self::Library { what, source }

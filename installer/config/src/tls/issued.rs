@@ -50,8 +50,8 @@ pub(super) fn load(
     });
     let (member_names, copies, drafts) = (member_names.collect(), Copies::new(dir), Vec::new());
     let mut directory = Directory { settings, now, member_names, copies, drafts, used: Vec::new() };
-    // Sort the CAs by name. The CA bundle on the hosts then stays the same when `authorities` is reordered to make
-    // another CA the issuer.
+    // Collect the CAs in order of their names. The operator selects the issuing CA by reordering `[tls] authorities`,
+    // and that must not change the CA bundle on the hosts.
     let mut all = BTreeMap::new();
     for name in &settings.authorities {
         if !all.contains_key(name) {
@@ -116,8 +116,9 @@ fn owners_from_ca_names(dir: &Utf8Path, cluster: &str) -> Vec<String> {
             path.file_name()?.strip_suffix(".pem").filter(|name| *name == "ca" || name.starts_with("ca_"))?;
         let common = certificate::common_name(&*read_certificate(&path).ok()??);
         let rest = common.strip_prefix(&prefix_of(name))?;
-        // A common name of the maximum length may have been truncated, and may have lost its suffix. Any other name
-        // without the suffix belongs to a CA that the operator supplied, which no cluster owns.
+        // The tool ends the common names of its CAs with `CA_NAME_SUFFIX`. A common name of the maximum length may have
+        // lost that suffix through truncation. A shorter name without the suffix belongs to a CA that the operator
+        // supplied, and no cluster owns such a CA.
         let is_cut = common.len() == authority::LONGEST_NAME;
         match rest.strip_suffix(CA_NAME_SUFFIX) {
             None if is_cut && format!("{cluster}{CA_NAME_SUFFIX}").starts_with(rest) => {
@@ -157,7 +158,8 @@ struct Directory<'a> {
     member_names: Vec<(RoleName, String)>,
     copies: Copies,
     drafts: Vec<Draft>,
-    /// The certificates in use, including replaced ones that services keep using until they restart.
+    /// The host certificates that are in use. This includes certificates that this run replaces, because services keep
+    /// using those until they restart.
     used: Vec<X509>,
 }
 
@@ -171,8 +173,8 @@ impl Directory<'_> {
         self.path(&format!("{}.key", self.settings.authorities.first().map_or("ca", String::as_str)))
     }
 
-    /// Loads a CA, or creates it if it is missing. The CA certificate is renewed if it would otherwise expire before a
-    /// host certificate does.
+    /// Loads the CA `name`, or creates it if it is missing. The CA certificate is renewed early enough that it never
+    /// expires before a host certificate does.
     fn authority(
         &mut self,
         name: &str,
@@ -211,9 +213,9 @@ impl Directory<'_> {
                 }
                 key
             }
-            // The key exists without its certificate, because a run was interrupted between writing the two files. It
-            // is safe to create a new CA certificate for this key. A new key has not signed anything yet, and
-            // certificates that an older key signed stay valid, because the CA's name and key do not change.
+            // The CA key exists without its certificate, because a run was interrupted between writing the two files.
+            // It is safe to create a new CA certificate for the key. If the key is new, it has not signed anything yet.
+            // If it is older, the certificates that it signed stay valid, because the CA keeps its name and key.
             (Some(key), None) => key,
             _ => return Err(TlsError::HalfAnAuthority { dir: dir.clone(), name: name.to_owned() }),
         };
@@ -252,8 +254,9 @@ impl Directory<'_> {
                     read_key(&self.key_path())?;
                     return Err(TlsError::NoKey { key: self.key_path(), host: host.name.clone() });
                 };
-                // Do not revoke the old certificate if it is replaced because it is due for renewal, or because the
-                // previous CA issued it. Services keep using the old certificate until they restart.
+                // Do not revoke the old certificate in a routine replacement, because services keep using it until they
+                // restart. A replacement is routine if the certificate is due for renewal, or if the previous CA issued
+                // it.
                 if let Some(old) = old
                     && (self.is_due(&old.certificate)? || !is_of(&old, authority)?)
                 {
@@ -281,9 +284,12 @@ impl Directory<'_> {
         Ok(end <= self.later(self.settings.renew_before))
     }
 
-    /// Whether a host's certificate can be kept. It must be issued by `authority`, match its key, and not be due for
-    /// renewal. It must also cover all names in `subject`, and none of the names in `others`, which are reserved for
-    /// the members of other ensembles.
+    /// Whether a host's certificate can be kept. All of the following must hold:
+    /// - `authority` issued the certificate.
+    /// - The certificate matches its key and is not due for renewal.
+    /// - It covers all names in `subject`.
+    /// - It covers no name in `others`. Those DNS names mark the members of services, such as etcd, that this host does
+    ///   not run.
     fn is_valid(
         &self,
         pair: &Pair,

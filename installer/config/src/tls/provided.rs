@@ -40,8 +40,8 @@ fn of_host(path: &Utf8Path, host: &ClusterHost) -> Utf8PathBuf {
     path.as_str().replace(TLS_HOST, host.name.as_str()).into()
 }
 
-/// Whether to skip a private key and its certificate. They are skipped if the command contacts no host and the key is
-/// missing or encrypted on this machine.
+/// Whether to skip the private key file `key` and its certificate. This applies only to commands that contact no host.
+/// They skip a key that is missing on this machine or encrypted.
 fn is_left_out(key: &Utf8Path, access: Access) -> bool {
     let is_locked =
         || local::read_limited(key).is_ok_and(|bytes| model::text::if_encrypted(&bytes).is_some());
@@ -114,7 +114,7 @@ pub(super) fn of_registries(inventory: &Inventory, cluster: &mut Cluster) -> Dia
     diagnostics
 }
 
-/// Certificates with their source text.
+/// The certificates parsed from a file, together with their PEM text.
 type Read = (Vec<X509>, String);
 
 struct Check<'a> {
@@ -217,8 +217,8 @@ impl Check<'_> {
     }
 }
 
-/// The error for a certificate chain in which the certificate that matches the private key is not first. Programs use
-/// the first certificate, so they would use the wrong one.
+/// Returns an error if the certificate that matches the private key is in `chain`, but not at its start. Programs
+/// always use the certificate at the start of the file, so they would use the wrong one.
 fn misplaced(
     key: &PKey<Private>,
     chain: &[X509],

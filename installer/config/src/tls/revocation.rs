@@ -5,8 +5,8 @@ use openssl::x509::X509;
 use super::revoked::{serial, serials};
 use crate::resolve::{Cluster, ClusterHost};
 
-/// The differences between the certificate revocation list (CRL) on a host and the CRL that this run installs.
-/// Certificates are identified by the name of the host that they were issued to.
+/// The differences between the certificate revocation list (CRL) on a host and the CRL that this run installs. The
+/// fields identify each certificate by the name of the host that it was issued to.
 #[derive(Debug)]
 pub struct Revocation<'a> {
     /// Hosts of the inventory whose old certificates are revoked.
@@ -15,7 +15,8 @@ pub struct Revocation<'a> {
     pub removed: Vec<&'a str>,
     /// Hosts in the inventory whose certificates were revoked and become valid again.
     pub restored: Vec<&'a str>,
-    /// The total number of certificates removed from the CRL, including expired ones.
+    /// The number of certificates that are in the host's old revocation list but not in the new one. This includes
+    /// certificates that have expired.
     pub dropped: usize,
 }
 

@@ -1,8 +1,9 @@
 //! Revocation of certificates that the cluster's CA issued.
 //!
-//! A copy of every issued certificate is kept. A certificate is revoked once no host uses it, which happens when its
-//! host leaves the inventory, or when its file is deleted to force a new certificate. The certificate revocation list
-//! (CRL) is derived from the copies. The CRL has constant dates, so it changes only when its entries do.
+//! A copy of every issued certificate is kept, and the certificate revocation list (CRL) is derived from these copies.
+//! A certificate is revoked once no host uses it. That happens when its host leaves the inventory, or when the operator
+//! deletes its file to force a new certificate. The dates in the CRL are constant, so the CRL changes only when its
+//! entries do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,8 +69,8 @@ impl Copies {
         Ok(Draft::over(&self.path(certificate)?, None))
     }
 
-    /// Builds the cluster's certificate revocation list (CRL) from all issued certificates that are neither in use nor
-    /// expired. If the CA key, whose path is `key`, is not available, the CRL is [`Unsigned`].
+    /// Builds the cluster's certificate revocation list (CRL). It lists every issued certificate that is neither in use
+    /// nor expired. `key` is the path of the CA key. If that key is not available, the CRL is recorded as [`Unsigned`].
     pub(super) fn revoke(
         &self,
         cluster: &mut Cluster,

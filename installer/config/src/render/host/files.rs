@@ -165,7 +165,8 @@ impl<'a> Work<'_, 'a> {
         } else {
             let names = [old.roles.last().unwrap_or(&role.name), &role.name];
             let diagnostic = match (origin, *other) {
-                // The inventory must not redefine a role's file, so report the error at the inventory entry.
+                // An inventory entry produces the same file as a role does. The inventory must not redefine a role's
+                // file, so report the error at the inventory entry.
                 (Origin::Entry(place), Origin::Role(_)) | (Origin::Role(_), Origin::Entry(place)) => {
                     let by = if matches!(origin, Origin::Entry(_)) { names[0] } else { names[1] };
                     Diagnostic::new(place, format!("the role `{by}` already writes {path}")).help(
@@ -190,8 +191,8 @@ impl<'a> Work<'_, 'a> {
         }
     }
 
-    /// Rejects a file whose path is also the parent directory of another file. Only neighbouring paths are compared,
-    /// because in sorted order a directory's first entry comes directly after the directory.
+    /// Rejects a file whose path is also the parent directory of another file. It is enough to compare each path with
+    /// the next one, because in sorted order the contents of a directory come directly after the directory's own path.
     pub(super) fn reject_nested_files(&mut self) {
         for ((directory, (_, other)), (path, (_, origin))) in self.files.iter().zip(self.files.iter().skip(1))
         {

@@ -24,12 +24,13 @@ pub(super) struct Kinds<'a>(Vec<Kind<'a>>);
 /// A fully rendered host, which is copied for other hosts with the same roles and variables.
 struct Kind<'a> {
     host: &'a ClusterHost,
-    /// The index of `host` in the list of rendered hosts.
+    /// The index of this host's desired state in the list of hosts rendered so far.
     place: usize,
     own: Vec<Own<'a>>,
 }
 
-/// Rendered output that is specific to the host.
+/// Template output that can differ between hosts with the same roles and variables, and so must be rendered for each
+/// host.
 pub(super) enum Own<'a> {
     /// The content of a file.
     File { role: &'a Role, file: &'a RoleFile, path: HostPath, item: Option<Item<'a>>, is_empty: bool },
@@ -38,8 +39,8 @@ pub(super) enum Own<'a> {
 }
 
 impl<'a> Kinds<'a> {
-    /// Renders a host. If a host with the same roles and variables is among the already rendered hosts in `before`, its
-    /// result is copied and adapted.
+    /// Renders a host. `before` holds the hosts rendered so far. If one of them has the same roles and variables, its
+    /// desired state is copied and only the host-specific files are rendered again.
     pub(super) fn render(&mut self, mut work: Work<'_, 'a>, before: &[DesiredHost]) -> DesiredHost {
         if work.is_special() {
             return work.run();
@@ -63,8 +64,9 @@ impl<'a> Kinds<'a> {
 }
 
 impl<'a> Work<'_, 'a> {
-    /// Whether the host differs from others with the same roles, because it is an ensemble member or applies
-    /// cluster-wide settings.
+    /// Whether the host must be rendered in full instead of being copied from a host with the same roles. This applies
+    /// to members of an ensemble, such as ZooKeeper servers. It also applies to the first host in the inventory with a
+    /// given role, because that host applies the role's cluster-wide settings.
     fn is_special(&self) -> bool {
         self.host.roles.iter().any(|role| {
             self.cluster.ensemble(role.as_str()).is_some()

@@ -10,9 +10,10 @@ use crate::roles::Role;
 use data::template::Shared;
 use model::diagnostic::{Diagnostics, Spanned};
 
-/// Adds the units that were removed from a host to `desired.left`, with their dependencies and cleanup scripts. The
-/// units are rendered with the host's former roles, because what a service leaves behind depends on which other
-/// services ran on the host.
+/// Adds the units that were removed from a host to `desired.left`, with their dependencies and cleanup scripts.
+///
+/// The units are rendered with the roles that the host had at its last run. Those roles matter because the leftovers of
+/// a service depend on which other services ran on the same host.
 pub(super) fn add(
     cluster: &Cluster,
     templates: &Templates,
@@ -33,8 +34,9 @@ pub(super) fn add(
         files: BTreeMap::new(),
         units: Vec::new(),
         blocks: BTreeMap::new(),
-        // Discard rendering errors. The list of former roles comes from the host, so a problem with it must not abort
-        // the run. A template is skipped if it needs data that is no longer in the inventory, such as a member number.
+        // Discard rendering errors. The list of former roles is read from the host, and a problem with that list must
+        // not abort the run. As a result, a template is skipped if it needs data that is no longer in the inventory,
+        // such as a member number.
         diagnostics: &mut Diagnostics::new(),
         texts: &mut Texts::default(),
         own: Vec::new(),
@@ -48,7 +50,8 @@ pub(super) fn add(
     for (unit, _) in work.units {
         match desired.left.iter_mut().find(|left| left.name == unit.name) {
             Some(left) => (left.needs, left.cleanup) = (unit.needs, unit.cleanup),
-            // The unit's ensemble still exists, but does not count this host as a member, so do not add the unit.
+            // The unit's ensemble (such as ZooKeeper) still exists on other hosts, but does not count this host as a
+            // member. Do not add the unit.
             None if unit.quorum && cluster.has(unit.role.as_str()) => {}
             // Treat the unit as an ordinary service, because there are no remaining ensemble members to wait for.
             None => desired.left.push(ManagedUnit { quorum: false, protocol: Protocol::default(), ..unit }),

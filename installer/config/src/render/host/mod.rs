@@ -28,12 +28,13 @@ use data::template::Shared;
 use model::diagnostic::{Diagnostic, Diagnostics, Place};
 use model::{HostName, HostPath, PackageName, RoleName, VarName};
 
-/// The number of hosts rendered sequentially with shared caches.
+/// The number of hosts per rendering job. Jobs run in parallel; the hosts within a job are rendered sequentially and
+/// share their caches.
 const CHUNK: usize = 2500;
 
-/// The minimum length of a secret that the leak check searches for in the output of every template. A shorter secret
-/// could match ordinary text, so it is searched for only if the template prints that secret. Generated secrets are
-/// longer than this.
+/// The length from which a secret is searched for in the output of every template, to detect leaks. A shorter secret
+/// could match ordinary text by chance, so it is searched for only in the output of templates that print it. Generated
+/// secrets are longer than this.
 const MIN_SEARCHED_SECRET_LEN: usize = 16;
 
 /// Renders all hosts, in inventory order.
@@ -109,8 +110,8 @@ fn context_of_host(cluster: &Cluster, templates: &Templates, host: &ClusterHost)
     ]
 }
 
-/// Renders all hosts for one intermediate step ("round") of an ensemble membership change. `round` holds the member
-/// lists for that step.
+/// Renders all hosts for one intermediate step of a membership change in an ensemble such as ZooKeeper. `round` holds
+/// the member lists for that step, and replaces the member lists in `cluster`.
 ///
 /// # Errors
 /// All rendering errors on all hosts.
@@ -128,8 +129,8 @@ pub fn render_round(
     render(&seen, templates)
 }
 
-/// Builds `exports` for the template context: the values that roles provide to all templates, both the cluster-wide
-/// ones and those for this host.
+/// Builds the template variable `exports`, which holds the values that roles provide to all templates, such as
+/// connection strings. The result combines the cluster-wide values with those for `host`.
 fn exported<'a>(
     cluster: &'a Cluster,
     host: &'a ClusterHost,
@@ -145,7 +146,7 @@ fn exported<'a>(
 /// The state of rendering one host.
 struct Work<'w, 'a> {
     cluster: &'a Cluster,
-    /// The shared parts of the context.
+    /// The parts of the template context that are the same for all templates of this host.
     context: Vec<&'w Shared>,
     host: &'a ClusterHost,
     templates: &'a Templates,
@@ -158,11 +159,12 @@ struct Work<'w, 'a> {
     first: &'w BTreeMap<&'a RoleName, &'a HostName>,
     /// A cache of template output that is the same on several hosts.
     texts: &'w mut Texts<'a>,
-    /// The host-specific output rendered so far.
+    /// The output rendered so far that is specific to this host. It must be rendered again when the result is copied
+    /// for a host with the same roles and variables.
     own: Vec<Own<'a>>,
 }
 
-/// The origin of a file.
+/// Where a rendered file is defined, for error messages.
 #[derive(Clone, Copy)]
 enum Origin<'a> {
     /// The file is declared in a role definition.
@@ -207,8 +209,8 @@ impl<'a> Work<'_, 'a> {
             .collect();
         let mut drop_ins = Vec::new();
         for role in &roles {
-            // Skip the role's units if this host is not an ensemble member yet. It may have to wait until other hosts
-            // have joined.
+            // Skip the role's units if the role has an ensemble (such as ZooKeeper) that this host is not a member of
+            // yet. The host may have to wait until other hosts have joined.
             let takes_part = self
                 .cluster
                 .ensemble(role.name.as_str())
@@ -287,7 +289,8 @@ impl<'a> Work<'_, 'a> {
         reads.host || (reads.tls && self.host.credentials.is_some())
     }
 
-    /// The host-specific values in `exports` that a template reads, as one map per exporting role.
+    /// The host-specific values that a template reads from the template variable `exports`, as one map for each role
+    /// that exports such values.
     fn exports(&self, reads: &Reads) -> impl Iterator<Item = &'a BTreeMap<VarName, String>> {
         let is_read =
             |role: &RoleName| reads.exports.as_ref().is_none_or(|read| read.contains(role.as_str()));

@@ -5,8 +5,9 @@ use crate::roles::Role;
 use policy::{DesiredPolicy, Kind, Program};
 
 impl<'a> Work<'_, 'a> {
-    /// The network policy, if this host is the one that applies it for the cluster. The policy is returned even if the
-    /// inventory declares no netgroups or networks, because those from earlier runs may have to be removed.
+    /// The network policy, if this host is the one that applies it for the cluster. A policy is returned even if the
+    /// inventory declares no netgroups or networks, because the netgroups and networks that earlier runs created may
+    /// have to be removed.
     pub(super) fn policy(&mut self, roles: &[&'a Role]) -> Option<DesiredPolicy> {
         let declared = &self.cluster.policy;
         if declared.host.as_ref() != Some(&self.host.name) {

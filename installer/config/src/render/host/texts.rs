@@ -18,7 +18,7 @@ const KEPT: usize = 16;
 #[derive(Default)]
 pub(super) struct Texts<'a>(HashMap<Use<'a>, Vec<(Values<'a>, Text)>>);
 
-/// One use of a template by a role.
+/// A cache key that identifies a template and the role that renders it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Use<'a> {
     pub(super) role: &'a str,
@@ -30,11 +30,11 @@ pub(super) struct Use<'a> {
 /// The inputs that a template's output depends on.
 #[derive(PartialEq)]
 pub(super) struct Values<'a> {
-    /// The variables that not all hosts share.
+    /// The variables that the template reads and that the host or one of its groups overrides.
     pub(super) vars: Vec<(&'a VarName, &'a Json)>,
     /// The host-specific values in `exports` that the template reads.
     pub(super) exports: Vec<&'a BTreeMap<VarName, String>>,
-    /// The host's roles and containerizers.
+    /// The host's roles and containerizers; `None` if the template reads neither.
     pub(super) roles: Option<(&'a Vec<Spanned<RoleName>>, &'a BTreeSet<ContainerizerName>)>,
     pub(super) item: Option<Item<'a>>,
 }

@@ -12,9 +12,11 @@ use crate::roles::{Role, RoleHealth, RoleIdentity, RoleImage, RoleSetting, RoleU
 use model::diagnostic::{Diagnostic, Spanned};
 use model::{HostPath, PackageName, RoleName, SettingName, UnitName};
 
-/// Adds to each host's `left` list the units of roles that the host does not have but may have had earlier. Only units
-/// that need an orderly shutdown are added: ensemble members and services that run tasks. Their health checks are
-/// redirected to the host's own address.
+/// Fills each host's `left` list, which holds the units that an earlier run may have left on the host. This function
+/// adds units of the roles that the host does not have.
+///
+/// Only units that need an orderly shutdown are added: quorum members, and services that run tasks. Each unit is copied
+/// from a host that runs it, so its health checks are changed to use this host's address.
 pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
     let mut known: BTreeMap<&UnitName, (&ManagedUnit, Option<&HostFact>)> = BTreeMap::new();
     for host in hosts.iter() {
@@ -127,8 +129,9 @@ impl<'a> Work<'_, 'a> {
         self.units.push((done, &unit.name.place));
     }
 
-    /// The roles whose units must be healthy in the whole cluster before a unit of the role `own` starts. `read` lists
-    /// the roles whose files that unit reads, and their dependencies are the ones that count.
+    /// Returns the roles whose units must be healthy on all hosts before a unit of the role `own` starts. The result
+    /// consists of the cluster-wide dependencies of the roles in `read`, which are the roles whose files the unit
+    /// reads.
     fn needs(&self, own: &Role, read: &[&Role]) -> Vec<RoleName> {
         let mut needs: Vec<RoleName> = Vec::new();
         for need in read.iter().flat_map(|role| &role.needs) {
@@ -165,7 +168,8 @@ impl<'a> Work<'_, 'a> {
         Some(FirstStart { fact, script, joins, anew })
     }
 
-    /// Renders a setting. A cluster-wide setting is applied only on the first host in the inventory that has the role.
+    /// Renders a setting that is stored in a service. A cluster-wide setting is rendered for one host only: the first
+    /// host in the inventory that has the role.
     fn setting(&mut self, role: &'a Role, setting: &'a RoleSetting) -> Option<Setting> {
         let first = self.first.get(&role.name);
         if setting.scope == Scope::Cluster && first.is_some_and(|first| **first != self.host.name) {
@@ -195,8 +199,8 @@ impl<'a> Work<'_, 'a> {
             RoleHealth::Tcp { .. } => Probe::Tcp,
             RoleHealth::Http { path, contains, tls, .. } => {
                 let (path, contains) = (path.to_string(), contains.clone());
-                // Use HTTPS only if the host gets TLS files in the check's directory. Without those files, the service
-                // does not use TLS.
+                // Use HTTPS only if the run installs TLS files in the directory that the health check specifies.
+                // Without those files, the service does not use TLS.
                 match tls.as_ref().filter(|directory| self.has_credentials_in(directory)) {
                     Some(directory) => Probe::Https { path, contains, directory: directory.clone() },
                     None => Probe::Http { path, contains },
