@@ -46,9 +46,9 @@ struct Row {
 /// A version that is incompatible with the rest of its release, with the known alternatives.
 #[derive(Debug, PartialEq, Eq)]
 struct Incompatibility {
-    /// The package.
+    /// The package whose version is incompatible.
     package: PackageName,
-    /// The incompatibility.
+    /// The error message that describes the incompatibility.
     problem: String,
     /// The help text, which lists the known combinations.
     help: String,
@@ -85,8 +85,8 @@ pub fn check(data: &Data, release: &Document) -> Result<Diagnostics, Diagnostics
 }
 
 impl Table {
-    /// Finds the incompatible packages in `versions`. Returns an empty list if `versions` does not include
-    /// `self.package`, against which all other packages are checked.
+    /// Finds the packages in `versions` that are incompatible with the version of the table's reference package,
+    /// `self.package`. Returns an empty list if `versions` does not include the reference package.
     fn incompatibilities(&self, versions: &BTreeMap<&PackageName, &str>) -> Vec<Incompatibility> {
         let Some(version) = versions.get(&self.package) else { return Vec::new() };
         let of = format!("{} {version}", self.package);

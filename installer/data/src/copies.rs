@@ -8,8 +8,7 @@ use super::{Data, File};
 use model::Digest;
 use model::diagnostic::{Diagnostic, Diagnostics, Source};
 
-/// When an operator's copy of a built-in file causes errors in other files, at most this many of those errors are
-/// shown.
+/// The maximum number of errors to show that an operator's copy of a built-in file causes in other files.
 const SHOWN: usize = 3;
 
 /// The role and template files that each release of this tool shipped. Each line has a path and the first 16 digits of
@@ -17,9 +16,9 @@ const SHOWN: usize = 3;
 const RELEASED: &str = include_str!("released.txt");
 
 impl Data {
-    /// Returns a note for each outdated copy of a built-in file. A copy is outdated if it is identical to a file from
-    /// an earlier release of this tool, and the built-in file has changed since. Such a copy can pass validation and
-    /// still fail on hosts when combined with the newer files.
+    /// Returns a note for each outdated copy that the operator has of a built-in file. A copy is outdated if it matches
+    /// the file from an earlier release of this tool, but not the current built-in file. Combined with the newer
+    /// built-in files, such a copy can pass validation and still fail on the hosts.
     pub fn outdated_copies(&self) -> Vec<Diagnostic> {
         let is_released = |path: &Utf8PathBuf, file: &File| {
             let line = format!("{path} {}", Digest::of(&file.bytes));
@@ -40,7 +39,8 @@ impl Data {
         outdated.map(note).collect()
     }
 
-    /// The files that are new or differ from the embedded ones, each with the embedded file that it replaces, if any.
+    /// The operator's own files: those that are not embedded in the program, or that differ from the embedded version.
+    /// Each is returned with the embedded file that it replaces, if any.
     pub(super) fn own(&self) -> Vec<(&Utf8PathBuf, &File, Option<File>)> {
         let mut embedded = Self::built_in().files;
         let read = self.files.iter().filter(|(_, file)| matches!(file.bytes, Cow::Owned(_)));
@@ -59,8 +59,9 @@ impl Data {
     /// Attributes errors to the operator's copies of built-in files. All errors that one copy causes, in any file, are
     /// replaced by a single error for that copy.
     ///
-    /// `found` is the result of `check` on this data. To find the responsible copies, `check` is run on the built-in
-    /// files, and again as each copy is added.
+    /// `found` holds the errors that `check` reported with all copies in place. To find out which copies cause them,
+    /// `check` is run with the built-in originals in place of all copies. The copies are then put back one at a time,
+    /// and `check` is run after each.
     pub fn blame_copies(&self, found: Diagnostics, check: impl Fn(&Self) -> Diagnostics) -> Diagnostics {
         let mut fitting = self.clone();
         let mut copies = Vec::new();
@@ -97,8 +98,8 @@ impl Data {
     }
 }
 
-/// Returns the error for an operator's copy of a built-in file that is incompatible with this version of the tool. It
-/// lists all errors in the copy, and the first few that the copy causes in other files.
+/// Returns the error for an operator's copy of a built-in file, if that copy is incompatible with this version of the
+/// tool. The error lists all problems inside the copy, and the first few problems that the copy causes in other files.
 fn incompatible_copy(path: &Utf8PathBuf, copy: &File, caused: Vec<Diagnostic>) -> Diagnostic {
     let help = format!(
         "delete this copy to use the built-in {path}, or redo your changes in a fresh copy from version {}",
@@ -106,7 +107,8 @@ fn incompatible_copy(path: &Utf8PathBuf, copy: &File, caused: Vec<Diagnostic>) -
     );
     let (mut inside, elsewhere): (Vec<_>, Vec<_>) =
         caused.into_iter().partition(|diagnostic| diagnostic.place.source().name() == copy.name);
-    // A single error inside the copy is probably an editing slip, so keep its own location and help.
+    // If the only error is inside the copy itself, it is probably a typo rather than a version mismatch. Keep that
+    // error's own location and help.
     if let ([only], []) = (&mut inside[..], &elsewhere[..]) {
         let help = only.help.take().map_or_else(|| help.clone(), |own| format!("{own}\nor {help}"));
         return only.clone().help(help);

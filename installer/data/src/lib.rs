@@ -33,7 +33,7 @@ pub struct Data {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct File {
-    /// The display name of the path.
+    /// The file's path as shown in messages.
     name: String,
     bytes: Cow<'static, [u8]>,
 }
@@ -82,8 +82,9 @@ impl Data {
         Self::load_over(&[], directory)
     }
 
-    /// Like [`Data::load`], but also reads the `system` directories, in increasing priority. They override the embedded
-    /// files and are overridden by `directory`. System directories may be empty.
+    /// Like [`Data::load`], but also reads the system-wide data directories in `system`, which may be empty. From
+    /// lowest to highest priority, files come from the embedded data, from each `system` directory in order, and from
+    /// `directory`.
     ///
     /// # Errors
     /// `directory` contains no data files, or one of the directories cannot be read.
@@ -114,8 +115,8 @@ impl Data {
         self.files.keys().map(Utf8PathBuf::as_path)
     }
 
-    /// Adds the role files in `directory`, and the templates in a `templates` directory inside or next to it. They
-    /// override files with the same path.
+    /// Adds the role files in `directory`. Also adds the templates from `directory/templates`, and from a `templates`
+    /// directory next to `directory`. The added files override existing files with the same path.
     ///
     /// # Errors
     /// The directory contains no role files or cannot be read.

@@ -23,7 +23,7 @@ pub struct Package {
     pub supports: BTreeSet<String>,
 }
 
-/// The release files, and the packages that a release can have.
+/// The release files by release name, and the names of the packages that have an RPM spec.
 #[derive(Debug, Clone)]
 pub struct Releases {
     files: BTreeMap<String, Source>,
@@ -57,7 +57,7 @@ impl Releases {
     }
 
     /// Whether the package has its own RPM spec. Such a package is part of a release only if the release file lists it.
-    /// A package without its own spec may be a subpackage of any spec.
+    /// For other packages the release file is not conclusive, because any spec may build them as a subpackage.
     pub fn has_spec(&self, package: &PackageName) -> bool {
         self.specs.contains(package.as_str())
     }

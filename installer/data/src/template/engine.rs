@@ -36,22 +36,22 @@ pub struct Template {
     tera: Tera,
 }
 
-/// The sources that an error may point into.
+/// The source texts of a template, which are kept so that errors can point into them.
 #[derive(Clone)]
 struct Texts {
     main: Source,
     /// The location of the TOML string that contains the template, if the template is embedded in a TOML file.
     string: Option<Place>,
-    /// The script that the template was built from, if the template consists of a script's `# input:` and `# when:`
-    /// declarations.
+    /// Set if the template was extracted from a script. The template then consists of the script's `# input:` and
+    /// `# when:` comment lines.
     script: Option<PlainScript>,
     /// The other templates that this template may include, by name.
     parts: BTreeMap<String, Source>,
 }
 
 impl Template {
-    /// Parses a template that includes no other templates. `source` may also be a plain script, in which only the
-    /// `# input:` and `# when:` declarations are templates and the code is left as is.
+    /// Parses a template that includes no other templates. `source` may also be a script with `# input:` or `# when:`
+    /// comment lines. Only those lines are then treated as templates, and the script's code is left unchanged.
     ///
     /// # Errors
     /// The template has a syntax error.
@@ -110,13 +110,13 @@ impl Template {
         diagnostics
     }
 
-    /// The members of `name` that the template and its parts read, as in `name.one`; `None` if they read `name` as a
-    /// whole.
+    /// The fields of the variable `name` that the template and its included templates read. For example, `vars.port`
+    /// reads the field `port` of `vars`. Returns `None` if a template uses the variable as a whole.
     pub fn members(&self, name: &str) -> Option<BTreeSet<String>> {
         self.members_in(name, true)
     }
 
-    /// Like `members`, but without members that are only tested in conditions.
+    /// Like `members`, but omits the fields that the template only tests in `if` conditions and never prints.
     pub fn printed_members(&self, name: &str) -> Option<BTreeSet<String>> {
         self.members_in(name, false)
     }
@@ -213,8 +213,10 @@ fn unit_word(text: &str) -> String {
     if is_plain { text } else { format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"")) }
 }
 
-/// The filter `settings`: maps command-line options to their values, such as `true` for `--debug`. The values of a
-/// repeated option are joined with commas. With the argument `of`, the result is the list of that option's values.
+/// The filter `settings`: converts a list of command-line words to a map from option name to value. An option without a
+/// value, such as `--debug`, maps to `true`. The values of a repeated option are joined with commas.
+///
+/// `settings(of="NAME")` instead returns the list of all values of the option `NAME`.
 fn settings(words: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<Value> {
     let words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
     let (of, mut all) = (kwargs.get::<&str>("of")?, Vec::new());
@@ -317,7 +319,8 @@ impl Texts {
         self.parts.get(name).unwrap_or(&self.main)
     }
 
-    /// Maps the location of an error from the main text to the enclosing TOML file or script.
+    /// If the template is embedded in a TOML file or a script, converts the error's location from an offset in the
+    /// template to a location in that file.
     fn placed(&self, mut diagnostic: Diagnostic) -> Diagnostic {
         if let Some(string) = &self.string {
             diagnostic.place = string.part_of_string(self.main.text(), diagnostic.place.span());

@@ -38,10 +38,11 @@ const KEYWORDS: [&str; 26] = [
     "break",
 ];
 
-/// Filters that preserve the shape of a list's items.
+/// Filters that return a list with the same item type as their input.
 const SHAPE_PRESERVING_FILTERS: [&str; 4] = ["sort", "unique", "reverse", "slice"];
 
-/// The unknown names in a template and in the included `parts`, for a context of this shape.
+/// Reports the variable names that a template uses but that `context` does not define. The templates in `parts` are
+/// checked where they are included.
 pub(super) fn check(source: &Source, parts: &BTreeMap<String, Source>, context: &Shape) -> Diagnostics {
     let mut checker =
         Checker { source, parts, scopes: vec![Vec::new()], context, diagnostics: Diagnostics::new() };
@@ -49,8 +50,9 @@ pub(super) fn check(source: &Source, parts: &BTreeMap<String, Source>, context: 
     checker.diagnostics
 }
 
-/// The members of `name` that a template reads, as in `name.one`; `None` if it reads `name` as a whole. Uses in
-/// conditions count only if `in_conditions` is set.
+/// The fields of the variable `name` that a template reads. For example, `vars.port` reads the field `port` of `vars`.
+/// Returns `None` if the template uses the variable as a whole. Uses in `if` and `elif` conditions count only if
+/// `in_conditions` is set.
 pub(super) fn members(text: &str, name: &str, in_conditions: bool) -> Option<BTreeSet<String>> {
     let mut members = BTreeSet::new();
     let is_condition =
@@ -157,7 +159,8 @@ fn string_length(text: &str, quote: char) -> usize {
 struct Checker<'a> {
     source: &'a Source,
     parts: &'a BTreeMap<String, Source>,
-    /// Names that the template itself defines, innermost last.
+    /// The variables that the template itself defines, with `set` or `for`, as a stack of scopes. The innermost scope
+    /// is last.
     scopes: Vec<Vec<(String, Shape)>>,
     context: &'a Shape,
     diagnostics: Diagnostics,
@@ -172,8 +175,9 @@ impl<'a> Checker<'a> {
         self.source = outer;
     }
 
-    /// Checks an included template. It sees the names in scope at the include, and the names that it defines are local
-    /// to it. Tera has already rejected unknown parts and cycles.
+    /// Checks an included template for unknown names. The included template sees the variables that are in scope at the
+    /// `include` tag, and its own variables are not visible outside it. Tera has already rejected includes of unknown
+    /// templates, and include cycles.
     fn include(&mut self, tokens: &[Token<'_>]) {
         let name = tokens.get(1).map_or("", |token| token.text).trim_matches(['"', '\'', '`']);
         if let Some(part) = self.parts.get(name) {
@@ -236,8 +240,8 @@ impl<'a> Checker<'a> {
         self.scopes.push(scope);
     }
 
-    /// Returns the shape of an expression such as `a.b`, which may be followed by shape-preserving filters. Any other
-    /// expression has the shape `Any`.
+    /// Returns the type (`Shape`) of an expression such as `a.b`. The expression may be followed by filters that keep
+    /// the type, such as `sort`. For any other expression the result is `Shape::Any`.
     fn shape_of(&mut self, tokens: &[Token<'_>]) -> Shape {
         let Some(first) = tokens.first().filter(|token| token.kind == Kind::Name) else { return Shape::Any };
         let Some(root) = self.lookup(first.text) else { return Shape::Any };
@@ -307,7 +311,8 @@ impl<'a> Checker<'a> {
         !KEYWORDS.contains(&tokens[at].text) && before != "|" && !test && after != "(" && !argument
     }
 
-    /// Checks the path that begins at the name, and returns its end.
+    /// Checks a variable access such as `a.b["c"]` that begins at the token with index `at`. Returns the index of the
+    /// first token after the access.
     fn path(&mut self, tokens: &[Token<'_>], at: usize) -> usize {
         let name = &tokens[at];
         match self.lookup(name.text) {

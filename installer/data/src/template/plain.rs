@@ -12,7 +12,7 @@ use model::diagnostic::{Diagnostic, Source};
 /// Delimits each value in the rendered declarations. A shell variable cannot contain this character.
 const SEPARATOR: char = '\0';
 
-/// A script with declarations.
+/// A script whose code is not a template, with its `# input:` and `# when:` declarations.
 #[derive(Clone)]
 pub(super) struct PlainScript {
     pub(super) source: Source,
@@ -21,15 +21,15 @@ pub(super) struct PlainScript {
 
 #[derive(Clone)]
 struct Declaration {
-    /// The variable; `None` for a condition.
+    /// The shell variable that an `# input:` line sets; `None` for a `# when:` line.
     name: Option<String>,
-    /// The line with its terminator.
+    /// The byte range of the declaration's line in the script, including the line break.
     line: Range<usize>,
     template: Range<usize>,
 }
 
 impl Declaration {
-    /// Reads the line that begins at `start`.
+    /// Parses `line` as an `# input:` or `# when:` declaration. `start` is the byte offset of the line in the script.
     fn parse(line: &str, start: usize) -> Option<Self> {
         let text = line.trim_end();
         let (name, template) = match text.strip_prefix("# when: ") {
@@ -47,10 +47,10 @@ impl Declaration {
 }
 
 impl PlainScript {
-    /// Parses the declarations; `None` if there are none.
+    /// Parses the script's `# input:` and `# when:` declarations; `None` if it has no valid ones.
     ///
     /// # Errors
-    /// The script has a valid declaration, but also one that is malformed or follows the first command.
+    /// Besides a valid declaration, the script has one that is malformed or that comes after the first command.
     pub(super) fn parse(source: &Source) -> Result<Option<Self>, Diagnostic> {
         let (mut declarations, mut wrong) = (Vec::new(), None);
         let (mut start, mut is_at_top) = (0, true);
@@ -74,7 +74,7 @@ impl PlainScript {
         }
     }
 
-    /// One template for all declarations.
+    /// Returns a single template that renders the values of all `# input:` and `# when:` lines.
     pub(super) fn template(&self) -> Source {
         self.template_of(self.declarations.iter())
     }
@@ -86,8 +86,8 @@ impl PlainScript {
         Some(self.template_of(conditions)).filter(|template| !template.text().is_empty())
     }
 
-    /// Builds a template in which each declaration keeps its byte offset from the script, so that errors point at the
-    /// right location.
+    /// Joins the templates of `declarations` into one template. Each is padded with spaces to the byte offset that it
+    /// has in the script, so that error locations also apply to the script.
     fn template_of<'a>(&self, declarations: impl Iterator<Item = &'a Declaration>) -> Source {
         let mut text = String::new();
         for Declaration { template, .. } in declarations {
@@ -99,10 +99,10 @@ impl PlainScript {
         Source::new(self.source.name(), text)
     }
 
-    /// The script with an assignment in place of each input.
+    /// Returns the script with each `# input:` line replaced by a shell assignment of its rendered value.
     ///
     /// # Errors
-    /// The `rendered` [`template`](Self::template) does not have one value for each declaration.
+    /// `rendered`, the output of [`template`](Self::template), does not have one value for each declaration.
     pub(super) fn with_values(&self, rendered: &str) -> Result<String, Diagnostic> {
         if rendered.matches(SEPARATOR).count() != 2 * self.declarations.len() {
             return Err(Diagnostic::new(

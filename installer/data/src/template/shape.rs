@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value as Json;
 
-/// The shape of a value in a context.
+/// The structure ("shape") of a value in a template context, which determines the fields that a template can access.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Shape {
     /// A text, number or boolean.
