@@ -44,21 +44,22 @@ struct Header {
 }
 
 impl Format {
-    /// Returns the format version of a JSON object. Call this before parsing, because a newer format can have any
-    /// structure.
+    /// Returns the format version of a JSON object. Call this before parsing the rest, because a newer format can have
+    /// any structure.
     ///
-    /// Text without a version counts as format 1. So does damaged text, which the file's own parser reports later.
+    /// Text without a `format` key counts as format 1. Damaged text also counts as format 1; the caller finds the
+    /// damage when it parses the file.
     ///
     /// # Errors
-    /// The format is newer than this one.
+    /// The text has a newer format version than `self`.
     pub fn of_json(self, text: &[u8]) -> Result<u32, LaterFormat> {
         self.accept(serde_json::from_slice(text).ok())
     }
 
-    /// The format of a TOML document, as [`Self::of_json`].
+    /// Like [`Self::of_json`], but for a TOML document.
     ///
     /// # Errors
-    /// The format is later than this one.
+    /// The text has a newer format version than `self`.
     pub fn of_toml(self, text: &str) -> Result<u32, LaterFormat> {
         self.accept(toml::from_str(text).ok())
     }

@@ -19,8 +19,8 @@ impl KeyKind {
     pub const REMEDY: &str = "Sign the packages with an RSA key that has no signing subkey: `gpg --quick-gen-key NAME rsa4096 \
          sign`.";
 
-    /// Parses the output of `gpg --with-colons`. Among the valid keys that it lists, returns the kind that needs the
-    /// newest rpm version.
+    /// Determines the kind of the keys in the output of `gpg --with-colons`. Revoked, expired and disabled keys are
+    /// ignored. If the keys are of different kinds, returns the kind that needs the newest rpm version.
     pub fn of_listing(listing: &str) -> Self {
         let kind = |line: &str| {
             let fields: Vec<&str> = line.split(':').collect();

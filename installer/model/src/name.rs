@@ -101,8 +101,8 @@ name!(
 );
 
 impl RunName {
-    /// Returns a key that sorts runs chronologically. The tool's first release named runs by local time, without the
-    /// `Z` that marks UTC, so names without `Z` sort first.
+    /// Returns a key that sorts runs chronologically. Current run names use UTC and contain a `Z`. Names without a `Z`
+    /// use local time and come from the oldest release of the tool, so they sort before all others.
     pub fn order(&self) -> (bool, &str) {
         (self.as_str().contains('Z'), self.as_str())
     }

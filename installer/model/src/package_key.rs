@@ -13,7 +13,7 @@ pub struct PackageKey {
     pub owner: String,
     /// The content of the key file.
     pub text: Arc<str>,
-    /// The kind of the keys in the key file, which determines the minimum rpm version. The kind is needed only for a
-    /// check before the key is imported, so it is not saved in stored records.
+    /// The kind of the OpenPGP keys in the key file, which determines the oldest rpm version that can use them. It is
+    /// only needed for a check before the key is imported, so stored records omit it.
     pub kind: KeyKind,
 }

@@ -19,14 +19,15 @@ pub fn decode(bytes: &[u8]) -> String {
     text.trim_start_matches('\u{feff}').replace(end, "\n").replace("\n\u{feff}", "\n")
 }
 
-/// Normalizes the content of a key or certificate file. ASCII-armoured text, which has a `-----BEGIN` line, is decoded
-/// like any text file. Binary content is returned unchanged.
+/// Normalizes the encoding and line endings of a key or certificate file. Content with a `-----BEGIN` line is text, and
+/// is decoded with [`decode`]. Any other content is treated as binary and returned unchanged.
 pub fn decode_armoured(bytes: Vec<u8>) -> Vec<u8> {
     let text = decode(&bytes);
     if text.contains("-----BEGIN ") { text.into_bytes() } else { bytes }
 }
 
-/// Returns help if the bytes look like an encrypted file, such as one that a team keeps in git.
+/// If the bytes look like a file encrypted with a tool such as git-crypt or SOPS, returns a help text that names the
+/// tool.
 pub fn if_encrypted(bytes: &[u8]) -> Option<String> {
     let marks = [
         ("\0GITCRYPT", "git-crypt"),

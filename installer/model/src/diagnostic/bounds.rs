@@ -10,7 +10,8 @@ use super::{Diagnostic, Entry, Kind, Table, Value, closest};
 /// A violation of the schema that serde accepts.
 pub(super) struct Violation {
     pub(super) diagnostic: Diagnostic,
-    /// The path of the invalid value; `None` for a missing one.
+    /// The path to the invalid value, as indices of table entries and list items from the root; `None` if the violation
+    /// is a missing value.
     pub(super) path: Option<Vec<usize>>,
 }
 
@@ -21,8 +22,9 @@ pub(super) fn check(root: &Value, schema: &Json, name: &str) -> Vec<Violation> {
     walk.found
 }
 
-/// Whether a missing `key` is probably in the file after all, either misspelt or misplaced in a nested table. Such a
-/// key is reported separately as an unknown key.
+/// Whether the required `key`, which `table` does not have, was probably written after all: either misspelt, or
+/// misplaced in a nested table. The misspelt or misplaced key gets its own "unknown key" error, so `key` need not be
+/// reported as missing.
 fn is_misspelt(table: &Table, schema: &Json, key: &str) -> bool {
     let names =
         || schema["properties"].as_object().into_iter().flat_map(|keys| keys.keys().map(String::as_str));

@@ -16,8 +16,8 @@ pub struct Document {
     /// The files that the document's values come from, in merge order.
     files: Vec<Source>,
     diagnostics: Diagnostics,
-    /// The lines with a syntax error, as (file index, line). Further errors on these lines are follow-on errors and are
-    /// not reported.
+    /// The lines with a syntax error, as (file index, line number). Further errors on these lines are not reported,
+    /// because they follow from the syntax error.
     broken_lines: BTreeSet<(usize, usize)>,
     /// The locations of the errors other than syntax errors, as (file index, byte offset).
     refused: HashSet<(usize, usize)>,
@@ -64,9 +64,9 @@ impl Document {
         (number_of(&self.files, place), place.span().start)
     }
 
-    /// Deserializes the file as a `T`. Each invalid value is recorded as a diagnostic. To continue past it, the
-    /// smallest list item, map entry or optional key that contains the value is removed. Returns `None` if nothing
-    /// usable is left.
+    /// Deserializes the file as a `T`, recording each invalid value as a diagnostic. After an invalid value,
+    /// deserialization continues without the smallest part that can be left out: the enclosing list item, map entry or
+    /// optional key. Returns `None` if nothing usable is left.
     pub fn read<T: DeserializeOwned + JsonSchema + 'static>(&mut self) -> Option<T> {
         let mut found = read(self.root.clone(), "");
         found.diagnostics.drain(..).for_each(|diagnostic| self.push(diagnostic));
@@ -94,7 +94,7 @@ impl Document {
         self.diagnostics.or(value)
     }
 
-    /// The file.
+    /// The source text of the document's top-level file.
     pub fn source(&self) -> &Source {
         self.root.place.source()
     }
@@ -124,8 +124,9 @@ impl Document {
         self.incomplete
     }
 
-    /// Returns the location of the value at `path`. In a table, a path element selects a key. In a list, it selects the
-    /// string item with that text. If the path does not exist, returns the location of its last existing part.
+    /// Returns the source location of the value at `path`. Each element of `path` selects a key in a table, or the item
+    /// with that text in a list of strings. If only the beginning of the path exists, returns the location of the
+    /// deepest value that was found.
     pub fn place(&self, path: &[&str]) -> &Place {
         let mut at = &self.root;
         for word in path {
@@ -142,9 +143,10 @@ impl Document {
         &at.place
     }
 
-    /// Whether a table has `key`. The table is the item at `place` in the top-level list named `list`.
+    /// Whether one table in a top-level list of tables, such as `[[hosts]]`, has `key`. `list` is the name of the list,
+    /// and `place` is the source location of the table.
     ///
-    /// The key counts as present even if its value is invalid, or if it was misplaced in a nested table and rejected
+    /// A key with an invalid value counts as present. So does a key that was misplaced in a nested table and rejected
     /// there.
     pub fn has_key(&self, list: &str, place: &Place, key: &str) -> bool {
         let Kind::Table(root) = &self.root.kind else { return false };
@@ -170,7 +172,7 @@ fn number_of(files: &[Source], place: &Place) -> usize {
     files.iter().position(|file| file == place.source()).unwrap_or(files.len())
 }
 
-/// The result of reading a value.
+/// The result of deserializing a value: whatever could be deserialized, and the errors.
 pub(super) struct Read<T> {
     pub(super) value: Option<T>,
     pub(super) diagnostics: Vec<Diagnostic>,
@@ -194,14 +196,14 @@ pub(super) fn read<T: DeserializeOwned + JsonSchema + 'static>(mut root: Value, 
     unusable.sort();
     unusable.iter().rev().for_each(|path| root.remove(path));
     let mut record = |refusal: &Refusal, root: &Value| {
-        // Report a missing key only if nothing else has been reported. Otherwise the key was already reported as
-        // missing above, or was removed because its value is invalid.
+        // Report serde's "missing key" error only if there are no other errors. If there are, the key either was
+        // already reported as missing by the schema check above, or was removed because its value is invalid.
         if !matches!(refusal.cause, Cause::MissingKey(_)) || diagnostics.is_empty() && missing.is_empty() {
             diagnostics.push(spot::diagnostic(refusal, root, &schema, name));
         }
     };
-    // Every error restarts deserialization from the beginning, which is slow for long lists and tables. To avoid that,
-    // first deserialize each of their members separately.
+    // Every error restarts deserialization from the beginning, which is slow for long lists and tables. To avoid the
+    // restarts, deserialize each item of a long list or table separately beforehand, and remove the invalid ones.
     let is_long = |entry: &Entry| entry.value.length() > LONG;
     let place = root.place.clone();
     if let Kind::Table(table) = &mut root.kind {
@@ -223,14 +225,14 @@ pub(super) fn read<T: DeserializeOwned + JsonSchema + 'static>(mut root: Value, 
     Read { value, diagnostics, missing }
 }
 
-/// The number of members above which a list or table is read member by member.
+/// The length above which the items of a list, or the entries of a table, are deserialized one at a time.
 const LONG: usize = 100;
 
-/// The maximum number of errors after which deserialization of a value is abandoned.
+/// The number of errors after which the attempt to deserialize a value is abandoned.
 const MOST_REFUSALS: usize = 200;
 
-/// Deserializes `root`. After each error, removes the rejected value and tries again. Gives up if the rejected value is
-/// nested fewer than `depth` levels deep.
+/// Deserializes `root`. After each error, removes the rejected value and tries again. Only values that are nested at
+/// least `depth` levels below `root` may be removed; for an error higher up, the result is `None`.
 fn deserialize_pruning<T: DeserializeOwned>(
     root: &mut Value,
     depth: usize,

@@ -24,8 +24,8 @@ impl Source {
     }
 }
 
-/// Strips the comment from a line. A comment is either a whole line that starts with `#`, or the text after the last
-/// `#` if it contains no quote.
+/// Strips the comment from a line. A line that starts with `#` is a comment as a whole. In other lines, the text after
+/// the last `#` counts as a comment, unless that text contains a quote and so may be part of a string.
 fn before_comment(line: &str) -> &str {
     let comment = line.rsplit_once('#').filter(|(_, comment)| !comment.contains(['"', '\'']));
     if line.trim_start().starts_with('#') { "" } else { comment.map_or(line, |(before, _)| before) }

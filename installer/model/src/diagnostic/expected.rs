@@ -29,8 +29,9 @@ pub(super) enum Expected {
 }
 
 impl Expected {
-    /// Determines the expected type from a serde visitor's `expecting` text. For serde's built-in visitors, `schema`
-    /// takes precedence, because it is more precise than their text.
+    /// Determines which type a value should have had. `expecting` is the description from the serde visitor that
+    /// rejected the value. If that visitor is one of serde's built-in ones, the type is taken from `schema` where
+    /// possible, because the schema is more precise.
     pub(super) fn new(expecting: &str, schema: &Json) -> Self {
         let builtin = match expecting.split([' ', ',']).next().unwrap_or_default() {
             "struct" | "internally" | "adjacently" => Self::Table,
@@ -76,7 +77,7 @@ impl Expected {
         })
     }
 
-    /// Whether the type, or its first alternative, is a list.
+    /// Whether the expected type is a list. If several types are accepted, only the one listed first is considered.
     pub(super) fn prefers_list(&self) -> bool {
         match self {
             Self::List | Self::ListOfTables | Self::ListOfNumbers | Self::ListOfStrings => true,
@@ -85,7 +86,7 @@ impl Expected {
         }
     }
 
-    /// Whether the type, or its first alternative, is a string.
+    /// Whether the expected type is a string. If several types are accepted, only the one listed first is considered.
     pub(super) fn prefers_string(&self) -> bool {
         match self {
             Self::String => true,

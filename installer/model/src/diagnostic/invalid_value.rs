@@ -4,8 +4,8 @@ use std::fmt;
 
 use super::Explanation;
 
-/// In the encoded form of an `InvalidValue`, this character comes before and after the number that gives the length of
-/// the cause.
+/// The delimiter in the encoded form of an `InvalidValue`. That form consists of this character, the length of the
+/// cause, this character again, the cause, and the help.
 const MARK: char = '\u{1f}';
 
 /// Why a value cannot be parsed, and what to write instead. It is displayed on one line, as `cause: help`.
@@ -27,7 +27,8 @@ impl InvalidValue {
         Self { cause: cause.into(), help: help.into() }
     }
 
-    /// Recovers the fields of an error that displays an `InvalidValue`. Any other error becomes a cause without help.
+    /// Recovers the cause and the help from `error`, if `error` is an `InvalidValue` behind `dyn Display`. For any
+    /// other error, the whole message becomes the cause and there is no help.
     pub(super) fn decode(error: &dyn fmt::Display) -> Explanation {
         let encoded = format!("{error:#}");
         let decoded = || {

@@ -55,7 +55,7 @@ impl Reader<'_> {
         Some(rest[skipped])
     }
 
-    /// Whether the list or object has another member. If not, moves past its end.
+    /// Whether the JSON list or object that is being read has another item. If not, moves past its closing bracket.
     fn has_member(&mut self) -> bool {
         let is_end = matches!(self.peek(), Some(b']' | b'}') | None);
         self.at += usize::from(is_end);

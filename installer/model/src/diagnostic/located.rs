@@ -69,8 +69,8 @@ impl Diagnostic {
     /// Adds a related location.
     #[must_use]
     pub fn also(mut self, place: &Place, label: impl Into<String>) -> Self {
-        // Skip a related location that equals the main one. This happens when two hosts come from the same range in the
-        // inventory.
+        // Skip a related location that equals the diagnostic's main location. This happens when one inventory line,
+        // such as `agent-{1..3}`, defines both of two conflicting hosts.
         if *place != self.place {
             self.related.push(Related { place: place.clone(), label: label.into() });
         }
@@ -140,7 +140,8 @@ impl Diagnostics {
         if self.is_empty() { Ok(value) } else { Err(self.sorted()) }
     }
 
-    /// Sorts by file and location, and removes duplicates. Files are ordered by their first diagnostic.
+    /// Sorts the diagnostics by file and by location within the file, and removes duplicates. The files keep the order
+    /// in which they first appear in the collection.
     #[must_use]
     pub fn sorted(mut self) -> Self {
         let mut files: Vec<String> = Vec::new();

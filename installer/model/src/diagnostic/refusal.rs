@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{Explanation, InvalidValue, list};
 
-/// The key that selects the variant of a tagged table.
+/// The TOML key whose value selects the enum variant that a table is deserialized as.
 pub(super) const TAG: &str = "kind";
 
 /// A value that cannot be deserialized, with its path.
@@ -14,7 +14,8 @@ pub(super) struct Refusal {
     /// The path to the rejected value, as indices of table entries and list items, innermost first.
     path: Vec<usize>,
     pub(super) of_key: bool,
-    /// Whether the rejected value is the `kind` tag, without which the enclosing table is unusable.
+    /// Whether the rejected value is that of the `kind` key, which selects the enum variant of its table. Without a
+    /// valid `kind`, the whole table is unusable.
     of_tag: bool,
 }
 
@@ -28,9 +29,9 @@ pub(super) enum Cause {
     UnknownKey(String, Vec<&'static str>),
     UnknownWord(String, Vec<&'static str>),
     MissingKey(&'static str),
-    /// A table without the key that selects its variant.
+    /// A table that represents an enum has no `kind` key to select the variant. The field lists the valid variants.
     Untagged(&'static [&'static str]),
-    /// The error of a conversion.
+    /// Any other error, such as one from a `TryFrom` conversion.
     Other(Explanation),
 }
 
@@ -56,7 +57,8 @@ impl Refusal {
         self.within(index)
     }
 
-    /// If this is an unknown-key error in a tagged table, adds the tag key `kind` to the error's list of valid keys.
+    /// For an unknown key in a table that represents an enum variant, adds `kind` to the error's list of valid keys.
+    /// `kind` selects the variant, so it is not among the variant's own fields.
     pub(super) fn beside_tag(mut self) -> Self {
         if let (Cause::UnknownKey(_, known), 1) = (&mut self.cause, self.path.len()) {
             known.push(TAG);
@@ -64,13 +66,13 @@ impl Refusal {
         self
     }
 
-    /// The path from the root.
+    /// The path from the root to the rejected value, as indices of table entries and list items.
     pub(super) fn path(&self) -> Vec<usize> {
         self.path.iter().rev().copied().collect()
     }
 
-    /// Returns the path of what must be removed before deserialization is retried. This is the rejected value itself,
-    /// or the enclosing table if the value is that table's tag.
+    /// Returns the path of the value to remove before deserialization is retried. This is normally the rejected value.
+    /// If the rejected value is a table's `kind`, which selects the enum variant, the whole table must be removed.
     pub(super) fn unusable(&self) -> Vec<usize> {
         let mut path = self.path();
         if self.of_tag {

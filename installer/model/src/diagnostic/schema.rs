@@ -11,7 +11,8 @@ use serde_json::Value as Json;
 use super::refusal::TAG;
 use super::{Kind, Value, alternatives};
 
-/// Returns the schema of a type. It is cached, because all files in a directory have the same type.
+/// Returns the JSON schema of `T`. The schema is cached, because many files, such as all role files, are read as the
+/// same type.
 pub(super) fn known<T: JsonSchema + 'static>() -> Arc<Json> {
     static KNOWN: LazyLock<Mutex<HashMap<TypeId, Arc<Json>>>> = LazyLock::new(Mutex::default);
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -75,7 +76,7 @@ fn tidy(schema: &mut Json) {
 /// The placeholder for a value whose schema is unknown.
 pub(super) static NOTHING: Json = Json::Null;
 
-/// One step down a tree.
+/// One step from a value to a child value: to the value of a table key, or to a list item.
 #[derive(Clone, Copy)]
 pub(super) enum Step<'a> {
     Key(&'a str),
@@ -120,7 +121,7 @@ pub(super) fn narrow<'a>(schema: &'a Json, value: &Value) -> &'a Json {
     variants.find(|one| one["properties"][TAG]["const"] == word).unwrap_or(schema)
 }
 
-/// Whether a schema describes tables with a tag key.
+/// Whether a schema describes an enum that is written as a table, in which the `kind` key selects the variant.
 pub(super) fn is_tagged(schema: &Json) -> bool {
     schema["oneOf"][0]["properties"][TAG].is_object()
 }
@@ -131,8 +132,8 @@ pub fn belongs_to<T: JsonSchema + 'static>(key: &str) -> Option<String> {
     other_tables(&known::<T>(), key)
 }
 
-/// Returns help for a misplaced key, which lists the tables below `schema` in which the key is valid. Only the least
-/// deeply nested of those tables are listed.
+/// Returns help for a misplaced `key`. The help lists the tables in `schema` in which that key is valid. If there are
+/// such tables at several nesting depths, only those closest to the top level are listed.
 pub(super) fn other_tables(schema: &Json, key: &str) -> Option<String> {
     let mut level = tables(&[], schema);
     while !level.is_empty() {

@@ -15,8 +15,8 @@ struct Inner {
     name: String,
     directory: Option<Utf8PathBuf>,
     text: String,
-    /// The start offsets of all lines but the first. They are precomputed to make position lookups fast, because a file
-    /// can have an error on every line.
+    /// The byte offsets at which the second and all later lines start. They are precomputed to make line number lookups
+    /// fast, because a file can have an error on every line.
     line_starts: Vec<usize>,
 }
 
@@ -30,7 +30,7 @@ pub struct Position {
 }
 
 impl Source {
-    /// `text` with the display name `name`, usually its path as typed.
+    /// Creates a source from `text`. `name` is what messages call it, usually the file's path as the user typed it.
     pub fn new(name: impl Into<String>, text: impl Into<String>) -> Self {
         let text = text.into();
         let line_starts = text.match_indices('\n').map(|(newline, _)| newline + 1).collect();
@@ -113,9 +113,11 @@ impl Place {
         self.source.position(self.span.start)
     }
 
-    /// Given that this location holds a string literal whose content is `value`, returns the location of the bytes
-    /// `range` of `value`. If the literal contains escapes, offsets in `value` do not match the file, so the location
-    /// of the whole literal is returned.
+    /// Returns the source location of a part of a string literal. `self` must be the location of the literal, `value`
+    /// its parsed content, and `range` the part's byte range in `value`.
+    ///
+    /// If the literal contains escapes, offsets in `value` do not match those in the file. The location of the whole
+    /// literal is then returned.
     pub fn part_of_string(&self, value: &str, range: Range<usize>) -> Place {
         let written = &self.source.text()[self.span.clone()];
         match written.find(value).filter(|_| !value.is_empty()) {

@@ -10,8 +10,8 @@ use super::schema::{self, Step};
 use super::words::Suggestion;
 use super::{DURATION, Diagnostic, Kind, Place, Spanned, Value, alternatives, list, suggestion};
 
-/// Returns the diagnostic for a rejected value in `root`. `schema` describes `root`, and `name` is its table name in
-/// the file.
+/// Returns the diagnostic for a value in `root` that failed to deserialize. `schema` is the JSON schema of `root`, and
+/// `name` is the name that the table `root` has in the file.
 pub(super) fn diagnostic(refusal: &Refusal, root: &Value, schema: &Json, name: &str) -> Diagnostic {
     let spot = Spot::find(root, schema, name, &refusal.path());
     match &refusal.cause {
@@ -121,7 +121,8 @@ pub(super) fn out_of_range(value: &Value, schema: &Json, kind: &str) -> Diagnost
     Diagnostic::new(&value.place, format!("{number} is out of range")).help(help)
 }
 
-/// A location in a file with its schema.
+/// A value in a file, together with its JSON schema and the tables that enclose it. It provides the context for an
+/// error message about the value.
 pub(super) struct Spot<'a> {
     pub(super) value: &'a Value,
     pub(super) schema: &'a Json,
@@ -132,7 +133,7 @@ pub(super) struct Spot<'a> {
     table_schema: &'a Json,
     /// The enclosing table in TOML notation.
     table: String,
-    /// The tables that enclose `table`, outermost first, with their schemas.
+    /// The names and schemas of the tables that enclose the value's own table, outermost first.
     around: Vec<(String, &'a Json)>,
     /// The keys on the path from the root to the value.
     names: Vec<&'a str>,

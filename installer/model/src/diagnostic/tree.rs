@@ -31,7 +31,8 @@ thread_local! {
 pub(super) enum Node<'a> {
     Value(&'a Value),
     Key(&'a Spanned<String>),
-    /// A table without its tag entry.
+    /// A table that represents an enum variant, without the `kind` entry that selected the variant. The number is the
+    /// index of that entry.
     Rest(&'a Value, usize),
 }
 
@@ -179,7 +180,7 @@ impl<'de> de::SeqAccess<'de> for Items<'de> {
     }
 }
 
-/// A tagged table, read as a variant.
+/// A table that is deserialized as an enum variant. Its `kind` entry, at the index `tag`, selects the variant.
 struct Tagged<'a> {
     value: &'a Value,
     entries: &'a [Entry],

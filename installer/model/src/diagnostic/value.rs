@@ -111,8 +111,8 @@ impl Table {
         let mut text = source.text().to_owned();
         // Keep one error per line, because further errors on a line usually follow from the first.
         let mut diagnostics: BTreeMap<usize, Diagnostic> = BTreeMap::new();
-        // Each line that stops the parser is blanked out, and the text is then parsed again. To keep this fast for a
-        // large file, the repeated passes parse one table at a time.
+        // Some syntax errors stop the parser. Each line with such an error is overwritten with spaces, and the text is
+        // then parsed again. To keep this fast for a large file, the repeated passes parse one table at a time.
         let mut by_table = text.len() > LARGE;
         let mut budget = 16 * LARGE + 6 * text.len();
         loop {
@@ -168,11 +168,11 @@ impl Table {
 /// The size in bytes above which a file counts as large.
 const LARGE: usize = 64 << 10;
 
-/// Returns the lines that stopped the parser or that the parser misread. `errors` are the parser's errors for the part
-/// of `text` that starts at offset `from`.
+/// Returns the lines with syntax errors that stopped the parser or made it misread the following text. `errors` are the
+/// parser's errors for the part of `text` that starts at offset `from`.
 ///
-/// Diagnostics are recorded for the returned lines. If `all` is set, they are recorded for all other lines with errors
-/// too.
+/// A diagnostic is recorded for each returned line. If `all` is set, one is also recorded for every other line with an
+/// error.
 fn blocking_lines(
     source: &Source,
     text: &str,
@@ -192,8 +192,9 @@ fn blocking_lines(
         if let Some(list) = is_new.then(|| open_list(text, at)).flatten() {
             let place = source.place(list.clone());
             if all && !is_in_list {
-                // Drop the later errors, which follow from the unterminated list. Keep the errors on lines that were
-                // already blanked out, because the next pass would not find them again.
+                // Drop the errors after the start of the unterminated list, because the list caused them. But keep the
+                // errors on lines that an earlier pass overwrote with spaces, because the next pass would not find
+                // those errors again.
                 let later = diagnostics.split_off(&place.line()).into_iter();
                 diagnostics.extend(later.filter(|(_, diagnostic)| {
                     text[line_of(text, diagnostic.place.span().start)].trim().is_empty()
@@ -238,7 +239,8 @@ fn line_of(text: &str, offset: usize) -> Range<usize> {
     start..end
 }
 
-/// Returns the lines of an unterminated list, if the parser read the key or table at `offset` as part of that list.
+/// Checks whether the syntax error at `offset` is caused by an earlier list that has no closing `]`. If so, returns the
+/// byte range of that list's lines.
 fn open_list(text: &str, offset: usize) -> Option<Range<usize>> {
     let line = line_of(text, offset).start;
     // Limit the backward search, because a file can have an error on every line and no list at all.

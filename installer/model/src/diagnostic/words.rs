@@ -22,7 +22,7 @@ pub fn suggestion<'a>(word: &str, what: &str, candidates: impl IntoIterator<Item
     help
 }
 
-/// The text of [`suggestion`], by kind.
+/// The help text that [`suggestion`] returns, which is either a guess or a list of valid words.
 #[derive(Clone)]
 pub(super) enum Suggestion {
     /// Proposes the word that was probably intended.
@@ -52,11 +52,11 @@ fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> Suggestion {
     if candidates.is_empty() {
         return Suggestion::Choices(format!("there are no {what}"));
     }
-    // Prefer candidates that start with the same word as the unknown name. They belong to the same component, so the
-    // intended name is usually among them.
+    // Prefer candidates that have the same first word as the unknown name, such as `mesos` in `mesos_port`. Such names
+    // belong to the same component, so the intended name is usually among them.
     let own: Vec<&str> = candidates.iter().copied().filter(|other| begins_like(word, other)).collect();
-    // First look for candidates that differ only by added or missing words. Such a difference is not a typo, and the
-    // closest name by edit distance could mean something else.
+    // Start with candidates that differ from the unknown name only by whole words that were added or left out. Edit
+    // distance is a poor guide to such a mistake: the closest name by that measure could mean something else.
     let count = |name: &str| parts(name).count();
     let within =
         |one: &str, other: &str| count(one) > 1 && parts(one).all(|part| parts(other).any(|it| it == part));
