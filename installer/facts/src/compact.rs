@@ -1,4 +1,5 @@
-//! Reduces the memory footprint of facts, which a run holds for all hosts at once.
+//! Reduces the memory footprint of the facts (the observed state of each host), which a run holds for all hosts at
+//! once.
 
 use std::collections::BTreeMap;
 

@@ -31,16 +31,17 @@ done"#,
 }
 
 impl Facts {
-    /// Whether a data directory that is new to the tool already has content.
+    /// Whether a data directory that no earlier run has recorded already has content on the host.
     pub fn has_data(&self, directory: &HostPath) -> bool {
         self.values.get(NAME).is_some_and(|found| found.split(':').any(|found| found == directory.as_str()))
     }
 
-    /// Repairs the receipt's list of data directories on hosts that were installed by the tool's first release.
+    /// Repairs the list of data directories in the host's receipt (the record of what the tool installed), for hosts
+    /// that were installed by the tool's first release.
     ///
-    /// That release used data directories without recording them, so the second release treated them as pre-existing.
-    /// Such a directory is now recorded as belonging to the tool, unless its service was installed before the tool
-    /// first ran.
+    /// The first release used data directories without recording them. The second release therefore assumed that their
+    /// content predated the tool. Such a directory is now recorded as belonging to the tool, unless its service was
+    /// installed before the tool first ran.
     pub fn derive_data(&mut self, desired: &DesiredHost) {
         let (Some(receipt), Some(said)) = (&mut self.receipt, self.values.get(NAME)) else { return };
         let used = said.split(':').filter_map(|directory| directory.strip_prefix('+'));

@@ -16,13 +16,14 @@ pub struct Environment {
     pub listeners: Vec<Listener>,
     /// The files in flag directories, in which a program reads every file as an option.
     pub flag_files: Vec<String>,
-    /// The managed files that root cannot replace, and the directories (with a trailing `/`) that root cannot write to.
+    /// The read-only paths: files that the tool manages but root cannot replace, and directories (with a trailing `/`)
+    /// that root cannot write to.
     pub read_only: Vec<String>,
     /// The mounts that the requested data directories depend on.
     pub mounts: Mounts,
     /// The networks of the host's interfaces.
     pub networks: Vec<Network>,
-    /// The requested kernel modules.
+    /// The availability of each kernel module that the query requested.
     pub modules: BTreeMap<String, ModuleState>,
 }
 
@@ -131,7 +132,7 @@ impl Reader {
         self.environment.modules.insert(name, state);
     }
 
-    /// The collected facts.
+    /// Matches each socket with its process, and returns the collected ports, networks and other details of the host.
     pub(super) fn end(self) -> Environment {
         let Self { mut environment, sockets, holders, processes } = self;
         environment.listeners.extend(sockets.into_iter().map(|(inode, listener)| Listener {

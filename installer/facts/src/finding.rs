@@ -9,7 +9,7 @@ use config::roles::requires::Severity;
 use model::HostName;
 use model::diagnostic::beginning;
 
-/// A check that is defined in Rust, not in a role file.
+/// A check that is built into the tool, as opposed to one that a role's TOML file defines.
 #[derive(Debug, Clone, Copy)]
 pub struct NamedCheck {
     /// The check's stable name.
@@ -130,7 +130,7 @@ impl Finding {
         Self { remedy: Some(remedy.into()), ..self }
     }
 
-    /// Adds the test task.
+    /// Sets the name of the test task that this finding is about.
     pub fn of_task(self, name: &str) -> Self {
         Self { task: Some(name.to_owned()), ..self }
     }
@@ -140,7 +140,8 @@ impl Finding {
         Self { edge: Some(edge), ..self }
     }
 
-    /// The task or connection that distinguishes this finding from others with the same check and host.
+    /// The test task or tested connection that this finding is about. It distinguishes several findings that one check
+    /// reports for the same host.
     pub fn case(&self) -> Option<String> {
         let pair = |edge: &Edge| format!("{} → {}", edge.from, edge.to);
         self.edge.as_ref().map(pair).or_else(|| self.task.clone())

@@ -5,7 +5,8 @@ use config::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
 use config::tls;
 use model::UnitName;
 
-/// Returns every unit with its problem, which is `None` if the unit is active and all its checks pass.
+/// Pairs every unit with a description of its health problem. The problem is `None` if the unit is active and all its
+/// health checks pass.
 ///
 /// `facts` must contain the responses to the health checks of `units`, in the same order.
 pub fn problems<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<(&'a ManagedUnit, Option<String>)> {

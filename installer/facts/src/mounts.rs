@@ -13,8 +13,8 @@ pub type Mounts = BTreeMap<HostPath, BTreeMap<HostPath, MountState>>;
 /// The state of a mount point, relative to a data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MountState {
-    /// The directory is on this mount, which is a file system or a mount that is declared in `/etc/fstab` or a mount
-    /// unit.
+    /// The data directory is on this mount. The mount is either a whole file system, or is declared in `/etc/fstab` or
+    /// a mount unit.
     Disk,
     /// The directory is on this bind mount, which is not declared in `/etc/fstab` or a mount unit. Docker and Mesos
     /// create such mounts while they run.

@@ -23,8 +23,8 @@ const SHORT_LIMIT: usize = 2 << 20;
 /// The maximum size in bytes of a file whose content `gather.sh` returns.
 const CONTENT_LIMIT: usize = 256 << 10;
 
-/// The maximum number of entries about changes that a run has yet to undo, such as an agent drain. Drains run one at a
-/// time, so a run leaves only a few entries on each host.
+/// The maximum number of entries that a host may report for temporary changes that a run has yet to undo, such as an
+/// agent drain. Drains run one at a time, so a run leaves only a few entries on each host.
 const MOST_UNFINISHED: usize = 1000;
 
 /// The kinds of records that may occur only once.
@@ -49,8 +49,8 @@ const SINGULAR: &[&str] = &[
     "uptime",
 ];
 
-/// Parses a host's response to a facts query. Packages, files and units are ignored unless the query lists them or the
-/// host's receipt (the record of what earlier runs installed) does.
+/// Parses a host's response to a facts query. A package, file or unit is kept only if it is listed in the query or in
+/// the host's receipt (the record of what earlier runs installed).
 ///
 /// # Errors
 /// The response is incomplete, contains an invalid or unrequested record, or contains a receipt that users other than
@@ -243,7 +243,8 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
     Ok(facts)
 }
 
-/// Removes all facts about packages, files and units that neither the query nor the host's receipt lists.
+/// Discards the information about any package, file or unit that was not requested. An item counts as requested if it
+/// is listed in the query or in the host's receipt (the record of what earlier runs installed).
 fn retain_requested(query: &FactsQuery, facts: &mut Facts) {
     let Facts { receipt, packages, files, units, blocks, pending, environment, .. } = facts;
     let receipt = receipt.as_ref();

@@ -1,12 +1,13 @@
-//! Reads the network policy that is stored in the cluster. The groups to read depend on the host's receipt, so the
-//! policy is queried separately, after the other facts.
+//! Reads the network policy that is stored in the cluster. What must be read depends on the task groups that earlier
+//! runs recorded on the host. The policy is therefore queried separately, after the rest of the host's state.
 
 use super::{Answer, Facts, Question};
 use config::desired::DesiredHost;
 use policy::{Applied, Stored};
 
 impl Facts {
-    /// The network policy groups that earlier runs declared, according to the host's receipt.
+    /// The task groups (netgroups and Docker networks) whose network policy earlier runs declared, as recorded on this
+    /// host.
     pub fn earlier_groups(&self) -> &Applied {
         static NONE: Applied = Applied::new();
         self.receipt.as_ref().map_or(&NONE, |receipt| &receipt.policy_groups)
@@ -17,7 +18,7 @@ impl Facts {
         desired.policy.as_ref()?.question(self.earlier_groups()).map(Question::Script)
     }
 
-    /// The stored policy.
+    /// The network policy that is currently stored in the cluster.
     ///
     /// # Errors
     /// The policy was not queried or could not be read; the message says why.

@@ -1,4 +1,5 @@
-//! The hosts' responses to queries about the cluster, which are the input of `verify` and of the components' checks.
+//! The hosts' responses to queries about the running cluster. They are the input of `verify` and of the
+//! service-specific checks.
 
 use std::collections::BTreeMap;
 

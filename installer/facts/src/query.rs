@@ -19,7 +19,7 @@ const SYSTEM_SCRIPT: &str = include_str!("system.sh");
 const RECEIPT_SCRIPT: &str = include_str!("receipt.sh");
 const GATHER: &str = include_str!("gather.sh");
 
-/// The whole script.
+/// The complete shell script that gathers a host's state: `gather.sh` and the helper functions that it calls.
 static SCRIPT: LazyLock<String> = LazyLock::new(|| {
     joined([records::SCRIPT, RECEIPT_SCRIPT, ZONE_SCRIPT, SYSTEM_SCRIPT, ENVIRONMENT, MOUNTS, HOLD, GATHER])
 });
@@ -50,13 +50,13 @@ pub struct FactsQuery {
     pub system: Option<(std::net::IpAddr, Vec<SystemSetting>)>,
     /// The health checks to run.
     pub probes: Vec<HealthCheck>,
-    /// The settings to read.
+    /// The settings to read from services that keep them in their own data, such as Calico's address pool.
     pub settings: Vec<Setting>,
-    /// The directories to list.
+    /// The flag directories whose files to list. A program reads every file in such a directory as an option.
     pub flag_folders: Vec<HostPath>,
     /// The data directories whose free space and mounts to look up.
     pub data: Vec<HostPath>,
-    /// The host facts that role files define. Each is a named value that a script prints.
+    /// The additional scripts to run on the host. Each prints one named value (a fact). Most are defined in role files.
     pub facts: Vec<HostFact>,
     /// How long the host sleeps before gathering the facts.
     pub pause: Duration,
@@ -109,8 +109,9 @@ impl FactsQuery {
         }
     }
 
-    /// Returns a reduced query that is enough to confirm that a host needs no more changes to match `desired`. Of the
-    /// fact scripts that role files define, it runs only those that a plan step depends on.
+    /// Returns a reduced query that is enough to confirm that a host needs no more changes to match `desired`. Role
+    /// files define scripts that print values about the host. The reduced query runs such a script only if a plan step
+    /// depends on its value.
     pub fn confirming(desired: &DesiredHost) -> Self {
         let images = desired.units.iter().filter_map(|unit| Some(&unit.image.as_ref()?.digest));
         let members = desired.units.iter().filter_map(|unit| Some(&unit.first_start.as_ref()?.fact));
@@ -120,7 +121,7 @@ impl FactsQuery {
         query
     }
 
-    /// The units that are looked up.
+    /// The names of the systemd units whose state this query looks up.
     pub(super) fn units(&self) -> impl Iterator<Item = &str> {
         let of_system = if self.with_receipt { SYSTEM_UNITS } else { &[] };
         self.units.iter().map(UnitName::as_str).chain(of_system.iter().copied())
@@ -195,8 +196,8 @@ impl FactsQuery {
     }
 }
 
-/// Returns the input records that name each shell function that several scripts call through the helper `once`, so that
-/// they share its result.
+/// Finds the shell functions that more than one of the `scripts` calls through the helper `once`. Returns an input
+/// record for each such function, so that the scripts share the result of a single call.
 fn shared_records<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
     let mut calls: BTreeMap<&str, usize> = BTreeMap::new();
     scripts.flat_map(called_once).for_each(|name| *calls.entry(name).or_default() += 1);
@@ -205,8 +206,8 @@ fn shared_records<'a>(scripts: impl Iterator<Item = &'a str>) -> String {
 
 /// Returns the input records that make `gather.sh` look up operating system settings.
 fn system_records(address: std::net::IpAddr, settings: &[SystemSetting]) -> String {
-    // Always send the address, which makes the script query the firewall. Earlier runs may have opened ports even if no
-    // current setting does.
+    // Always send the host's address, which makes the script query the firewall. Even if the inventory opens no port
+    // now, earlier runs may have opened some.
     let mut text = format!("address\t{address}\n");
     for setting in settings {
         let _ = match setting {

@@ -17,7 +17,7 @@ use transport::Command;
 /// The shell function `ask_all`.
 const SCRIPT: &str = include_str!("questions.sh");
 
-/// The script that runs the queries on behalf of `gather.sh`.
+/// The shell script that `gather.sh` calls to run its health checks and other queries.
 pub(super) static ASK: LazyLock<String> =
     LazyLock::new(|| joined([records::SCRIPT, LISTENS, SCRIPT, "ask_all \"$1\""]));
 

@@ -105,7 +105,7 @@ impl<'a> Record<'a> {
         self.line.len()
     }
 
-    /// The next field as bytes.
+    /// Reads the record's next field, and decodes it to bytes.
     pub(super) fn bytes(&mut self) -> Result<Vec<u8>, ParseFactsError> {
         let field = self.rest.next().unwrap_or_default();
         if let Some(text) = field.strip_prefix("=%") {

@@ -86,9 +86,9 @@ impl Redactor {
 
     /// Creates a redactor for a host's logs.
     ///
-    /// Besides the cluster's secrets, it redacts every line of the secret files that are rendered for the host. It also
-    /// redacts words that are in the host's copy of such a file but not in the rendered version. Those words are old
-    /// secrets that have since been replaced on this machine.
+    /// Besides the cluster's secrets, it redacts every line of the secret files that the tool renders for the host. It
+    /// also compares each such file with the version that is currently on the host, and redacts the words that only the
+    /// host's version contains. Those words are old secrets that the operator has since replaced.
     pub fn for_host(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> Self {
         let mut known = Self::new(cluster).known;
         for (path, file) in desired.files.iter().filter(|(_, file)| file.secret) {

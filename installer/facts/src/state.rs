@@ -46,7 +46,7 @@ pub struct Facts {
     pub pending: BTreeSet<UnitName>,
     /// Whether a restore stopped the host's services and did not finish.
     pub is_restoring: bool,
-    /// The raw text of each entry about a temporary change that a run has yet to undo, such as an agent drain.
+    /// The host's raw notes about temporary changes that a run has made and not yet undone, such as draining an agent.
     pub unfinished: Vec<String>,
     /// Whether a run holds the host's lock. Only gathered if `unfinished` is not empty.
     pub is_locked: bool,
@@ -67,7 +67,7 @@ pub struct Facts {
     pub swapped: u64,
     /// Free bytes by mount point, for the file systems that the tool writes to.
     pub free: BTreeMap<String, u64>,
-    /// The requested data directories, each with its available space.
+    /// The data directories that the query requested, each with the free and total space of its file system.
     pub data_space: Vec<(HostPath, Space)>,
     /// The requested packages that are installed.
     pub packages: BTreeMap<PackageName, InstalledPackage>,
@@ -76,8 +76,8 @@ pub struct Facts {
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
     /// The digest of the files of each installed package, as in [`repository::BuiltPackage::contents`].
     pub package_contents: BTreeMap<PackageName, Digest>,
-    /// The space-separated names of the packages that earlier runs installed as dependencies. Only `reset` needs them,
-    /// so they are left unparsed.
+    /// The names of the packages that earlier runs installed as dependencies, separated by spaces. The list is left
+    /// unparsed, because only the `reset` command needs it.
     pub requirements: Box<str>,
     /// The packages that the tool has excluded from system updates. `None` if the package manager's configuration
     /// contains no such exclusion.
@@ -89,14 +89,16 @@ pub struct Facts {
     pub ends: BTreeMap<HostPath, Timestamp>,
     /// The state of the units that the query requested or that the host's receipt lists, as far as systemd knows them.
     pub units: BTreeMap<UnitName, UnitFacts>,
-    /// The current values of the requested settings.
+    /// The current values of the requested settings that services keep in their own data, such as Calico's address
+    /// pool.
     pub settings: BTreeMap<SettingName, SettingFacts>,
     /// The stored network policy, or why it is unknown; `None` if it was not queried.
     pub policy: Option<Arc<Result<Stored, String>>>,
     /// The size in bytes of each file in the directory to which packages are uploaded.
     pub cache: BTreeMap<String, u64>,
-    /// The content of the managed block (the section that the tool maintains) in each file that the query or the host's
-    /// receipt lists. Blocks with the expected content share one allocation across hosts.
+    /// The current content of each managed block, by file. A managed block is the section that the tool maintains in a
+    /// shared file such as `/etc/hosts`. Only files that the query or the host's receipt lists are included. Blocks
+    /// with the expected content share one allocation across hosts.
     pub blocks: BTreeMap<HostPath, Arc<[u8]>>,
     /// The state of the operating system.
     pub system: System,
@@ -111,9 +113,10 @@ pub struct Facts {
     /// The values that the fact scripts printed, by fact name. Role files define such scripts to query the host.
     /// Invalid values are left out.
     pub values: BTreeMap<FactName, String>,
-    /// The facts whose scripts timed out, or reported that they could not determine a value.
+    /// The names of the facts (values that scripts print on the host) that are unknown. The script either timed out, or
+    /// reported that it could not determine the value.
     pub unanswered: BTreeSet<FactName>,
-    /// The cause for each fact whose script failed for a reason other than a timeout.
+    /// Why each fact (a value that a script prints on the host) could not be read. Timeouts are not listed here.
     pub failed_facts: BTreeMap<FactName, String>,
     /// For each setting that could not be read, the reason that its script reported.
     pub failed_settings: BTreeMap<SettingName, String>,
@@ -124,11 +127,11 @@ pub struct Facts {
     pub answers: Vec<Answer>,
 }
 
-/// The number of versions of a package that are kept for messages.
+/// If a package is installed in several versions at once, at most this many of them are kept for messages.
 const MOST_VERSIONS: usize = 10;
 
 impl Facts {
-    /// The mount points of a data directory that have this state.
+    /// Returns those mount points of the data directory `directory` that are in the given `state`.
     pub fn mounts(&self, directory: &HostPath, state: MountState) -> impl Iterator<Item = &HostPath> {
         let all = self.environment.mounts.get(directory).into_iter().flatten();
         all.filter(move |(_, now)| **now == state).map(|(point, _)| point)

@@ -1,4 +1,5 @@
-//! The state of the operating system, and whether a setting is in effect.
+//! The state of a host's operating system, and whether a desired setting (such as a sysctl or an open port) is in
+//! effect there.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,7 +62,8 @@ pub struct Firewall {
     pub permanent: BTreeSet<String>,
 }
 
-/// The name of the firewalld ipset for [`SystemSetting::Access`]. The scripts contain the same name.
+/// The name of the firewalld ipset that holds the networks of a [`SystemSetting::Access`] setting. The shell scripts
+/// that run on the hosts use the same name.
 pub const ACCESS_SET: &str = "calico-mesos-install";
 
 /// Whether a setting is in effect.
@@ -227,7 +229,8 @@ impl System {
         }
     }
 
-    /// Whether the ipset has exactly these networks.
+    /// Whether the tool's firewalld ipset contains exactly `networks`, in both the runtime and the permanent
+    /// configuration.
     fn access_effect(&self, networks: &[Ipv4Net]) -> Effect {
         let Some(firewall) = &self.firewall else { return Effect::NotHere };
         let wanted: BTreeSet<Ipv4Net> = networks.iter().copied().collect();

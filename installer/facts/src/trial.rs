@@ -15,7 +15,7 @@ const MOST: usize = 100;
 /// The shell function `would_install`.
 pub(super) const SCRIPT: &str = include_str!("trial.sh");
 
-/// A package to include in a trial installation.
+/// A package to include in a dry run of the package manager.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewPackage {
     /// The package name.
@@ -25,7 +25,7 @@ pub struct NewPackage {
     pub header: Option<Arc<[u8]>>,
 }
 
-/// The problems found by a trial installation.
+/// The problems that a dry run of the package installation found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Trial {
     /// Unreachable repositories, each with the reason.
@@ -71,8 +71,9 @@ pub enum RefusalKind {
     NoKeys,
 }
 
-/// Encodes the two fields of a trial installation query. The first lists each package with the length of its RPM
-/// header. The second contains all headers, concatenated and base64-encoded.
+/// Encodes the packages for a dry run of their installation, as two fields of the host script's input. The first field
+/// lists each package with the length of its RPM header. The second contains all headers, concatenated and
+/// base64-encoded.
 pub(super) fn fields(packages: &[NewPackage]) -> (String, String) {
     let (mut list, mut bytes) = (String::new(), Vec::new());
     for NewPackage { name, header } in packages {

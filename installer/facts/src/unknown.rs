@@ -1,4 +1,5 @@
-//! Settings and facts that could not be read, and the causes.
+//! Records and explains why a script on a host could not read a service's setting or a fact (a named value about the
+//! host).
 
 use super::query::SCRIPT_LIMIT;
 use super::questions::{TIMED_OUT, UNKNOWN, no_answer_within};
@@ -16,17 +17,18 @@ fn cause(status: i32, said: &[u8]) -> String {
 }
 
 impl Facts {
-    /// Records the cause that a setting's script reported.
+    /// Records why a setting could not be read, if the script that reads it reported a reason.
     pub(super) fn note_unread(&mut self, setting: &SettingName, status: i32, said: &[u8]) {
         if status == i32::from(UNKNOWN) {
             self.failed_settings.insert(setting.clone(), cause(status, said));
         }
     }
 
-    /// Records why the script for a host fact printed no value.
+    /// Records why the script for a fact (a named value about the host) printed no value.
     ///
-    /// A script may exit with an error simply because the fact does not apply to the host, so such a failure is only
-    /// displayed. A run can be blocked only if the script timed out or called the shell function `unknown`.
+    /// A script may exit with an error simply because its fact does not apply to the host. Such a failure is displayed,
+    /// but never blocks a run. Only two cases can block a run: the script timed out, or it called the shell function
+    /// `unknown` to report that it cannot determine the value.
     pub(super) fn note_unanswered(&mut self, fact: FactName, status: u8, said: &[u8]) {
         if status != TIMED_OUT {
             self.failed_facts.insert(fact.clone(), cause(status.into(), said));
@@ -50,13 +52,15 @@ impl Facts {
         })
     }
 
-    /// Returns a message that explains why a host fact is unknown. Returns `None` unless the fact's script timed out or
-    /// called the shell function `unknown`.
+    /// Returns a message that explains why a fact (a value that a script prints on the host) is unknown. A fact is
+    /// unknown if its script timed out, or called the shell function `unknown` to report that it cannot determine the
+    /// value. Returns `None` in all other cases.
     pub fn unknown(&self, fact: &FactName) -> Option<String> {
         self.unanswered.contains(fact).then(|| self.describe(fact))
     }
 
-    /// Returns a message for each host fact whose script timed out or called the shell function `unknown`.
+    /// Returns a message for each unknown fact (a value that a script prints on the host). A fact is unknown if its
+    /// script timed out, or called the shell function `unknown` to report that it cannot determine the value.
     ///
     /// Scripts that failed in other ways are included too, but only if the tool has already run on the host. Before the
     /// first run, such failures are expected.
@@ -73,9 +77,9 @@ impl Facts {
         format!("the fact `{fact}` is unknown: {cause}")
     }
 
-    /// Like [`Self::unknown`], but for the first unknown fact that is built into the tool rather than defined by a role
-    /// file. If such a fact were ignored, the plan would wrongly assume that data directories are empty or that package
-    /// signing keys are missing.
+    /// Like [`Self::unknown`], but only for the facts that are built into the tool; those from role files are ignored.
+    /// Returns the message for the first unknown one. Without these facts, the plan would wrongly assume that data
+    /// directories are empty or that package signing keys are missing.
     pub fn unknown_of_tool(&self, desired: &DesiredHost) -> Option<String> {
         self.unknown(
             self.unanswered.iter().find(|name| desired.facts.iter().all(|fact| fact.name != **name))?,

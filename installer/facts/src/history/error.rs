@@ -25,7 +25,8 @@ pub enum RecordError {
         /// The address in the record.
         address: IpAddr,
     },
-    /// The rollback would give the host back a role that other hosts depend on.
+    /// The rollback would give the host back a role that it no longer has in the inventory. That is rejected if other
+    /// hosts depend on the role.
     Member {
         /// The unit.
         unit: UnitName,
@@ -52,7 +53,7 @@ pub enum RecordError {
         /// The role.
         role: RoleName,
     },
-    /// The run did not finish on this host, so it left no record.
+    /// The run did not finish on this host, so the host has no record of the state after that run.
     Unfinished,
     /// A package is neither on the host nor in the repository.
     Package {

@@ -45,8 +45,9 @@ pub struct RunRecord {
 }
 
 impl RunRecord {
-    /// Returns a placeholder record if the host's receipt shows an `apply` that started changing the host but was never
-    /// confirmed as complete. The changes of such a run can be rolled back, but the run cannot be a rollback target.
+    /// Returns a placeholder record for an `apply` that started changing the host but was never confirmed as complete.
+    /// The host's receipt (the record of what the tool installed) shows whether there is such a run. Its changes can be
+    /// rolled back, but the run itself cannot be a rollback target.
     pub fn unfinished(receipt: &Receipt) -> Option<Self> {
         Some(Self { run: receipt.begun_by.clone()?, state: Err(RecordError::Unfinished) })
     }
@@ -55,23 +56,24 @@ impl RunRecord {
 /// The state of a host after a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EarlierState {
-    /// The inputs that the state was rendered from.
+    /// Identifies the tool version and the inputs, such as the inventory, that produced this state.
     pub origin: Origin,
     /// The desired state to return to.
     pub desired: DesiredHost,
     /// The packages that were installed from the tool's repository. The fields for the local RPM file's path and size
     /// are left empty.
     pub packages: Vec<BuiltPackage>,
-    /// Whether the host's quorum services used the same ports in this state as in the current inventory. Only services
-    /// with a `rejoined` script count; that script tests whether a restarted service has rejoined its cluster. `None`
-    /// if the host has no such service.
+    /// Whether the host's quorum services used the same ports in this earlier state as in the current inventory.
+    ///
+    /// A service is compared only if it has a `rejoined` script, which tests whether the service has rejoined its
+    /// cluster after a restart. `None` if the host has no such service.
     pub has_same_ports: Option<bool>,
     /// The network policy of the cluster; `None` if another host applied it.
     pub policy: Option<Policy>,
 }
 
 impl StoredRecord {
-    /// The record of `run` for a host of `cluster`.
+    /// Builds the record that describes one host's state after the run named `run`.
     pub fn new(
         run: &str,
         cluster: &Cluster,
@@ -97,8 +99,8 @@ impl StoredRecord {
 /// Units by their names.
 pub type Units = BTreeMap<UnitName, ManagedUnit>;
 
-/// Returns the record that describes a host's state at the time of `run`. This is the latest record of a finished run
-/// that is not later than `run`.
+/// Returns the record that describes a host's state as of the run `run`. That is the newest record from `run` or from
+/// an earlier run. Runs that did not finish are ignored.
 pub fn as_of<'a>(records: &'a [RunRecord], run: &RunName) -> Option<&'a RunRecord> {
     let finished = records.iter().filter(|record| !matches!(record.state, Err(RecordError::Unfinished)));
     finished.filter(|record| record.run.order() <= run.order()).max_by_key(|record| record.run.order())

@@ -29,7 +29,7 @@ const FORMAT: Format = Format(5);
 /// The maximum size of a run record in bytes. The host script `history.sh` does not send more than this.
 const LONGEST: usize = 4 << 20;
 
-/// The health timeout for a unit that the inventory no longer contains.
+/// How long a rollback waits for a unit to become healthy if the current inventory no longer defines that unit.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The state of a host after a run.
@@ -38,7 +38,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) struct Record {
     /// The format version of the record.
     format: u32,
-    /// The inputs that the files were rendered from.
+    /// Identifies the tool version and the inputs, such as the inventory, that the recorded files were rendered from.
     #[serde(default = "Origin::unrecorded")]
     origin: Origin,
     /// The cluster's name in the inventory.
@@ -56,7 +56,8 @@ pub(super) struct Record {
     system: Vec<SystemSetting>,
     /// The units in their start order.
     units: Vec<RecordedUnit>,
-    /// The values of settings that are stored in services.
+    /// The values of the settings that services keep in their own data rather than in files, such as Calico's address
+    /// pool.
     settings: BTreeMap<SettingName, String>,
     /// The network policy, or `None` if another host applied it. The key is omitted if the inventory declares no
     /// policy.
@@ -119,7 +120,8 @@ struct RecordedPackage {
     header_sha1: String,
 }
 
-/// The fields of a systemd unit that must be recorded because they depend on the recorded packages and files.
+/// The part of a systemd unit's definition that a run record stores. These fields depend on the packages and files of
+/// that run, so a rollback cannot take them from the current inventory.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RecordedUnit {
@@ -400,14 +402,15 @@ impl RecordedUnit {
     ) -> Result<ManagedUnit, RecordError> {
         let Self { name, role, packages, reads, mut health } = self;
         if let Some(now) = inventory.units.iter().find(|unit| unit.name == name) {
-            // Health checks that are scripts are not recorded. Use the current ones, but only if the unit's other
-            // health checks are unchanged, because otherwise the scripts may not fit the recorded unit.
+            // Run records do not store script-based health checks, so take those from the current inventory. Do this
+            // only if the unit's other health checks are the same as in the record. Otherwise the current scripts may
+            // not fit the recorded unit.
             if now.health.iter().filter(|check| !check.is_script()).eq(&health) {
                 health.clone_from(&now.health);
             }
             let mut unit = ManagedUnit { packages, reads, health, image: None, ..now.clone() };
-            // Roll each setting back to its recorded value. Skip a setting if it has no recorded value, or if the
-            // service itself stores it for all its members.
+            // Roll each setting back to its recorded value. Skip settings that have no recorded value. Also skip
+            // settings that the service stores in its own data, which all its members share.
             unit.settings.retain_mut(|setting| match settings.get(&setting.name) {
                 Some(wanted) if !setting.stored_by_unit => {
                     setting.wanted.clone_from(wanted);
@@ -452,7 +455,8 @@ impl RecordedUnit {
     }
 }
 
-/// Whether hosts with the role form a quorum, or units on other hosts wait for them.
+/// Whether other hosts depend on the hosts with this role. That is the case if the role's hosts form a quorum, or if
+/// units on other hosts wait for the role.
 fn is_depended_on(role: &RoleName, cluster: &Cluster) -> bool {
     let is_quorum =
         cluster.roles.get(role.as_str()).is_some_and(|role| role.units.iter().any(|unit| unit.quorum));
