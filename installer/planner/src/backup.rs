@@ -24,8 +24,8 @@ use facts::{Answer, Facts, Question, STATE_DIR};
 pub enum Source {
     /// The running services.
     Services,
-    /// The newest data copies from before this time. Ensemble members make such copies on their own disks before a
-    /// membership change.
+    /// The newest safety copies that were made before the given time. The members of a replicated service, such as
+    /// ZooKeeper, copy their data to their own disks before a membership change.
     Copies(Timestamp),
 }
 
@@ -38,7 +38,8 @@ pub struct Candidate<'a> {
     pub desired: &'a DesiredHost,
     /// The facts gathered from the host, or the reason why they could not be gathered.
     pub facts: Result<&'a Facts, String>,
-    /// The host's responses to [`copies::questions`], if the backup is made from copies.
+    /// The host's responses to [`copies::questions`], which list the safety copies of data on the host's disk. Used
+    /// only if the backup is made from such copies.
     pub answers: &'a [(Question, Answer)],
 }
 
@@ -47,7 +48,8 @@ pub struct Candidate<'a> {
 pub struct BackupPlan {
     /// The manifest of the backup file.
     pub manifest: Manifest,
-    /// One step for each part of the backup, in the order of `manifest.parts`. Each step saves its part.
+    /// One step for each part of the backup (one role's data from one host), in the order of `manifest.parts`. Each
+    /// step saves its part.
     pub steps: Vec<Step>,
     /// Warnings, and reasons to refuse the backup.
     pub findings: Vec<Finding>,
@@ -128,8 +130,8 @@ impl BackupPlan {
             );
         }
         for (role, backup) in saved.iter().filter(|(role, _)| !copied.contains(&role.name)) {
-            // If this role depends on a role whose data comes from a copy, save this role's current data too: it holds
-            // the passwords for the copied data.
+            // If this role depends on a role that is backed up from an older safety copy, also save this role's current
+            // data. That current data holds the passwords for the data in the copy.
             if backup.copies.is_none() && role.needs.iter().any(|need| copied.contains(&need.role.value)) {
                 for source in self.sources(cluster, role, backup, hosts, false) {
                     self.add(cluster, role, source, None, writer);
@@ -143,7 +145,8 @@ impl BackupPlan {
         }
     }
 
-    /// The newest usable copy of a role's data, with its host. Warns about hosts and copies that it has to skip.
+    /// Returns the newest usable safety copy of a role's data, and the host that stores it. Adds a warning for each
+    /// host or copy that has to be skipped.
     fn newest_copy<'h, 'a>(
         &mut self,
         cluster: &Cluster,
@@ -283,8 +286,8 @@ impl BackupPlan {
 }
 
 impl Candidate<'_> {
-    /// The host's facts, or an error if they are unavailable or the host was installed for another cluster or under
-    /// another name.
+    /// Returns the state that was gathered from the host. Fails if it could not be gathered, or if the host was
+    /// installed for another cluster or under another name.
     fn own_facts(&self, cluster: &Cluster) -> Result<&Facts, String> {
         let facts = self.facts.clone()?;
         plan::check_ownership(self.desired, facts, &cluster.name).map_err(|foreign| foreign.to_string())?;
@@ -300,7 +303,8 @@ impl Candidate<'_> {
         listed.map_err(|absence| format!("cannot list the data copies on the host: {absence}"))
     }
 
-    /// Why a role's data may be stale on this host. A replica is usable only while it is healthy.
+    /// Returns the reason why this host's data for `role` may be stale, if there is one. Replicated data is usable only
+    /// while the host's member of the service is healthy.
     fn why_stale(&self, facts: &Facts, role: &Role, is_per_host: bool) -> Option<String> {
         if facts.is_restoring {
             return Some("a restore is unfinished: run `restore` again".to_owned());
@@ -337,7 +341,7 @@ pub(crate) fn fingerprints<'a>(
     texts.into_iter().filter(|text| !text.is_empty()).map(Digest::of).collect()
 }
 
-/// What no backup of this cluster contains.
+/// Describes the things that a backup of this cluster never contains, such as the inventory and the secrets file.
 fn never_saved(cluster: &Cluster) -> Vec<String> {
     let mut omitted = vec!["the inventory, your own roles and templates, and the packages".to_owned()];
     omitted.extend(cluster.secrets_file.iter().map(|file| format!("the secrets file, {file}")));

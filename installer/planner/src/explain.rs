@@ -32,15 +32,15 @@ impl<'a> Explanation<'a> {
         Self { cluster, hosts, graph: graph(&members.collect::<Vec<_>>(), rollout) }
     }
 
-    /// The order of the plans.
+    /// The graph that orders the steps of all hosts.
     pub fn graph(&self) -> &Graph {
         &self.graph
     }
 
-    /// The steps for one host in Markdown; empty if the host does not exist.
+    /// The manual installation steps for one host, in Markdown; empty if the host does not exist.
     ///
     /// # Errors
-    /// The plans were read from a file, so their payloads are missing.
+    /// The plans were read from a file, which omits the file contents and scripts of their steps.
     pub fn of(&self, host: &HostName) -> Result<String, NoPayload> {
         let Some(index) = self.hosts.iter().position(|(desired, _)| desired.host == *host) else {
             return Ok(String::new());

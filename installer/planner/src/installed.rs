@@ -20,19 +20,20 @@ use config::roles::{Role, Scope};
 use facts::Facts;
 use model::{HostName, HostPath, RoleName, SettingName};
 
-/// The maximum number of hosts with the same roles whose files are read. Each host's /etc/hosts lists all hosts, so
-/// reading every one would take quadratic time.
+/// When the original host order is inferred from installed files, at most this many hosts with the same roles are
+/// examined. Each host's /etc/hosts lists all hosts, so examining every host would take quadratic time.
 const WITNESSES: usize = 15;
 
-/// The maximum number of host orders to try. The limit exists because each attempt renders all hosts. A shuffled
-/// inventory usually needs one attempt per ensemble, and one per singleton task (work that only a role's first host
-/// does).
+/// The maximum number of candidate host orders to try when inferring the order at installation time. Each attempt is
+/// costly, because it renders the files of all hosts. A shuffled inventory usually needs one attempt per ensemble, and
+/// one per singleton task (work that only a role's first host does).
 const TRIES: usize = 24;
 
-/// Renders the hosts of the run; `None` if that fails.
+/// A function that computes the desired state of each host in the run; it returns `None` on failure.
 pub type Render<'a> = &'a dyn Fn(&Cluster) -> Option<Vec<Arc<DesiredHost>>>;
 
-/// The cluster as it is installed on the reachable `hosts`; `None` if that matches the inventory.
+/// Returns the cluster with the host order and the certificate revocation list that are installed on the reachable
+/// `hosts`. Returns `None` if those already match `written`, the cluster as the inventory describes it.
 pub fn cluster(
     written: &Cluster,
     hosts: &[(&Arc<DesiredHost>, &Facts)],
@@ -83,8 +84,8 @@ fn in_their_order(
             best_fits = fits(&new);
             best = Some(cluster);
         }
-        // An order that fits equally well is not recorded as the best. But continue from it, since it may lead to a
-        // better order.
+        // If this host order matches the installed files just as well as the best one so far, do not record it as the
+        // best. But continue the search from it, since it may lead to a better order.
         if votes >= 0 {
             order = changed;
             verdicts = new;
@@ -109,7 +110,7 @@ fn ranked_changes(verdicts: &[Verdict]) -> Vec<&Change> {
     changes
 }
 
-/// A change of the order. Hosts are given by their positions in the inventory.
+/// A change to the order of the cluster's hosts. Hosts are identified by their positions in the inventory.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Change {
     /// These hosts swap positions so that they appear in this sequence.
@@ -169,15 +170,17 @@ struct Witness<'a> {
 /// match.
 #[derive(Default)]
 struct Verdict {
-    /// Higher means that more of the host's current state would be kept.
+    /// A score for the host order. The higher it is, the more of the host's current state would stay unchanged under
+    /// that order.
     fit: isize,
     changes: BTreeSet<Change>,
-    /// Changes that are worth trying only if the order is known to be wrong.
+    /// Speculative changes to the host order. They are tried only if other evidence shows that the order is wrong.
     hints: Vec<Change>,
 }
 
-/// Selects the installed hosts from which the host order is inferred: a sample for each combination of roles, plus
-/// every host that has applied cluster-wide settings as the first host of a role.
+/// Selects the installed hosts whose files are examined to infer the original host order. It takes a sample for each
+/// combination of roles. It also takes every host that has applied cluster-wide settings, since only a role's first
+/// host does that.
 fn witnesses<'a>(
     written: &'a Cluster,
     hosts: &[(&'a Arc<DesiredHost>, &'a Facts)],
@@ -200,7 +203,8 @@ fn witnesses<'a>(
     hosts.iter().filter_map(witness).collect()
 }
 
-/// The current content of the host's managed files and blocks. Files that were edited by hand are ignored.
+/// The current content of the files, and sections of shared files, that the tool manages on the host. Files that were
+/// edited by hand are ignored.
 fn texts<'a>(
     desired: &'a DesiredHost,
     facts: &'a Facts,
@@ -218,8 +222,8 @@ fn texts<'a>(
     files.chain(desired.blocks.keys().filter_map(|path| Some((path, &**facts.blocks.get(path)?))))
 }
 
-/// The roles for which this host has applied the cluster-wide settings. Only a role's first host does that, so this
-/// host must have been the first.
+/// The roles for which this host has applied the cluster-wide settings. Only the first of a role's hosts in the
+/// inventory applies them, so this host must have come first at that time.
 fn singleton_roles<'a>(cluster: &'a Cluster, host: &'a ClusterHost, receipt: &Receipt) -> Vec<&'a RoleName> {
     let has_applied = |role: &&Role| {
         let mut settings = role.units.iter().flat_map(|unit| &unit.settings);
@@ -250,8 +254,9 @@ impl Witness<'_> {
                 verdict.changes.insert(Change::First(self.position, role.clone()));
             }
         }
-        // If this order would take a setting away from a member, that member may have been the role's first host. The
-        // host lists in files do not show this if they start with a preferred server.
+        // If a member has applied a setting that it would no longer apply under this host order, it may originally have
+        // been the role's first host. Suggest moving it to the front. The host lists in its files cannot show this if
+        // they start with a preferred server.
         let is_lost = |name: &SettingName| {
             let mut settings = desired.units.iter().flat_map(|unit| &unit.settings);
             self.receipt.settings.contains_key(name) && settings.all(|setting| setting.name != *name)
@@ -261,8 +266,8 @@ impl Witness<'_> {
                 verdict.hints.push(Change::First(self.position, role.name.clone()));
             }
         }
-        // Settings also depend on the order: a value such as a service's ACLs can contain the name of a role's first
-        // host. So count each setting that would stay the same.
+        // The values of settings can also depend on the host order. For example, a service's ACLs can contain the name
+        // of a role's first host. So add a point for each setting whose value would stay the same.
         for setting in desired.units.iter().flat_map(|unit| &unit.settings) {
             verdict.fit += isize::from(self.receipt.settings.get(&setting.name) == Some(&setting.wanted));
         }
@@ -270,9 +275,11 @@ impl Witness<'_> {
     }
 }
 
-/// If `there` and `wanted` order their common hosts differently, returns those hosts in the order of `there`. Leading
-/// hosts on which both lists agree are dropped. They say nothing about the order, because a file may always list its
-/// own host, or that host's preferred server, first.
+/// Compares a host list from an installed file (`there`) with the newly rendered list (`wanted`). If the hosts that are
+/// in both lists appear in a different order, returns them in the installed order.
+///
+/// The leading hosts on which both lists agree are left out of the result. They say nothing about the order, because a
+/// file may always list its own host, or that host's preferred server, first.
 fn other_sequence(there: &[usize], wanted: &[usize]) -> Option<Vec<usize>> {
     let common = |list: &[usize], other: &[usize]| -> Vec<usize> {
         let other: BTreeSet<&usize> = other.iter().collect();

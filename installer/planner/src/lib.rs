@@ -1,7 +1,8 @@
 //! Plans the steps that lead to the desired state, orders them, and checks that they are safe.
 //!
-//! [`plan`] compares the desired state of one host with its facts. [`rollout`] orders the steps of all hosts, and
-//! [`checks`] refuses a run that would do harm. The only I/O is on backup files; the `deploy` crate executes the plans.
+//! [`plan`] compares the desired state of one host with its observed state (its facts). [`rollout`] orders the steps of
+//! all hosts, and [`checks`] refuses a run that would do harm. The only I/O is on backup files; the `deploy` crate
+//! executes the plans.
 
 pub mod archive;
 pub mod backup;

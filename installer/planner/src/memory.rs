@@ -37,11 +37,11 @@ pub type MemoryError = Box<dyn std::error::Error + Send + Sync>;
 pub struct MemoryHost {
     /// The kernel's host name.
     pub hostname: String,
-    /// The number of its reboots.
+    /// How many times the host has been rebooted.
     pub boots: u32,
     /// The details about the host that the pre-flight checks examine.
     pub environment: Environment,
-    /// The names that it resolves, as from /etc/hosts or DNS.
+    /// The host names that this host can resolve, as if from /etc/hosts or DNS.
     pub names: BTreeMap<HostName, IpAddr>,
     /// Installed packages.
     pub packages: BTreeMap<PackageName, InstalledPackage>,
@@ -57,52 +57,56 @@ pub struct MemoryHost {
     pub originals: BTreeMap<HostPath, MemoryFile>,
     /// Units; missing ones are unknown to systemd.
     pub units: BTreeMap<UnitName, UnitFacts>,
-    /// The tool's blocks in shared files.
+    /// The sections that the tool manages in shared files such as `/etc/hosts`, by file.
     pub blocks: BTreeMap<HostPath, Arc<str>>,
-    /// The settings of its operating system.
+    /// The host's operating system settings, such as sysctls and firewall rules.
     pub system: System,
-    /// The files in the upload directory.
+    /// The size in bytes of each file in the directory to which packages are uploaded.
     pub cache: BTreeMap<String, u64>,
-    /// The settings stored in services.
+    /// The settings that services keep in their own data, such as Calico's address pool.
     pub settings: BTreeMap<SettingName, String>,
-    /// The data of its roles.
+    /// The data of the host's services, which `backup` saves and `restore` replaces.
     pub data: MemoryData,
     /// The network policy, if this host applies it for the cluster.
     pub profiles: MemoryProfiles,
-    /// The outputs of the fact scripts that role files declare, by fact name.
+    /// The output of each script that role files define to query the host, by the name of the value (fact) that it
+    /// prints.
     pub values: BTreeMap<FactName, String>,
-    /// The facts whose scripts time out.
+    /// The names of the facts (values that scripts print on the host) whose scripts time out.
     pub unanswered: BTreeSet<FactName>,
     /// Canned responses to queries other than health checks. The key is the line sent, the HTTP path or the script.
     pub lines: BTreeMap<String, String>,
-    /// The receipt.
+    /// The host's receipt: the record of what earlier runs installed.
     pub receipt: Option<Receipt>,
-    /// Whether the receipt is damaged.
+    /// Whether the host's receipt (the record of what earlier runs installed) cannot be parsed.
     pub damaged_receipt: bool,
-    /// The format of the receipt, if a later version wrote it.
+    /// Set if the host's receipt (the record of what earlier runs installed) is in the format of a newer version of the
+    /// tool.
     pub later_receipt: Option<model::LaterFormat>,
-    /// The records of changes that a run has yet to undo.
+    /// The notes about temporary changes that a run has made and not yet undone, such as draining an agent.
     pub unfinished: Vec<String>,
     /// Units that are marked for a restart.
     pub pending: BTreeSet<UnitName>,
     /// For each running unit, the files and packages that the host had when the unit was started.
     pub started_with: BTreeMap<UnitName, Inputs>,
-    /// The records of runs.
+    /// The records of the host's state after each earlier run, which `rollback` uses.
     pub records: Vec<StoredRecord>,
     /// The package keys in rpm's keyring.
     pub keys: BTreeSet<KeyFingerprint>,
-    /// The tasks that run on it.
+    /// The Mesos tasks that run on the host.
     pub tasks: Vec<String>,
-    /// Two units: the one that runs the tasks, and another one whose restart kills them.
+    /// Two units: first the one that runs the host's tasks, such as the Mesos agent; then another unit whose restart
+    /// kills those tasks.
     pub task_units: Option<[UnitName; 2]>,
     /// Tasks that a restart has killed.
     pub lost: Vec<String>,
-    /// The cleanups that it has run, each with its unit.
+    /// The cleanup scripts that have run on the host after a unit was stopped, each with that unit.
     pub cleaned: Vec<(UnitName, String)>,
-    /// The paths of deleted files in which a service stored its identity. They are cleared when that service starts
-    /// again.
+    /// The deleted files in which a service, such as the Mesos agent, had stored its identity. The set is cleared when
+    /// that service starts again.
     pub forgotten: BTreeSet<HostPath>,
-    /// A snapshot of the host, which is restored if the changes made since then are not confirmed.
+    /// The snapshot for the automatic rollback. The host returns to this state if a new connection does not confirm the
+    /// changes made since.
     pub before: Option<Box<MemoryHost>>,
     /// The host becomes unreachable while any of its files contains this text.
     pub cut_off_by: Option<Arc<str>>,
@@ -152,8 +156,8 @@ impl MemoryHost {
         Self { hostname: hostname.into(), ..Self::default() }
     }
 
-    /// A host, running as a container, in the state that a successful run leaves. All its packages come from its own
-    /// repositories.
+    /// Creates a host that is already in the `desired` state, as after a successful run. The host is a container, and
+    /// all its packages come from its own repositories.
     pub fn settled(desired: &DesiredHost, cluster: &str, address: IpAddr) -> Self {
         let mut host = Self::new(desired.host.as_str());
         host.system.container = true;
@@ -196,7 +200,7 @@ impl MemoryHost {
         Inputs { files: files.collect(), packages: self.packages.clone() }
     }
 
-    /// The host's current facts.
+    /// The host's current state, in the form in which a real host would report it for `query`.
     pub fn facts(&self, query: &FactsQuery) -> Facts {
         let files = self.files.iter().map(|(path, file)| {
             let facts = FileFacts {
@@ -209,8 +213,8 @@ impl MemoryHost {
             };
             (path.clone(), facts)
         });
-        // If the query has no expected digest for a file, a service stores its identity there. Report such files as
-        // present unless they were deleted.
+        // The query lists a file without an expected digest only if a service, such as the Mesos agent, stores its
+        // identity in that file. Report such files as present unless they were deleted.
         let stored =
             query.files.iter().filter(|(path, digest)| digest.is_none() && !self.forgotten.contains(*path));
         let stored = stored.map(|(path, _)| {
@@ -281,8 +285,9 @@ impl MemoryHost {
         checks.iter().map(answer).collect()
     }
 
-    /// Responds to queries: known names resolve, every port is reachable and every package is available. Services
-    /// respond only with canned responses and to the network policy query.
+    /// Simulates the host's responses to queries. Known names resolve, every port is reachable and every package is
+    /// available. A query to a service gets a response only if `lines` has a canned one, or if the query reads the
+    /// network policy.
     pub fn ask(&self, questions: &[Question]) -> Vec<Answer> {
         let answer = |question: &Question| match question {
             Question::Resolve(name) => match self.names.get(name.as_str()) {
@@ -311,7 +316,7 @@ impl MemoryHost {
         self.cut_off_by.as_ref().is_some_and(is_there)
     }
 
-    /// The problem of a unit; `None` if it is healthy.
+    /// Describes why a unit is unhealthy; `None` if it is healthy.
     pub(crate) fn problem(&self, unit: &ManagedUnit) -> Option<String> {
         if self.sick.contains(&unit.name) {
             return Some("it is sick".to_owned());

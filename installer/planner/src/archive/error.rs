@@ -20,13 +20,13 @@ pub enum ArchiveError {
          To write to a pipe, pass `--out -`."
     )]
     Write(Utf8PathBuf, io::Error),
-    /// The temporary copy of a stream cannot be made.
+    /// A backup that is streamed through a pipe must be buffered in a temporary file, and that file cannot be written.
     #[error(
         "cannot copy the backup to a temporary file for verification: {0}\nSet TMPDIR to a directory with \
          enough free space."
     )]
     Scratch(io::Error),
-    /// The file must not be restored.
+    /// The backup file failed verification, and must not be restored.
     #[error("{0} {1}")]
     Refused(Utf8PathBuf, Flaw),
 }
@@ -55,7 +55,7 @@ pub enum Flaw {
     /// The file was written in a newer format.
     #[error(transparent)]
     Later(#[from] LaterFormat),
-    /// A part cannot be unpacked safely.
+    /// A part of the backup (the data that one role saved on one host) cannot be unpacked safely.
     #[error(
         "cannot be restored, because {part} is unsafe to unpack: {cause}\nA backup may contain only \
          directories, regular files, and relative symlinks without `..`."

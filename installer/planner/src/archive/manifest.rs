@@ -1,4 +1,4 @@
-//! `backup.json`: the origin and the parts of a backup.
+//! `backup.json`: describes which cluster a backup came from, and which data it contains.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

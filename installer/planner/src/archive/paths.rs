@@ -1,5 +1,6 @@
-//! Checks that root can safely unpack a backup part. Valid digests do not prove that a part is safe, for two reasons:
-//! anyone who modifies the backup file can recompute the digests, and the part was produced by a remote host.
+//! Checks that root can safely unpack a backup part, the tarball with one role's data from one host. Valid digests do
+//! not prove that a part is safe, for two reasons: anyone who modifies the backup file can recompute the digests, and
+//! the part was produced by a remote host.
 
 use std::io::{self, BufRead, Read as _};
 
@@ -15,8 +16,8 @@ const PREFIX: std::ops::Range<usize> = 345..500;
 /// The setuid and setgid bits.
 const SET_ID: u32 = 0o6000;
 
-/// Reads a whole part. Fails unless it contains only files, directories and symlinks that stay inside the target
-/// directory.
+/// Reads one gzipped tarball of a backup to its end. Fails unless the tarball contains only files, directories and
+/// symlinks that stay inside the target directory.
 pub(super) fn check(part: impl BufRead) -> io::Result<()> {
     let mut archive = tar::Archive::new(MultiGzDecoder::new(part));
     archive.set_ignore_zeros(true);

@@ -62,7 +62,7 @@ impl Archive {
         Self::verify(Section::new(&file, 0).map_err(ArchiveError::Scratch)?).map_err(refused)
     }
 
-    /// The parts, each with its content and the content's digest.
+    /// The backup's parts (one role's data from one host), each with its content and the content's digest.
     pub fn parts(&self) -> impl Iterator<Item = (&Part, &(Section, Digest))> {
         self.manifest.parts.iter().zip(&self.contents)
     }

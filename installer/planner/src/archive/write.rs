@@ -25,7 +25,7 @@ pub struct Writer {
     /// The destination path and the file that will replace it. `None` for a streamed backup.
     named: Option<(Utf8PathBuf, Unfinished)>,
     sink: Sink,
-    /// The offset of the block reserved for the open entry's header.
+    /// The file offset of the block that is reserved for the tar header of the entry being written.
     header_at: u64,
     digests: String,
 }
@@ -87,7 +87,7 @@ impl Writer {
         }
     }
 
-    /// The sink that receives the contents of all parts.
+    /// The sink to which callers write the content of each archive entry.
     pub fn sink(&self) -> &Sink {
         &self.sink
     }
@@ -100,7 +100,8 @@ impl Writer {
         Section::new(&self.sink.0, self.header_at + BLOCK)
     }
 
-    /// Stores everything written to the sink since the last part as `part`.
+    /// Finishes the current archive entry, and names it after `part`. The entry contains everything that was written to
+    /// the sink since the previous entry.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -108,7 +109,8 @@ impl Writer {
         self.end_entry(&part.name()).map_err(|error| self.failed(error))
     }
 
-    /// Completes the file, verifies it as a restore would, and moves it to its path unless it is streamed.
+    /// Completes the backup file, and verifies it in the same way as a restore would. Then moves the file to its
+    /// destination path, unless the backup is to be streamed.
     ///
     /// # Errors
     /// The file cannot be written, or a restore would reject it.

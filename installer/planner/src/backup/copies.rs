@@ -22,7 +22,7 @@ pub(super) struct DataCopy {
     pub(super) flaw: Option<String>,
 }
 
-/// The queries that list the copies on a host.
+/// The queries that list the safety copies of service data that are stored on a host.
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let declared = cluster.roles_of(host).filter_map(|role| role.backup.as_ref()?.copies.as_ref());
     declared.filter_map(|copies| question(desired, copies)).collect()

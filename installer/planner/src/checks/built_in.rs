@@ -1,4 +1,4 @@
-//! The table of checks for every host, independent of its roles.
+//! The table of the built-in checks, which apply to every host regardless of its roles.
 
 use super::{
     Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, mounts,
@@ -28,8 +28,8 @@ pub(super) enum Judge {
     Findings(fn(&Input<'_>, &[Finding]) -> Vec<Problem>),
 }
 
-/// The built-in checks, in the order of their output. A `[[requires]]` entry in a role file either extends one of these
-/// checks, by using its name, or defines a new check.
+/// The built-in checks, in the order in which their results are printed. Role files can add to them with `[[requires]]`
+/// entries. An entry that uses the name of a built-in check extends that check; any other name defines a new check.
 pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "ownership",

@@ -5,11 +5,12 @@ use bytesize::ByteSize;
 use super::{Input, Problem};
 use facts::{Space, Supply};
 
-/// The lower and upper bound for the required free bytes, which are otherwise a tenth of the file system. For scale:
-/// services allocate their transaction logs 64 MiB at a time.
+/// A data directory's file system should be at least one tenth free. That amount is clamped to this range, in bytes.
+/// For scale: services allocate their transaction logs 64 MiB at a time.
 const BYTES: (u64, u64) = (128 << 20, 5 << 30);
 
-/// The lower and upper bound for the required number of free inodes.
+/// A data directory's file system should have at least one tenth of its inodes free. That number is clamped to this
+/// range.
 const INODES: (u64, u64) = (1000, 100_000);
 
 const REMEDY: &str =

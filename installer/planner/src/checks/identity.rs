@@ -19,12 +19,14 @@ pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
         |subject| &subject.facts.hostname,
         |subject, name, others| {
             let own = subject.host.name.as_str();
-            // Do not report the host whose inventory name is the shared name: that host is the one to keep it.
+            // If several hosts report the same host name, do not report the one that has this name in the inventory.
+            // That host should keep the name.
             (own != name).then(|| {
                 let remedy = format!("Run `hostnamectl set-hostname {own}` on the host.");
                 let seen = format!("the host name `{name}` is also used by {others}");
-                // Any host can report another host's name. So exclude this host only if a shared name would mix up its
-                // data, and otherwise just warn.
+                // The duplicate may be caused by another host that falsely reports this host's name. So exclude this
+                // host from the run only if it stores data under its host name, which a duplicate would mix up.
+                // Otherwise just warn.
                 subject.problem(level(input.cluster.needs_unique_name(subject.host)), seen, remedy)
             })
         },
@@ -111,8 +113,9 @@ pub(super) fn address(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().filter_map(elsewhere).collect()
 }
 
-/// Reports duplicate machine IDs. A host is excluded only if its ID has changed since the last run recorded it in the
-/// host's receipt. If every duplicate were excluded, any host could get another one excluded by copying that host's ID.
+/// Reports duplicate machine IDs. A duplicate normally causes only a warning, because any host could otherwise get
+/// another one excluded from the run by copying its ID. A host is excluded only if its own ID has changed since the
+/// last run.
 pub(super) fn machine_id(input: &Input<'_>) -> Vec<Problem> {
     shared(
         input,

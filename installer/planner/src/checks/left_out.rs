@@ -13,7 +13,8 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     for (subject, asked) in input.asked() {
         for unit in restarted(subject) {
             let members = || input.cluster.with_role(unit.role.as_str());
-            // If all members are in the run, the rollout order already preserves the quorum.
+            // If the run includes all members of this quorum service, the order of the rolling restart already
+            // preserves the quorum.
             if !members().any(|host| input.leaves_out(host.name.as_str())) {
                 continue;
             }
@@ -24,7 +25,8 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
             let absent: Vec<&str> =
                 members().filter(|host| !serves(host)).map(|host| host.name.as_str()).collect();
             let count = members().count();
-            // Report only if exactly a majority is serving. With fewer members, the quorum is already lost.
+            // Report a problem only if the serving members are exactly a majority, so that one restart would break the
+            // quorum. If fewer are serving, the quorum is already lost.
             if !absent.is_empty() && count - absent.len() == majority(count) {
                 let (unit, absent) = (&unit.name, few(&absent));
                 let seen = format!(
@@ -39,7 +41,8 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The host's ensemble members (units with `quorum`) that are healthy and that its plan restarts.
+/// The host's units that are members of a quorum service, are currently healthy, and will be restarted by the host's
+/// plan.
 fn restarted<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a ManagedUnit> {
     let plan = subject.plan.ok();
     let is_restarted = move |unit: &&ManagedUnit| {
@@ -50,7 +53,7 @@ fn restarted<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a ManagedUnit>
     subject.desired.units.iter().filter(|unit| unit.quorum).filter(is_restarted)
 }
 
-/// Whether the queried host could connect to `unit` on `host`.
+/// Whether the responses in `asked` show a successful test connection to `unit` on `host`.
 fn connects(asked: &[(Question, Answer)], host: &ClusterHost, unit: &ManagedUnit) -> bool {
     let address = host.address.to_string();
     let is_it = |question: &Question| match question {

@@ -48,9 +48,10 @@ pub(super) fn has_peers(input: &Input<'_>, role: &Role) -> bool {
     input.rosters().iter().all(|roster| roster.role.name != role.name || roster.old().len() != 1)
 }
 
-/// Reports an ensemble that would start empty although its data may still exist. The data may be on a host that was not
-/// queried, on a host that no longer has the role, or in a backup. If all members have lost data that backups do not
-/// cover, the check only warns.
+/// Reports an ensemble (a replicated service such as ZooKeeper) that the run would start empty, although its data may
+/// still exist. The data may be on a host that was not queried, on a host that no longer has the role, or in a backup.
+///
+/// In one case the check only warns: all members have lost their data, and backups do not fully cover that data.
 fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let (role, unasked) = (&ensemble.role.name, ensemble.unreachable());
     let unasked: Vec<&str> = unasked.iter().map(|member| member.name.as_str()).collect();
@@ -103,9 +104,11 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     former.chain(emptied).collect()
 }
 
-/// Reports running members that have no data in the directory that the inventory configures, because they would restart
-/// without their data. An unhealthy member that the tool installed is not reported, since it may be waiting to receive
-/// the data from other members.
+/// Reports running members of a replicated service whose data is not in the directory that the inventory configures.
+/// Such a member would restart without its data.
+///
+/// A member that the tool installed is not reported while it is unhealthy, since it may be waiting to receive the data
+/// from other members.
 fn wrong_data_directory(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     let role = ensemble.role;
     let has_data = |subject: &Subject<'_>| {
@@ -138,9 +141,9 @@ fn still_needed(input: &Input<'_>, roster: &Roster<'_>) -> Vec<Problem> {
     let names: Vec<&HostName> = leaving().map(|subject| &subject.host.name).collect();
     let planned: Vec<&HostName> = plans().map(|plan| &plan.host).collect();
     let Some(refusal) = roster.still_needs(&names, &planned) else { return Vec::new() };
-    // If the run does not change the remaining members, they keep their member lists. It is then enough to exclude the
-    // leaving hosts instead of refusing the run. Any host can claim to be leaving, and such a claim alone must not
-    // block the run.
+    // Refuse the whole run only if it changes the hosts of the members that stay. Otherwise those members keep their
+    // member lists, and it is enough to exclude the leaving hosts from the run. This matters because any host can
+    // falsely claim to be a leaving member, and such a claim alone must not block the run.
     match plans().any(|plan| plan.changes() > 0) {
         true => vec![failed(refusal)],
         false => leaving().map(|subject| subject.exclude(&refusal.seen, &refusal.remedy)).collect(),
@@ -153,8 +156,8 @@ fn question(roster: &Roster<'_>, known: &ListedMember) -> Question {
     Question::Connect { address: known.address.clone(), port }
 }
 
-/// The queries that test whether removed members are still running, grouped by the host that runs them. That host is
-/// the first remaining member of each ensemble.
+/// The queries that test whether removed ensemble members are still running, grouped by the host that performs the
+/// queries. For each ensemble, that is the host of the first member that stays.
 pub(super) fn questions(
     cluster: &Cluster,
     facts: &BTreeMap<&HostName, &Facts>,
@@ -176,7 +179,8 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
         let answers = asked.answers?.iter().filter(|(_, answer)| matches!(answer, Answer::Bytes(_)));
         let runs =
             |known: &&ListedMember| answers.clone().any(|(asked, _)| *asked == question(roster, known));
-        // If the member's host is still in the inventory without the role, this run stops the member.
+        // Do not report the member if its host is still in the inventory and has only lost the role. This run then
+        // stops the member.
         let stays = |known: &&ListedMember| {
             !input.hosts.iter().any(|it| it.leaves(role.as_str()) && known.is_on(it.host))
         };

@@ -55,9 +55,9 @@ use repository::PackageSet;
 /// The description of a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
-    /// Its name, which `--skip-check` takes.
+    /// The check's name, which `--skip-check` takes.
     pub name: String,
-    /// What it checks, in a line.
+    /// A one-line description of what the check verifies.
     pub about: String,
     /// A description of the data that the check examines.
     pub looks_at: String,
@@ -65,7 +65,7 @@ pub struct Check {
     pub why: String,
     /// How to fix a problem, in a line or two.
     pub remedy: String,
-    /// The most severe level that it reports.
+    /// The highest severity that the check can report.
     pub level: Level,
 }
 
@@ -75,7 +75,8 @@ pub struct Input<'a> {
     pub cluster: &'a Cluster,
     /// The hosts that responded.
     pub hosts: Vec<Subject<'a>>,
-    /// The other hosts of the run: they are unreachable, or the repository has no packages for them.
+    /// The hosts that belong to the run but cannot be checked, because they are unreachable or the repository has no
+    /// packages for them.
     pub missing: Vec<&'a DesiredHost>,
 }
 
@@ -83,15 +84,16 @@ pub struct Input<'a> {
 pub struct Subject<'a> {
     /// The host in the resolved cluster.
     pub host: &'a ClusterHost,
-    /// Its desired state.
+    /// The host's desired state.
     pub desired: &'a DesiredHost,
-    /// Its current state.
+    /// The host's current state.
     pub facts: &'a Facts,
-    /// Its plan, or why it cannot be planned.
+    /// The host's plan, or the reason why it cannot be planned.
     pub plan: Result<&'a HostPlan, &'a PlanError>,
-    /// Its package set.
+    /// The packages that the tool's repository provides for this host.
     pub packages: Option<&'a PackageSet>,
-    /// Its responses to [`Surroundings::questions`]; `None` if it was not queried.
+    /// The host's responses to [`Surroundings::questions`], such as name lookups and connection tests; `None` if it was
+    /// not queried.
     pub answers: Option<&'a [(Question, Answer)]>,
 }
 
@@ -118,8 +120,8 @@ pub fn all(roles: &Catalogue) -> Vec<Check> {
         let known = checks.iter_mut().find(|check| check.name == requirement.check());
         let built_in = BUILT_IN.iter().any(|check| check.name == requirement.check());
         match known {
-            // A role's requirement that extends a built-in check can raise the check's level, but does not change its
-            // description.
+            // A role file can add a requirement to a built-in check. The requirement can raise the check's severity,
+            // but does not change its description.
             Some(check) if built_in => check.level = check.level.max(requirement.level.into()),
             Some(check) => {
                 append_unique(&mut check.about, &requirement.about);
@@ -190,8 +192,8 @@ pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
 /// The maximum number of problems that one check reports for one host.
 const MOST: usize = 20;
 
-/// Keeps the `MOST` most severe problems of each host, and replaces the rest with a count. Without this limit, the
-/// facts that a host reports could produce any number of problems.
+/// Keeps the `MOST` most severe problems of each host, and replaces the rest with a count. Without this limit, a host
+/// could cause any number of problems to be printed by reporting false data.
 fn cap_per_host(mut problems: Vec<Problem>) -> Vec<Problem> {
     if problems.len() <= MOST {
         return problems;
@@ -219,9 +221,9 @@ pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
     run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy", "unfinished-restore"])
 }
 
-/// Runs the checks that every command which changes hosts needs, in addition to its own. If `with_update` is set, also
-/// reports hosts that a newer version of the tool has installed. That test belongs to the `update` check, which the
-/// operator can skip.
+/// Runs the checks that are common to all commands that change hosts. If `with_update` is set, also reports hosts that
+/// were installed by a newer version of the tool. That test is optional because it belongs to the `update` check, which
+/// the operator can skip.
 pub fn run_always(input: &Input<'_>, with_update: bool) -> Vec<Finding> {
     let later = if with_update { update::later_tool(input) } else { Vec::new() };
     let later = later.into_iter().map(|problem| problem.finding("update"));
@@ -237,13 +239,14 @@ pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
         |requirement| requirement.verified,
         &[MOUNTS, "tls-authority", "tls-expiry", "unfinished-restore"],
     );
-    // Run only this part of the `disk-space` check. Its other part compares the free space with what a plan would
-    // install.
+    // Of the `disk-space` check, run only the test for nearly full data directories. The rest of that check compares
+    // the free space with what a plan would install, and there is no plan here.
     findings.extend(data_space::nearly_full(input).into_iter().map(|problem| problem.finding("disk-space")));
     findings
 }
 
-/// Runs the checks that have a requirement matching `is_one`, and those listed in `named`. Returns only problems.
+/// Runs a subset of the checks: those listed in `named`, and those for which a role declares a requirement that
+/// satisfies `is_one`. Findings that passed are not returned.
 fn run_some(input: &Input<'_>, is_one: fn(&Requirement) -> bool, named: &[&str]) -> Vec<Finding> {
     let requirements = input.cluster.roles.iter().flat_map(|role| &role.requires).filter(|it| is_one(it));
     let some: BTreeSet<&str> = requirements.map(Requirement::check).chain(named.iter().copied()).collect();
@@ -275,7 +278,7 @@ impl Input<'_> {
     }
 }
 
-/// Looks up a path given as text.
+/// Looks up `path` in a map keyed by [`HostPath`]. Returns `None` if `path` is not a valid path or is not in the map.
 fn at<'m, V>(map: &'m BTreeMap<HostPath, V>, path: &str) -> Option<&'m V> {
     map.get(&path.parse::<HostPath>().ok()?)
 }

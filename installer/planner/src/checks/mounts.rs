@@ -25,8 +25,8 @@ fn of_host(subject: &Subject<'_>) -> Vec<Problem> {
             missing.entry(point).or_default().push(directory);
         }
     }
-    // An ensemble member whose disk is not mounted reports that it has no data. The other members' plans rely on that
-    // report, so refuse the whole run instead of excluding only this host.
+    // An ensemble member whose disk is not mounted wrongly reports that it has no data, and the other members' plans
+    // would rely on that report. So for such a member, refuse the whole run instead of excluding only its host.
     let is_member = subject.desired.units.iter().any(|unit| unit.quorum);
     let level = if is_member { Level::Failed } else { Level::Excluded };
     let problem = |(point, directories): (&HostPath, Vec<&HostPath>)| {

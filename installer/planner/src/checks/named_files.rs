@@ -1,4 +1,5 @@
-//! Checks that the files referenced in a JSON file exist on the host, in a package or as a managed file.
+//! Checks that every path in a JSON configuration file will exist on the host, because either a package or the tool
+//! itself installs it.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +8,9 @@ use serde_json::Value as Json;
 use super::{Subject, at};
 use config::roles::requires::NamedFiles;
 
-/// The paths that the JSON file refers to but that are missing on the host. Each has a flag that is true if the path is
-/// certainly missing, which requires the file lists of all the host's packages.
+/// Returns the paths that the JSON file refers to but that neither a package nor the tool is known to install. Each
+/// path comes with a flag that is true if it is certainly missing. That is certain only if the file lists of all the
+/// host's packages are known.
 pub(super) fn missing(subject: &Subject<'_>, named: &NamedFiles) -> Vec<(String, bool)> {
     let file = subject.desired.files.get(&named.file);
     let json = file.and_then(|file| serde_json::from_str::<Json>(&file.content).ok());
@@ -33,7 +35,8 @@ fn find<'j>(json: &'j Json, pointer: &str) -> Vec<&'j Json> {
     })
 }
 
-/// `None` if the path exists; otherwise whether it is certain to be missing.
+/// Returns `None` if a package or the tool installs `path`. Otherwise returns `Some(true)` if the path is certainly
+/// missing, and `Some(false)` if a package whose file list is unknown might contain it.
 fn is_certainly_missing(subject: &Subject<'_>, path: &str) -> Option<bool> {
     if at(&subject.desired.files, path).is_some() {
         return None;
@@ -51,7 +54,7 @@ fn is_certainly_missing(subject: &Subject<'_>, path: &str) -> Option<bool> {
     Some(certain)
 }
 
-/// Whether no package of the set has a file list.
+/// Whether the repository records no file list for any of the host's packages.
 fn has_no_file_lists(subject: &Subject<'_>) -> bool {
     subject.packages.is_none_or(|set| set.manifest.packages.iter().all(|built| built.programs.is_empty()))
 }

@@ -5,11 +5,14 @@ use config::owners::{Kept, Shared};
 use config::tls;
 use facts::finding::Level;
 
-/// Refuses the run if the secrets file or the certificates belong to another cluster. Only warns if the hosts were
-/// installed with these files, because earlier releases let clusters share them, and because a cluster can be renamed.
+/// Refuses the run if the local secrets file or certificates belong to another cluster.
+///
+/// If this cluster's hosts already use those files, the check only warns. That can be legitimate: earlier releases let
+/// clusters share the files, and a cluster can be renamed.
 pub(super) fn files(input: &Input<'_>) -> Vec<Problem> {
     let problem = |shared: &Shared| {
-        // Ignore hosts without a plan: they may belong to the other cluster, which also uses these files.
+        // Ignore hosts that could not be planned. They may belong to the other cluster, and would then use its secrets
+        // and certificates anyway.
         let mut planned = input.hosts.iter().filter(|subject| subject.plan.is_ok());
         let is_in_use = shared.is_own
             || planned.any(|subject| match shared.kept {

@@ -24,7 +24,7 @@ pub struct Surroundings<'a> {
     cluster: &'a Cluster,
     /// The inventory positions of the hosts with each role.
     with_role: BTreeMap<&'a RoleName, Vec<usize>>,
-    /// The queries about removed ensemble members.
+    /// The queries that test whether removed ensemble members are still running, by the host that performs them.
     removed: BTreeMap<HostName, Vec<Question>>,
 }
 
@@ -77,8 +77,8 @@ fn needed<'a>(roles: &'a Catalogue, host: &'a ClusterHost, role: &'a Role) -> Ve
     all
 }
 
-/// The roles that `role` cannot work without: the roles that it needs somewhere in the cluster and, if it forms a
-/// quorum, `role` itself on the other members.
+/// The roles that `role` cannot work without. These are the roles that it declares as dependencies anywhere in the
+/// cluster. If `role` forms a quorum, it is included too, because each member needs the other members.
 fn relied_on<'a>(
     roles: &'a Catalogue,
     host: &'a ClusterHost,
@@ -109,8 +109,8 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (subject, asked) in input.asked() {
         let mut unknown = Vec::new();
-        // Names that do not resolve yet are no problem if the plan writes /etc/hosts, because it does so before any
-        // service needs them.
+        // Check whether the plan writes /etc/hosts. If it does, names that do not resolve yet are no problem, because
+        // the file is written before any service needs them.
         let writes_names = |step: &Step| match &step.action {
             Action::WriteFile(file) => file.path.as_str() == "/etc/hosts",
             Action::WriteBlock(block) => block.path.as_str() == "/etc/hosts",
@@ -183,7 +183,8 @@ fn in_block(subject: &Subject<'_>, name: &str) -> BTreeSet<IpAddr> {
     texts.flat_map(|text| text.lines().filter_map(of_line).collect::<Vec<_>>()).collect()
 }
 
-/// An additional address that `name` resolves to, and that does not come from the tool's block in /etc/hosts.
+/// Returns an extra address that the host name `name` resolves to, besides those in the section of /etc/hosts that the
+/// tool manages.
 fn shadowing(subject: &Subject<'_>, name: &str, addresses: &BTreeSet<IpAddr>) -> Option<IpAddr> {
     let ours = Some(addresses).filter(|all| all.len() > 1).map(|_| in_block(subject, name))?;
     let is_like = |other: &&IpAddr| ours.iter().any(|own| own.is_ipv4() == other.is_ipv4());
@@ -243,7 +244,8 @@ pub(super) fn reachability(input: &Input<'_>) -> Vec<Problem> {
 /// A host that another one could not reach, with the ports and reasons.
 type Failed<'a> = (&'a HostName, &'a Vec<(u16, String)>);
 
-/// Reports that most other hosts cannot reach this one, or else which hosts this one cannot reach.
+/// Reports the failed connections that involve the host `subject`. If most other hosts cannot reach it, reports only
+/// that. Otherwise reports the hosts that it cannot reach.
 fn unreached(
     cluster: &Cluster,
     subject: &Subject<'_>,
@@ -261,8 +263,8 @@ fn unreached(
         let has = |role: &Role| target.is_some_and(|host| host.has(role.name.as_str()));
         cluster.roles_of(subject.host).any(|role| relied_on(&cluster.roles, subject.host, role).any(has))
     };
-    // Treat this host as cut off only if it cannot reach several hosts. Otherwise one unreachable host could get every
-    // host that connects to it excluded.
+    // Treat this host as cut off from the network only if it fails to reach more than one host. Otherwise a single
+    // unreachable host could cause all its clients to be excluded from the run.
     let asked = || targets.values().filter(|target| target.asked.contains(own)).count();
     let is_cut_off = unreached.len() > 1 && unreached.len() * 2 > asked();
     let mut alike: BTreeMap<(Level, String), Vec<&str>> = BTreeMap::new();
@@ -287,7 +289,8 @@ fn external_role_at<'a>(input: &'a Input<'_>, address: &str, port: u16) -> Optio
     external.find(|(_, ensemble)| serves(ensemble)).map(|(role, _)| role)
 }
 
-/// Whether the plan opens a port in firewalld, so that its current state does not matter.
+/// Whether the target host's plan opens this TCP port in firewalld. If so, it does not matter that the port is blocked
+/// now.
 fn will_open(target: &Subject<'_>, port: u16) -> bool {
     let opens = |step: &Step| {
         let Action::SetSystem(set) = &step.action else { return false };

@@ -23,8 +23,10 @@ pub(super) fn policy(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Warns in two cases. Either no host in the run can apply the declared network policy, or the tool cannot determine
-/// whether to remove a group, because the only receipt that may record the group is on a host outside the run.
+/// Warns if the host that normally applies the network policy is not part of the run. There are two cases:
+/// - No other host in the run can apply the policy.
+/// - The cluster has a task group that the inventory does not declare. Only the absent host may have recorded whether
+///   an earlier run declared that group, so the tool cannot determine whether to remove it.
 pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
     let declared = &input.cluster.policy;
     let Some(first) = declared.host.as_ref().filter(|host| input.subject(host).is_none()) else {

@@ -30,8 +30,8 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
     found
 }
 
-/// Whether `listener` belongs to `unit`: it is either one of the unit's processes, or a container of a unit that an
-/// earlier run started.
+/// Whether the listening socket belongs to `unit`. That is the case if its process is in the unit. A process in a
+/// container also counts, provided that an earlier run installed the unit.
 fn is_ours(subject: &Subject<'_>, unit: &ManagedUnit, listener: &Listener) -> bool {
     let Some(process) = &listener.process else {
         // A process that started listening during the query may have no name. If the unit is running, assume that the

@@ -35,7 +35,8 @@ pub fn before_reboots(input: &Input<'_>, own_boot: Option<&str>) -> Vec<Finding>
     findings
 }
 
-/// Reports a member whose reboot would leave the others without a majority.
+/// Reports a problem if `unit` is a member of a quorum service, and rebooting its host would leave the other members
+/// without a majority.
 fn lost_quorum(input: &Input<'_>, subject: &Subject<'_>, unit: &ManagedUnit) -> Option<Problem> {
     if !unit.quorum || is_indispensable(input.cluster, unit) {
         return None;
@@ -59,8 +60,8 @@ fn lost_quorum(input: &Input<'_>, subject: &Subject<'_>, unit: &ManagedUnit) -> 
     })
 }
 
-/// Reports a host that needs an `apply` before it reboots: its services would not start at boot, or it still runs
-/// ensemble members or agents that the inventory no longer assigns to it.
+/// Reports a host that needs an `apply` before it reboots. There are two reasons: its services are not enabled at boot,
+/// or it still runs an ensemble member or agent that the inventory no longer assigns to it.
 fn unapplied(subject: &Subject<'_>) -> Option<Problem> {
     let Subject { desired, facts, .. } = subject;
     let is_disabled = |unit: &&ManagedUnit| facts.units.get(&unit.name).is_some_and(|now| !now.is_enabled());

@@ -8,10 +8,11 @@ use facts::finding::{Finding, Level};
 use model::diagnostic::{commas, few};
 use model::{HostName, RoleName};
 
-/// Refuses a run if the other checks exclude most of its hosts, or exclude hosts that the remaining ones depend on.
+/// Refuses the whole run if the other checks have excluded too many hosts from it: either most of the hosts, or hosts
+/// that the remaining ones depend on.
 ///
-/// Unreachable hosts alone never cause a refusal; they count only together with excluded hosts. `max_failures` does not
-/// apply here: it limits the failures that a change causes, and excluded hosts are not changed.
+/// Unreachable hosts alone never cause a refusal; they count only together with excluded hosts. The `max_failures`
+/// setting does not apply here. It limits the failures that a change causes, and excluded hosts are not changed.
 pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem> {
     let excluded = findings.iter().filter(|finding| finding.level == Level::Excluded);
     let excluded: BTreeSet<&HostName> = excluded.filter_map(|finding| finding.host.as_ref()).collect();

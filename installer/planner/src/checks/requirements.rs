@@ -13,7 +13,8 @@ use facts::Network;
 use ipnet::IpNet;
 use model::{Nevra, PackageName, UnitName, Version};
 
-/// The problems with all role requirements that belong to the check named `check`.
+/// Evaluates, on every host, the `[[requires]]` entries in role files that belong to the check named `check`. Returns
+/// the problems found.
 pub(super) fn of_check(input: &Input<'_>, check: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {
@@ -26,7 +27,7 @@ pub(super) fn of_check(input: &Input<'_>, check: &str) -> Vec<Problem> {
     problems
 }
 
-/// The requirements of a host's roles.
+/// The `[[requires]]` entries of the host's roles that apply to this host, each with its role.
 fn required<'a>(
     input: &'a Input<'_>,
     subject: &'a Subject<'_>,
@@ -46,7 +47,7 @@ fn required<'a>(
     })
 }
 
-/// The problems with a requirement on a host.
+/// Evaluates one `[[requires]]` entry of a role on one host, and returns the problems found.
 fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Requirement) -> Vec<Problem> {
     let problem = |seen: String| {
         let seen = format!("{seen}: {}", requirement.reason);
@@ -86,9 +87,12 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
     problems
 }
 
-/// Reports a requirement that cannot be evaluated because a fact about the host is unknown. If the requirement's level
-/// is `refuse` (it protects other hosts), a run that changes this host is refused. But if the host has unhealthy
-/// services, this only warns: they may be why the fact is unknown, and the run may repair them.
+/// Reports a role's requirement that cannot be evaluated, because a value that it needs could not be read from the
+/// host.
+///
+/// This is normally a warning. A requirement with the level `refuse` protects other hosts, so it refuses any run that
+/// would change this host. The exception is a host with unhealthy services, which still gets only a warning: those
+/// services may be why the value is unknown, and the run may repair them.
 fn unanswered(subject: &Subject<'_>, requirement: &Requirement) -> Option<Problem> {
     let unknown = requirement.facts().find_map(|fact| subject.facts.unknown(&fact.value))?;
     let refuses = requirement.level == Severity::Refuse
@@ -135,7 +139,8 @@ fn value(subject: &Subject<'_>, bounds: &FactBounds) -> Option<String> {
     (has < least).then(|| format!("`{fact}` is {has} on this host, but `{}` is {least}", min.value))
 }
 
-/// The number in a variable, or in an entry of a map: `NAME` or `NAME.KEY`.
+/// Reads a number from the host's inventory variables. `name` is either `NAME` for a variable, or `NAME.KEY` for an
+/// entry of a map variable.
 fn number(host: &ClusterHost, name: &str) -> Option<u64> {
     let (name, key) = name.split_once('.').map_or((name, None), |(name, key)| (name, Some(key)));
     let value = host.vars.get(name)?;
@@ -149,9 +154,10 @@ fn number(host: &ClusterHost, name: &str) -> Option<u64> {
         .try_fold(0_u64, |sum, part| sum.checked_add(part?))
 }
 
-/// Reports if `package` was built against a version of the package `with` that differs from the host's version. Both
-/// the new and the installed build of `package` are checked, because a service that restarts before the package
-/// transaction would load the installed build.
+/// Reports a problem if `package` was built against a different version of the package `with` than the host has.
+///
+/// Both the new build and the installed build of `package` are checked. The installed build matters because a service
+/// could restart, and load it, before the packages are replaced.
 fn built_for(subject: &Subject<'_>, BuiltFor { package, with }: &BuiltFor) -> Vec<String> {
     let mut wrong = Vec::new();
     let to_be = subject.nevra(with).map(|nevra| nevra.version.as_str());
@@ -227,16 +233,17 @@ fn overlap(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNetwork) -> Op
             network.var.value
         ));
     }
-    // Every host's address is in one of the few `access` networks. So scan the hosts only if one of those networks
-    // overlaps with `own`.
+    // Shortcut: every host's address is in one of the few `access` networks. If none of those networks overlaps with
+    // `own`, no host address can be in `own`, and the hosts need not be scanned.
     let mut known = input.cluster.access.iter().map(|known| IpNet::from(*known));
     known.find(|known| own.contains(known) || known.contains(&own))?;
     let other = input.cluster.hosts.iter().find(|host| own.contains(&host.address))?;
     Some(format!("the address {} of {} is in `{}` {own}", other.address, other.name, network.var.value))
 }
 
-/// Reports a change to a file that must stay the same while the service is running. Members restart one at a time, so
-/// those that already have the change would have to communicate with those that do not.
+/// Reports a change to a file that must stay the same while a replicated service is running, such as a file that
+/// enables TLS between its members. Members restart one at a time, so members with the change would have to communicate
+/// with members without it.
 fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &LastingFile) -> Option<String> {
     let LastingFile { path, unit, means, only_with_peers, value } = file;
     let is_alone = input.cluster.with_role(role.name.as_str()).nth(1).is_none()
@@ -270,8 +277,8 @@ impl Subject<'_> {
         self.plan.iter().flat_map(|plan| plan.package_changes())
     }
 
-    /// Whether the host was an ensemble member but no longer has `role` in the inventory. The host's plan stops the
-    /// member, unless it is already stopped.
+    /// Whether the host is leaving the ensemble of `role`: it was a member, but no longer has the role in the
+    /// inventory. The host's plan stops the member, unless it is already stopped.
     pub(super) fn leaves(&self, role: &str) -> bool {
         let mut left = self.desired.left.iter().filter(|unit| unit.role.as_str() == role);
         self.plan.is_ok() && left.any(|unit| self.facts.is_ours(&unit.name))
@@ -292,7 +299,8 @@ impl Subject<'_> {
         to_be.or_else(|| self.facts.packages.get(package).map(|installed| &installed.nevra))
     }
 
-    /// The name and version of the package or fact that the bounds apply to.
+    /// Returns the name and the version of the software that `bounds` constrain. The version comes from a package, or
+    /// else from the output of a script on the host.
     fn version_of(&self, bounds: &VersionBounds) -> Option<(String, String)> {
         let package = bounds
             .packages
@@ -304,8 +312,8 @@ impl Subject<'_> {
         })
     }
 
-    /// The value of the fact `name` on this host. `kernel` and `memory` are built in; all other facts come from scripts
-    /// that role files declare.
+    /// The value of the fact (a named piece of information about the host) called `name`. The facts `kernel` and
+    /// `memory` are built in. All others are printed by scripts that role files declare.
     fn fact(&self, name: &str) -> Option<String> {
         match name {
             "kernel" => Some(self.facts.kernel.clone()),

@@ -11,9 +11,8 @@ use facts::finding::Level;
 use model::diagnostic::few;
 use model::{HostPath, RoleName, VarName};
 
-/// Compares the secrets file with the secrets on the hosts. If the hosts have none of the file's secrets, the file is
-/// taken to belong to another cluster. If they have some, the check warns that the run replaces the secrets that
-/// differ.
+/// Compares the operator's secrets file with the secrets on the hosts. If no secret matches, the file is assumed to
+/// belong to another cluster. If only some match, the check warns that the run replaces the others.
 pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = unasked(input);
     problems.extend(placeholders(input));
@@ -58,8 +57,8 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Compares the secrets file with one host. Returns whether the host already has at least one of the secrets, and the
-/// names of the secrets for which earlier runs wrote a different value.
+/// Compares the secrets file with the secrets on one host. Returns a pair: whether at least one secret matches, and the
+/// names of the secrets for which earlier runs wrote a different value to the host.
 fn compare<'a>(cluster: &'a Cluster, subject: &Subject<'_>) -> (bool, BTreeSet<&'a str>) {
     let (mut shares, mut others) = (false, BTreeSet::new());
     let receipt = subject.facts.receipt.as_ref().filter(|receipt| receipt.cluster == cluster.name);
@@ -111,15 +110,16 @@ fn has(subject: &Subject<'_>, text: &str) -> bool {
     })
 }
 
-/// Whether the host has one of the secrets of the cluster's roles.
+/// Whether the host's files already contain at least one of this cluster's secrets. Only secrets that roles declare
+/// count.
 pub(super) fn has_one(cluster: &Cluster, subject: &Subject<'_>) -> bool {
     let mut of_roles =
         cluster.secrets.iter().filter(|(name, _)| cluster.roles.variable(name.as_str()).is_some());
     of_roles.any(|(_, secret)| has(subject, secret.expose_secret()))
 }
 
-/// Reports secrets whose value is a placeholder, which anyone could guess. If hosts already have the placeholder from
-/// an earlier release, this only warns.
+/// Reports secrets whose value is a placeholder such as `${NAME}`, which anyone could guess. The run is refused, unless
+/// an earlier release has already put the placeholder on the hosts. In that case the check only warns.
 fn placeholders(input: &Input<'_>) -> Vec<Problem> {
     let cluster = input.cluster;
     let problem = |name: &VarName| {
@@ -136,8 +136,9 @@ fn placeholders(input: &Input<'_>) -> Vec<Problem> {
     cluster.placeholders.iter().filter_map(problem).collect()
 }
 
-/// Reports a missing secrets file even if the run includes only new hosts, which have no secrets to compare. If the new
-/// hosts depend on hosts that `--limit` excludes, then the cluster already exists and has secrets.
+/// Detects a lost secrets file when `--limit` selects only new hosts, which have no secrets to compare with. If those
+/// hosts depend on hosts outside the run, the cluster must already exist and have secrets. A missing secrets file is
+/// then an error.
 fn unasked(input: &Input<'_>) -> Vec<Problem> {
     let Some(begun) = input.cluster.drafts.begun.first() else { return Vec::new() };
     let asked: BTreeSet<&RoleName> = input.desired().flat_map(|host| &host.roles).collect();

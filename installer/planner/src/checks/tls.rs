@@ -8,9 +8,11 @@ use facts::finding::Level;
 use model::HostPath;
 use model::diagnostic::few;
 
-/// Checks that the old and the new CA files each trust the other's certificates. Both are in use during a run, because
-/// hosts are changed one at a time. The check fails, for example, if the CA directory is missing on the operator's
-/// machine, because the tool then creates a second CA.
+/// Checks that the CA file on the host and the CA file that would replace it each trust the certificates that go with
+/// the other. Both files are in use during a run, because hosts are changed one at a time.
+///
+/// For example, if the CA directory is missing on the operator's machine, the tool creates a second CA, and this check
+/// fails.
 pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {
         let Some(own) = subject.host.credentials.as_ref() else {
@@ -44,8 +46,9 @@ pub(super) fn authority(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().filter_map(problem).collect()
 }
 
-/// Warns if a host uses TLS but its certificate is missing on the operator's machine. `status` and `verify` issue no
-/// certificates, so they would query the host's services without TLS.
+/// Warns if a host uses TLS but its certificate is missing on the operator's machine. The `status` and `verify`
+/// commands do not issue a replacement. They would therefore query the host's services without TLS, and find them
+/// unreachable.
 fn missing_local_certificate(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
     let path = subject.facts.receipt.as_ref()?.authority()?;
     input.cluster.issues_certificates.then(|| {
@@ -110,8 +113,8 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
     for subject in &input.hosts {
         let change = replaced(subject, list).find_map(|(_, there)| Revocation::since(there, input.cluster));
         let Some(change) = change else { continue };
-        // These two changes conflict. A certificate that becomes valid again needs the new revocation list before
-        // services restart. A certificate that is being replaced must not be revoked until after they restart.
+        // One run cannot both reinstate a revoked certificate and revoke a replaced one. Reinstating needs the new
+        // revocation list before services restart, but revoking needs it only after they restart.
         if !change.restored.is_empty() && !change.replaced.is_empty() {
             let (restored, replaced) = (few(&change.restored), few(&change.replaced));
             problems.push(subject.problem(
@@ -155,8 +158,9 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Whether a revoked certificate becomes valid again because its host is back in the inventory. Returns false if the
-/// host now has a different certificate: the real cause is then an outdated TLS directory on the operator's machine.
+/// Whether `host`, whose certificate the run removes from the revocation list, has simply returned to the inventory.
+/// Returns false if the host has a different certificate from the one on the operator's machine. The removal is then
+/// caused by an outdated TLS directory on that machine.
 fn returns(input: &Input<'_>, host: &str) -> bool {
     input.hosts.iter().filter(|subject| subject.host.name.as_str() == host).any(|subject| {
         let own = subject.host.credentials.as_ref();
@@ -167,7 +171,7 @@ fn returns(input: &Input<'_>, host: &str) -> bool {
     })
 }
 
-/// The managed files that the plan replaces with this certificate, with their current content.
+/// The files on the host that the plan overwrites with the certificate `new`, each with its current content.
 fn replaced<'a>(
     subject: &'a Subject<'_>,
     new: &'a Certificate,

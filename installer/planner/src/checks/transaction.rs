@@ -8,7 +8,8 @@ use crate::plan::PackageChange;
 use facts::{NewPackage, Question, RefusalKind, Trial};
 use model::diagnostic::few;
 
-/// The dry-run query for the packages that the plan installs. The headers of the repository's packages are added later.
+/// The query that makes the host do a dry run of installing the plan's packages. The RPM headers of packages from the
+/// tool's repository are left empty here, and are filled in later.
 pub(super) fn question(subject: &Subject<'_>) -> Option<Question> {
     let package = |change: &PackageChange| {
         let header = match change {

@@ -37,8 +37,8 @@ pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Reports hosts whose files were written by a newer version of the tool. This includes hosts with an empty plan,
-/// because the run would still overwrite the tool version in their receipts.
+/// Reports hosts whose files were written by a newer version of the tool. A host is reported even if it needs no
+/// changes, because the run would still overwrite the tool version that is recorded on the host.
 pub(super) fn later_tool(input: &Input<'_>) -> Vec<Problem> {
     let own = &input.cluster.origin;
     let problem = |subject: &Subject<'_>| {

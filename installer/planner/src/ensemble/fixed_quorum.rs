@@ -1,5 +1,5 @@
-//! The fixed-quorum protocol: each member is started with the quorum size and has no member list, like Mesos masters
-//! (docs/operational-guide.md at 0.28.2).
+//! Membership changes for services with a fixed quorum: each member is started with the quorum size and has no member
+//! list, like Mesos masters (docs/operational-guide.md at 0.28.2).
 //!
 //! With a quorum size of q, more than 2q − 1 members could form two separate quorums. So the running members get the
 //! larger quorum size before new members start, and leaving members stop before the quorum size is lowered. Growing
@@ -23,15 +23,15 @@ pub(super) fn stages(voters: &Voters<'_>) -> Vec<Stage> {
         Stage(Move::STARTS, After::Done(&[Prepare], unprepared)),
         Stage(&[Join], After::Done(&[Start, RestartAtOnce, Heal, Restart], outdated)),
     ];
-    // When growing from one master, that master must stop to get a new registry. Delay this until the new hosts are
-    // ready to start their masters.
+    // When the cluster grows from one Mesos master, that master must stop, because its registry is replaced with a new
+    // one. Delay the stop until the new hosts are ready to start their masters.
     let unready = "a new member is not ready to start, so the existing one keeps running";
     stages.extend(voters.is_single().then_some(Stage(&[Prepare], After::Reached(&[Start], unready))));
     stages
 }
 
-/// Returns the help text for a refusal if a running member cannot switch to the larger quorum size; `None` if the
-/// change is safe.
+/// Checks that all running Mesos masters can switch to the larger quorum size. If they cannot, the run must be refused,
+/// and this returns the help text for the operator. Returns `None` if the change is safe.
 pub(super) fn refuses(roster: &Roster<'_>) -> Option<String> {
     let (with_log, quorum) = (roster.reports().count(), roster.wanted.quorum);
     // An empty master can only recover its log from a quorum of other masters.
@@ -66,13 +66,14 @@ pub struct Quorums<'a> {
 impl<'a> Quorums<'a> {
     /// `leaving` is the number of members that this run stops, or that an interrupted run has stopped.
     pub fn new(declared: &'a Majority, members: usize, leaving: usize) -> Self {
-        // Ensembles have an odd size. If `members + leaving` is even, assume that there was one more member, which may
-        // come back and vote.
+        // Estimate the quorum size from before the change. Ensembles have an odd size, so if `members + leaving` is
+        // even, assume that there was one more member, which may come back and vote.
         let before = majority(members).max((members + leaving).div_ceil(2));
         Self { declared, members, expected: majority(members)..=before }
     }
 
-    /// Refuses a rendered file whose quorum is outside the expected range.
+    /// Checks the quorum size in a rendered configuration file. If the size is outside the expected range, returns a
+    /// description of the problem and a help text.
     pub fn refuses_file(&self, path: &HostPath, content: &str) -> Option<(String, String)> {
         let written = content.trim().parse().ok().filter(|written| !self.expected.contains(written))?;
         let (members, of, wanted) = (self.members, &self.declared.of.value, majority(self.members));

@@ -31,8 +31,8 @@ pub use stage::{After, Move, Stage, Voters};
 use config::desired::{ManagedUnit, Protocol};
 
 impl Voters<'_> {
-    /// The stages that order the actions ([`Move`]s) on one unit across its hosts. `count` returns the number of hosts
-    /// that make a given move.
+    /// The ordering rules for starting, restarting and stopping one unit across all its hosts. `count` returns the
+    /// number of hosts that perform a given action ([`Move`]) on the unit.
     pub fn stages(&self, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
         // Repair unhealthy members before restarting healthy ones, because the quorum may need every member that is
         // healthy now.
@@ -54,7 +54,8 @@ pub fn is_removed_first(unit: &ManagedUnit) -> bool {
 }
 
 impl Roster<'_> {
-    /// Why the membership cannot be changed to match the inventory. Requires at least one existing member.
+    /// Returns the reason why the ensemble's membership cannot safely be changed to match the inventory, or `None` if
+    /// it can. The ensemble must have at least one existing member.
     pub fn refusal(&self) -> Option<Refusal> {
         refusal::several_moved(self).or_else(|| {
             let about = self.joining().into_iter().next();

@@ -26,8 +26,9 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
     let still_runs =
         "a member that is being removed could not be stopped, so this member keeps its old member list";
     let others_have_left = || match voters.last {
-        // Do not continue if one of the leaving servers is unreachable and so cannot be stopped. It could form a second
-        // majority with the tie-breaker and a server that still has the old list.
+        // Do not continue if one of the leaving servers is unreachable, and so cannot be stopped. It could form a
+        // second majority with two others: the tie-breaker (the leaving server that stops last), and a server that
+        // still has the old member list.
         Some(tie_breaker) if count(Leave) < tie_breaker.stopped_before => After::Never(still_runs.to_owned()),
         _ => After::Done(&[Leave], still_runs),
     };
@@ -35,21 +36,22 @@ pub(super) fn stages(voters: &Voters<'_>, count: &dyn Fn(Move) -> usize) -> Vec<
     let not_ready =
         "the tie-breaker (the last member to be removed) is not ready, so this member is not restarted";
     vec![
-        // 1. The leaving servers stop, except for the tie-breaker.
+        // 1. The leaving servers stop, except for the tie-breaker, which keeps voting until step 4.
         Stage(&[Leave], remaining_are_ready()),
-        // 2. The tie-breaker hands leadership over to a remaining server. The election needs all remaining servers.
+        // 2. The tie-breaker (the leaving server that stops last) hands leadership over to a remaining server. The
+        //    election needs all remaining servers.
         Stage(&[HandOver], others_have_left()),
         Stage(&[HandOver], After::Ready(&[Start, RestartAtOnce], not_started)),
         // 3. The remaining servers restart with their new list, one at a time and the leader last.
         Stage(&[Restart], After::Done(&[HandOver], not_ready)),
         Stage(Move::STARTS, others_have_left()),
-        // 4. The tie-breaker stops.
+        // 4. The last leaving server, the tie-breaker, stops.
         Stage(&[LeaveLast], remaining_are_ready()),
     ]
 }
 
-/// The actions, each with its reason, that retire a member whose host no longer has the role. The member must be
-/// healthy when it is stopped, which ensures that the other members have all its data.
+/// The actions that retire an ensemble member whose host no longer has the role, each with the reason to show in the
+/// plan. The member must be healthy when it is stopped, which ensures that the other members have all its data.
 pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Move, &'static str)] {
     const STOP: (Move, &str) = (Leave, "no role of this host requires it any more");
     const VOTE: (Move, &str) = (AwaitHealthy, "its vote is needed while the remaining members restart");
@@ -76,29 +78,32 @@ pub fn departure(unit: Option<&ManagedUnit>, is_running: bool) -> &'static [(Mov
 /// Selects the tie-breaker, the leaving server that keeps its vote while the remaining servers restart. Returns it with
 /// its host, or `None` if all leaving servers stop before those restarts.
 pub(super) fn leaves_last(roster: &Roster<'_>) -> Option<(HostName, LeavesLast)> {
-    // No tie-breaker is needed in two cases: only one server remains (a single server accepts no followers), or a new
-    // server replaces the leaving one and supplies its vote.
+    // A tie-breaker (a leaving server that keeps voting during the restarts) is unnecessary in two cases. If only one
+    // server remains, it runs alone and accepts no followers. If a new server replaces the leaving one, the new server
+    // supplies the vote.
     let is_of_use = roster.changes_by_one() && roster.seats.len() > 1 && roster.with(State::New).is_empty();
     let can_restart = roster.unreachable().is_empty() && roster.old().len() >= roster.wanted.quorum;
     if !(is_of_use && can_restart && roster.protocol.leaves_stopped()) {
         return None;
     }
     let listed = roster.known().into_iter().filter(|known| !roster.is_wanted(known));
-    // Use no tie-breaker if a leaving server's host is unreachable. That server may come back, and form a second
-    // majority with the tie-breaker.
+    // If a leaving server's host is unreachable, do not keep another leaving server running as a tie-breaker. The
+    // unreachable server may come back, and form a second majority with the tie-breaker.
     let leaving = listed.map(|known| roster.former.iter().find(|former| known.is_on(former.host)));
     let leaving: Vec<&Former<'_>> = leaving.collect::<Option<_>>()?;
     let any = |is_it: fn(&Report) -> bool| roster.reports().any(|(_, report)| is_it(report));
     if leaving.is_empty() {
-        // No member list on disk contains a leaving server, but a remaining server may still be running with its old
-        // list. The tie-breaker is the leaving server that keeps voting meanwhile. Without a list that contains it, any
-        // host could claim to be the tie-breaker, so no server waits for it.
+        // The member lists on disk no longer contain any leaving server. But a remaining server may not have restarted
+        // yet, and may still need the vote of a leaving server (the tie-breaker). So let that server stop last. Do not
+        // make other servers wait for it, though: no list confirms that it is a member, so any host could claim to be
+        // the tie-breaker.
         let mut running = roster.former.iter().filter(|former| former.may_run && any(|it| it.is_outdated));
         let (Some(tie_breaker), None) = (running.next(), running.next()) else { return None };
         return Some((tie_breaker.host.name.clone(), LeavesLast { stopped_before: 0, preparation: None }));
     }
-    // Choose the last of the leaving servers, because elections prefer the highest server number. If this tie-breaker
-    // is the leader, a single election then makes it a follower.
+    // Choose the last of the leaving servers as the tie-breaker, which keeps voting while the others restart. Elections
+    // prefer the highest server number. If the chosen server is the leader, a single election is then enough to make it
+    // a follower.
     let last = |is_it: fn(&&&Former<'_>) -> bool| leaving.iter().rfind(is_it);
     let tie_breaker = last(|former| former.is_running).or_else(|| last(|former| former.is_between_starts))?;
     let follow = any(|report| report.leads).then_some(Preparation::Follow);
@@ -113,8 +118,9 @@ pub(super) fn deferred<'a>(roster: &Roster<'a>) -> Vec<&'a Member> {
     if !roster.changes_by_one() || old.len() < 2 {
         return Vec::new();
     }
-    // A run starts a new server only after all earlier membership changes are complete. So if the first new server has
-    // already started, any pending restarts of the other servers are the restarts that add it to their lists.
+    // Check whether the first new server has already been started. A run starts a new server only after all earlier
+    // membership changes are complete. So any restarts that are still pending on the other servers only serve to add
+    // this server to their lists.
     let is_begun = roster.seats.iter().any(|seat| seat.is_started && new.first() == Some(&seat.member));
     // With only two servers left, neither can restart until the replacement for the third has joined.
     let is_needed = old.len() == 2 && new.len() == 1 && roster.leaving().len() == 1;
@@ -124,13 +130,15 @@ pub(super) fn deferred<'a>(roster: &Roster<'a>) -> Vec<&'a Member> {
     new.into_iter().skip(usize::from(is_settled)).collect()
 }
 
-/// Returns the help text for a refusal if the membership change is not safe.
+/// Checks that the membership change is safe. If it is not, the run must be refused, and this returns the help text for
+/// the operator.
 pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
     let (old, joining, leaving) = (roster.old().len(), roster.joining(), roster.leaving());
     let (new, unhealthy) = (roster.with(State::New).len(), roster.with(State::Unhealthy));
-    // A joining server that is already in the member lists has no vote until it has the data. So the run only has to
-    // restore the majority among the servers with data. After an interrupted run that added servers, the only server
-    // with data may be unhealthy because it is waiting for a majority.
+    // Determine whether the run can repair the unhealthy servers. A joining server has no vote until it has the data,
+    // even if it is already listed. So the run only has to restore a majority among the servers with data. A single
+    // server with data is accepted too: after an interrupted run that added servers, it may be unhealthy only because
+    // it is waiting for a majority.
     let can_recover = roster.unreachable().is_empty() && (old == 1 || old >= roster.wanted.quorum);
     let grows = new > deferred(roster).len();
     if !unhealthy.is_empty() && !joining.is_empty() && (grows || !can_recover) {
@@ -139,9 +147,9 @@ pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
             names(&unhealthy)
         ));
     }
-    // Each write is stored on a majority of the listed servers, so losing such a majority may lose writes. Leaving
-    // servers that are disabled do not count as lost: a run stops a server only while the remaining servers are
-    // healthy, so those have all its writes.
+    // Each write is stored on a majority of the listed servers, so losing such a majority may lose writes. A leaving
+    // server whose unit is disabled does not count as lost. A run disables a server only while the remaining servers
+    // are healthy, so they have all its writes.
     let is_disabled =
         |it: &ListedMember| roster.former.iter().any(|former| !former.may_run && it.is_on(former.host));
     let lost: Vec<&ListedMember> = leaving.iter().copied().filter(|known| !is_disabled(known)).collect();
@@ -158,7 +166,8 @@ pub(super) fn refuses(roster: &Roster<'_>, service: &str) -> Option<String> {
         ));
     }
     let remedy = match (old, new, leaving.len()) {
-        // Removed servers were stopped one at a time (see the `left-members` check), so the others have all the data.
+        // Removing servers is safe here. The `left-members` check ensures that they were stopped one at a time, so the
+        // remaining servers have all the data.
         (_, 0, _) | (1, 2, 0) | (2.., 1, 1) | (2.., _, 0) => return None,
         (1, _, 0) => "Grow to three servers first, then add two at a time.",
         _ => "Replace one server at a time, and do not add or remove other servers in the same run.",

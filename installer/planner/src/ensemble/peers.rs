@@ -18,8 +18,9 @@ struct Members {
     unhealthy: Vec<Vec<HealthCheck>>,
     /// The health checks of the tie-breaker: the leaving member that keeps its vote.
     last: Vec<HealthCheck>,
-    /// Whether the tie-breaker (the leaving member that keeps its vote) is certain to keep running while the other
-    /// members restart. It stops earlier if those restarts wait for another service on its host.
+    /// Whether the tie-breaker (the leaving member that keeps its vote) is certain to keep running until the other
+    /// members have restarted. This is not certain if its host runs other services: the restarts may wait for such a
+    /// service, and the tie-breaker then stops before them.
     is_last_sure: bool,
 }
 
@@ -45,7 +46,8 @@ impl Peers {
         }
     }
 
-    /// A copy of `unit` with the health checks that must pass before it restarts on `host`.
+    /// Returns the health checks of the other ensemble members that must pass before `unit` restarts on `host`. They
+    /// are returned in the `health` field of a copy of `unit`.
     pub fn before_restart(
         &self,
         host: &HostName,
@@ -65,8 +67,8 @@ impl Peers {
         Some(others)
     }
 
-    /// A copy of `unit` with the health checks that must pass before the member on `host` leaves the ensemble. They
-    /// include that member's own checks.
+    /// Returns the health checks that must pass before the member on `host` leaves the ensemble: those of the other
+    /// members, and its own. They are returned in the `health` field of a copy of `unit`.
     pub fn before_leaving(&self, host: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let members = self.0.get(&unit.name)?;
         let mut all = members.without(host, unit)?;
@@ -85,16 +87,19 @@ impl Members {
     /// members, or if the ensemble has already lost its quorum.
     fn without(&self, own: &HostName, unit: &ManagedUnit) -> Option<ManagedUnit> {
         let others = self.healthy.iter().filter(|(host, _)| *host != own);
-        // An unhealthy member must not wait for the tie-breaker, which may itself be waiting for that member.
+        // Wait for the tie-breaker (the leaving member that keeps its vote) only if this member is healthy. Otherwise
+        // the tie-breaker may itself be waiting for this member.
         let last = self.last.iter().filter(|_| self.healthy.contains_key(own) && self.is_last_sure);
         let health: Vec<HealthCheck> = others.flat_map(|(_, checks)| checks).chain(last).cloned().collect();
         let is_needed = self.healthy.len() >= self.quorum() && !health.is_empty();
         is_needed.then(|| ManagedUnit { health, rejoined: None, ..unit.clone() })
     }
 
-    /// Whether the quorum survives a restart only if the ensemble's single unhealthy member is back. The run starts or
-    /// repairs that member before the restarts. The exception is a new Mesos master that joins three or more masters:
-    /// it starts after the restarts, so this returns false.
+    /// Whether a restart must wait for the ensemble's only unhealthy member, because the healthy members are a bare
+    /// quorum. The run starts or repairs that member before it restarts the others.
+    ///
+    /// Returns false if a new Mesos master joins three or more masters, because the new master starts only after the
+    /// restarts.
     fn needs_the_unhealthy_one(&self, unit: &ManagedUnit) -> bool {
         let starts_first = !matches!(unit.protocol, Protocol::FixedQuorum { .. }) || self.healthy.len() < 3;
         starts_first && self.unhealthy.len() == 1 && self.healthy.len() == self.quorum()

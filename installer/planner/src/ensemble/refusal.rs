@@ -1,4 +1,4 @@
-//! The states in which a membership change is refused under every protocol.
+//! The reasons to refuse a change of an ensemble's members that are common to ZooKeeper, etcd and the Mesos masters.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,8 @@ fn refusal(about: &Member, seen: String, remedy: impl Into<String>) -> Refusal {
 }
 
 impl Roster<'_> {
-    /// Reports a split ensemble, and members whose numbers differ from those in the inventory.
+    /// Reports two kinds of conflicts: an ensemble that has split into separate groups, and a member whose server
+    /// number (such as ZooKeeper's `myid`) differs from the one in the inventory.
     pub fn conflicts(&self) -> Vec<Refusal> {
         let renumbered = |seat: &Seat<'_>| {
             let (role, has) = (&self.role.name, self.own_number(seat)?);
@@ -40,7 +41,8 @@ impl Roster<'_> {
         split(self).into_iter().chain(self.seats.iter().filter_map(renumbered)).collect()
     }
 
-    /// The refusal for a command that cannot change membership, if the members differ from the inventory.
+    /// Returns an error if the ensemble's current members differ from the inventory. It is used by commands that cannot
+    /// change the members.
     pub fn other_members(&self) -> Option<Refusal> {
         let (unreachable, leaving) = (self.unreachable(), self.leaving());
         let new = self.joining().into_iter().filter(|member| !unreachable.contains(member));
@@ -62,16 +64,16 @@ impl Roster<'_> {
     pub fn still_needs(&self, leaving: &[&HostName], planned: &[&HostName]) -> Option<Refusal> {
         let (host, role, old) = ((*leaving.first()?).clone(), &self.role.name, self.old());
         let has_lists = self.protocol.leaves_stopped();
-        // The tie-breaker (the last member to leave) stops only once all remaining members are healthy. So if it is the
-        // only one left to stop, accept remaining members that are unhealthy now: they may be waiting for their new
-        // member list.
+        // Check whether the only member left to stop is the tie-breaker (the last member to leave). It waits for all
+        // remaining members to be healthy anyway. In that case, accept remaining members that are unhealthy now: they
+        // may just be waiting for their new member list.
         let is_last = own_lists::leaves_last(self)
             .is_some_and(|(host, last)| last.stopped_before == 0 && leaving == [&host]);
         let is_ready = |seat: &Seat<'_>| seat.report.is_some() && (is_last || seat.state != State::Unhealthy);
         let missing = names(&self.those(|seat| !is_ready(seat) || !planned.contains(&&seat.host.name)));
         let before = self.known().len().max(old.len() + leaving.len());
-        // If several members remain, they restart one at a time. Each restarted member must then be able to follow a
-        // leader that still has the old member list.
+        // Check whether too few members stay. If more than one stays, they restart one at a time. There must be enough
+        // of them for each restarted member to follow a leader that still has the old member list.
         let too_few = old.len() + 1 < majority(before) || (2..majority(before)).contains(&self.seats.len());
         let (why, remedy) = if !missing.is_empty() {
             let remedy = format!(
@@ -92,8 +94,9 @@ impl Roster<'_> {
                  assign the role to the other hosts again.";
             (format!("only {} of {before} members would remain", old.len()), remedy.to_owned())
         } else {
-            // Refuse if a member has lost its data and the members with data are not a majority of their member list.
-            // At this point the empty member cannot be repaired in a separate plan first.
+            // Refuse if one member has lost its data, and the other members are too few to form a majority of their
+            // member list. The run would normally repair the empty member in a separate plan first, but that is not
+            // possible here.
             let emptied = self.with(State::Emptied).into_iter().next();
             let emptied = &emptied.filter(|_| has_lists && old.len() < majority(before))?.name;
             let remedy = format!(
@@ -129,8 +132,8 @@ pub(super) fn alone(roster: &Roster<'_>, about: &Member) -> Option<Refusal> {
     (roster.protocol.leaves_stopped() && !unreachable.is_empty()).then(|| refusal(about, seen, remedy))
 }
 
-/// Builds the refusal for an unsafe membership change. `remedy` is the help text from the protocol's `refuses`
-/// function.
+/// Builds the error that refuses an unsafe membership change. `remedy` is the help text that is specific to this kind
+/// of service.
 pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: String) -> Refusal {
     if roster.with(State::Serving).len() > 1 {
         remedy += " If several members are permanently lost, remove them from the inventory, run `apply` with \
@@ -146,8 +149,8 @@ pub(super) fn not_this_change(roster: &Roster<'_>, about: &Member, mut remedy: S
     )
 }
 
-/// Finds a leader, and a follower that must be following a different leader because neither of the two is in the
-/// other's active member list.
+/// Looks for two serving members that must be in different halves of a split ensemble: a leader and a follower, neither
+/// of which has the other in its active member list. Returns their hosts, the leader first.
 fn disjoint_pair<'a>(roster: &Roster<'a>) -> Option<[&'a HostName; 2]> {
     let reports = roster.seats.iter().filter_map(|seat| Some((seat.member, seat.report.as_ref()?)));
     let mut serving = reports.filter(|(_, report)| report.serves && !report.is_outdated);

@@ -10,8 +10,8 @@ use super::roster::{Former, Roster, State};
 use config::resolve::{ClusterHost, Ensemble, ListedMember, Member, majority};
 use model::HostName;
 
-/// An extra plan (round) that repairs members without data, and keeps the existing members of all ensembles. The
-/// following plan removes the leaving members.
+/// An extra plan that a run executes before it removes ensemble members. It gives members that have lost their data a
+/// new copy, and leaves the membership of all ensembles unchanged. The following plan removes the leaving members.
 #[derive(Debug, Default)]
 pub(super) struct Repair {
     /// The remaining members that have lost their data.
@@ -20,14 +20,14 @@ pub(super) struct Repair {
     pub(super) deferred: BTreeSet<HostName>,
 }
 
-/// The repair that must be done before members can leave. Returns `None` if no repair is needed, or if a repair would
-/// not be safe either.
+/// Determines which members must get their lost data back before other members can leave. Returns `None` if there are
+/// none, or if such a repair would itself be unsafe.
 pub(super) fn needed(rosters: &[Roster<'_>]) -> Option<Repair> {
     let mut repair = Repair::default();
     for roster in rosters.iter().filter(|roster| !leaving_hosts(roster).is_empty()) {
         let (leaving, quorum) = (leaving_hosts(roster), running_quorum(roster));
-        // If the repair added a member, or kept too many for the current quorum size, two separate majorities could
-        // form.
+        // The repair must not add a new member, and must not keep more members than the current quorum size allows.
+        // Otherwise two separate majorities could form.
         let has_room = roster.seats.len() + leaving.len() < 2 * quorum && roster.with(State::New).is_empty();
         // Require at least two members with data. If there is only one, the templates treat it as a one-member
         // ensemble, which new members may reinitialise.
@@ -43,7 +43,7 @@ pub(super) fn needed(rosters: &[Roster<'_>]) -> Option<Repair> {
     (!repair.emptied.is_empty() && repair.emptied.is_disjoint(&repair.deferred)).then_some(repair)
 }
 
-/// The hosts that no longer have the role but still have a member.
+/// The hosts that no longer have the ensemble's role in the inventory, but are still members.
 ///
 /// If each member has its own member list (ZooKeeper), a stopped member counts if it may start again, since it would
 /// then vote. If the list is shared (etcd), only running members count, since the service may reject new members while
@@ -53,8 +53,8 @@ fn leaving_hosts<'a>(roster: &Roster<'a>) -> Vec<&'a ClusterHost> {
     roster.former.iter().filter(counts).map(|it| it.host).filter(|host| roster.may_be_member(host)).collect()
 }
 
-/// The quorum size that the running members use. If they report a size, it is capped at a majority of the remaining and
-/// leaving hosts together.
+/// The quorum size that the running members currently use. A size that the members report is not fully trusted: it is
+/// capped at a majority of all their hosts, both those that stay and those that leave.
 fn running_quorum(roster: &Roster<'_>) -> usize {
     match roster.reports().filter_map(|(_, report)| report.quorum).max() {
         Some(quorum) => usize::from(quorum).min(majority(roster.seats.len() + leaving_hosts(roster).len())),
@@ -62,8 +62,8 @@ fn running_quorum(roster: &Roster<'_>) -> usize {
     }
 }
 
-/// The leaving members that stay in the member list during a repair. If the service stores one shared list, as etcd
-/// does, only running members stay.
+/// The leaving members that stay in the member list while another member gets its lost data back. If the service stores
+/// one shared list, as etcd does, only running members stay.
 pub(super) fn kept(roster: &Roster<'_>) -> Vec<ListedMember> {
     let hosts = leaving_hosts(roster);
     let stays =

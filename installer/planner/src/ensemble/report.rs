@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use config::resolve::{ListedMember, Member};
 use model::HostName;
 
-/// What a host reports about its own ensemble membership. It is parsed from the output of the script (fact) that the
-/// role file selects with `[ensemble] member`.
+/// What a host reports about its own membership in an ensemble. It is parsed from the output of a script on the host.
+/// The role file selects that script with `[ensemble] member`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Report {
-    /// Whether it has data of the ensemble and is a full member.
+    /// Whether the host has the ensemble's data and is a full member.
     pub(super) is_member: bool,
-    /// Whether it serves clients, which requires a majority.
+    /// Whether this member serves clients, which requires a majority of the members to be up.
     pub(super) serves: bool,
     /// Whether this member is the leader.
     pub(super) leads: bool,
@@ -21,11 +21,11 @@ pub(super) struct Report {
     pub(super) number: Option<u32>,
     /// The ID under which this member appears in its own member list, if that differs from its member number.
     pub(super) id: Option<String>,
-    /// Its list of members, including itself.
+    /// The member list that this member has, including its own entry.
     pub(super) knows: Vec<ListedMember>,
     /// The IDs of the listed members by name, if the service stores names.
     pub(super) ids: BTreeMap<String, String>,
-    /// Whether it still uses an older member list, until a pending restart.
+    /// Whether this member is still running with an older member list, and needs a restart to use the new one.
     pub(super) is_outdated: bool,
     /// The quorum size that this member was started with. Only for services without a member list, such as Mesos
     /// masters.
@@ -33,7 +33,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    /// Parses the fact; unknown words are ignored.
+    /// Parses the output of the script that reports a host's membership. Unknown words are ignored.
     pub(super) fn parse(text: &str) -> Self {
         let mut report = Self::default();
         for word in text.split_whitespace() {

@@ -23,7 +23,7 @@ pub struct Roster<'a> {
     pub(super) protocol: Protocol,
     /// The hosts of the desired members.
     pub(super) seats: Vec<Seat<'a>>,
-    /// The hosts that no longer have the role, but whose receipts still record it.
+    /// The hosts that no longer have the role in the inventory, but on which an earlier run installed it.
     pub(super) former: Vec<Former<'a>>,
     /// The members whose IP address in the member lists differs from their address in the inventory.
     pub(super) moved: Vec<&'a Member>,
@@ -35,9 +35,10 @@ pub(super) struct Seat<'a> {
     pub(super) host: &'a ClusterHost,
     pub(super) member: &'a Member,
     pub(super) state: State,
-    /// `None` if the host is unreachable or was not queried. Its state is then derived from the other members' reports.
+    /// What the host reports about its own membership. `None` if the host is unreachable or was not queried. The
+    /// member's state is then derived from the other members' reports.
     pub(super) report: Option<Report>,
-    /// Whether the member's unit is up, and is recorded in the host's receipt as installed by the tool.
+    /// Whether the member's systemd unit is up and was installed by the tool.
     pub(super) is_started: bool,
 }
 
@@ -47,7 +48,7 @@ pub(super) enum State {
     Serving,
     /// The member has the data but does not serve clients.
     Unhealthy,
-    /// It is listed as a member but has no data: it has lost the data, or has only begun to join.
+    /// The member appears in the member lists but has no data: it has lost the data, or has only begun to join.
     Emptied,
     /// The member is not in any existing member's list.
     New,
@@ -68,7 +69,8 @@ pub(super) struct Former<'a> {
 }
 
 impl<'a> Former<'a> {
-    /// `None` unless the host no longer has the role and its receipt records one of the role's units.
+    /// Returns `None` unless the host has left the role: the inventory no longer assigns the role to it, but an earlier
+    /// run installed one of the role's units there.
     fn new(host: &'a ClusterHost, facts: &Facts, role: &Role) -> Option<Self> {
         in_receipt(facts, role).next().filter(|_| !host.has(role.name.as_str()))?;
         let units = || role.units.iter().filter_map(|unit| facts.units.get(unit.name.as_str()));
@@ -82,7 +84,7 @@ impl<'a> Former<'a> {
     }
 }
 
-/// The units of the role that are in the host's receipt.
+/// The role's units that earlier runs installed on the host, according to its receipt (the tool's record on the host).
 pub fn in_receipt<'f>(facts: &'f Facts, role: &Role) -> impl Iterator<Item = &'f UnitName> {
     let all = facts.receipt.iter().flat_map(|receipt| &receipt.units);
     all.filter(|name| role.units.iter().any(|unit| unit.name.value == **name))
@@ -93,7 +95,8 @@ pub(super) fn names(members: &[&Member]) -> String {
 }
 
 impl<'a> Roster<'a> {
-    /// The rosters of all ensembles whose hosts report their membership. `facts` contains the reachable hosts.
+    /// Compares the desired with the existing members, for every ensemble whose hosts report their membership. `facts`
+    /// has the state of each reachable host.
     pub fn all(cluster: &'a Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Vec<Self> {
         let of_role = |role: &'a Role| {
             let fact = &role.ensemble.as_ref()?.member.as_ref()?.value;
@@ -131,7 +134,8 @@ impl<'a> Roster<'a> {
             (is_listed && !self.is_wanted(own)).then(|| (own.clone(), *member))
         });
         let own: Vec<(ListedMember, &Member)> = own.collect();
-        // The address of a one-member ensemble matters only when others join, so that member never counts as moved.
+        // A member counts as moved if it is listed under an IP address other than its inventory address. The only
+        // member of a one-member ensemble never counts as moved, because its address matters only once others join.
         let has_peers = trusted.iter().any(|report| report.knows.len() > 1);
         let is_elsewhere = |address: IpAddr| has_peers && !address.is_loopback() && !address.is_unspecified();
         let moved = own.iter().filter(|(known, _)| known.address.parse().is_ok_and(is_elsewhere));
@@ -196,29 +200,29 @@ impl<'a> Roster<'a> {
         self.role.ensemble.as_ref().is_some_and(|declared| declared.changes_by_one)
     }
 
-    /// The reports of the hosts with data.
+    /// The membership reports from those hosts that have the ensemble's data, each with its member.
     pub(super) fn reports(&self) -> impl Iterator<Item = (&'a Member, &Report)> + Clone {
         let said = self.seats.iter().filter_map(|seat| Some((seat.member, seat.report.as_ref()?)));
         said.filter(|(_, report)| report.is_member)
     }
 
-    /// The reports of the members that serve clients, because a member that does not serve may have outdated data. If
-    /// no member serves, returns the reports of all members with data.
+    /// The membership reports that can be trusted: those from members that serve clients. A member that does not serve
+    /// may have outdated data. If no member serves, returns the reports from all members that have data.
     pub(super) fn trusted(&self) -> Vec<&Report> {
         let serve = self.reports().any(|(_, report)| report.serves);
         self.reports().map(|(_, report)| report).filter(|report| report.serves == serve).collect()
     }
 
-    /// The member lists in the trusted reports.
+    /// The member lists that the serving members report, or that all members with data report if none is serving.
     fn lists(&self) -> Vec<&Vec<ListedMember>> {
         let trusted = self.trusted();
-        // If only one member is serving and it has not restarted with its new member list yet, ignore that list. The
-        // members that the list adds then still count as new.
+        // Ignore the reported list in one case: it comes from the only serving member, which has not yet restarted to
+        // use that list. Members that appear only in that list then still count as new.
         let counts = |report: &&&Report| !report.is_outdated || !report.serves || trusted.len() > 1;
         trusted.iter().filter(counts).map(|report| &report.knows).collect()
     }
 
-    /// Every member that appears in a trusted list.
+    /// Every member that appears in at least one of the member lists that [`Self::lists`] returns.
     pub(super) fn known(&self) -> BTreeSet<&ListedMember> {
         self.lists().into_iter().flatten().collect()
     }
@@ -238,13 +242,15 @@ impl<'a> Roster<'a> {
         self.known().into_iter().filter(|known| !self.is_wanted(known)).filter(is_usual).collect()
     }
 
-    /// The leaving members that must not run once the others have their new list.
+    /// The leaving members that must no longer be running once the remaining members have switched to a member list
+    /// without them.
     pub fn must_stop(&self) -> Vec<&ListedMember> {
         if self.protocol.leaves_stopped() { self.leaving() } else { Vec::new() }
     }
 
-    /// Whether a host that no longer has the role can really be an existing member, as its receipt claims. The reports
-    /// of the serving members take precedence over that receipt.
+    /// Whether `host` can really be an existing member. The host no longer has the role in the inventory, but its own
+    /// record of earlier runs says that it was a member. The reports of the serving members take precedence over that
+    /// claim.
     pub(super) fn may_be_member(&self, host: &ClusterHost) -> bool {
         let serving: Vec<&Report> = self.trusted().into_iter().filter(|report| report.serves).collect();
         if let Some(quorum) = serving.iter().filter_map(|report| report.quorum).max() {
@@ -257,13 +263,13 @@ impl<'a> Roster<'a> {
         serving.is_empty() || serving.iter().any(|report| report.knows.iter().any(is_it))
     }
 
-    /// The member number that the inventory assigns to a host.
+    /// The member number (such as ZooKeeper's `myid`) that the inventory explicitly sets for a host.
     pub(super) fn given(&self, host: &ClusterHost) -> Option<u32> {
         let name = self.role.ensemble.as_ref()?.number.as_ref()?;
         u32::try_from(host.vars.get(&name.value)?.as_u64()?).ok().filter(|number| *number > 0)
     }
 
-    /// The number that an existing member reports for itself.
+    /// The member number (such as ZooKeeper's `myid`) that an existing member reports for itself.
     pub(super) fn own_number(&self, seat: &Seat<'_>) -> Option<u32> {
         seat.report.as_ref().filter(|_| self.old().contains(&seat.member))?.number
     }

@@ -1,4 +1,5 @@
-//! The membership of all ensembles for one plan of a run.
+//! Decides which members each ensemble has during one plan. A run may need several successive plans to change the
+//! members.
 
 use std::collections::BTreeMap;
 
@@ -10,16 +11,19 @@ use facts::Facts;
 use model::diagnostic::commas;
 use model::{Digest, HostName};
 
-/// The ensemble membership for one plan of a run. An input to rendering, like certificates.
+/// The members that each ensemble has during one plan; a run may need several successive plans. The hosts'
+/// configuration files are rendered from this.
 #[derive(Debug)]
 pub struct Round {
-    /// The ensembles as templates see them.
+    /// The ensembles and their members, as they are passed to the configuration templates.
     pub ensembles: Ensembles,
     repair: Option<Repair>,
 }
 
-/// Decides which members each ensemble has in the run's next plan. `facts` contains the reachable hosts. This function
-/// never refuses a change. That is left to the checks, which consult each [`Roster`] and which the operator can skip.
+/// Decides which members each ensemble has in the run's next plan. `facts` has the state of each reachable host.
+///
+/// This function never rejects an unsafe change. The preflight checks do that, using each [`Roster`], so that the
+/// operator can override them.
 pub fn decide(cluster: &Cluster, facts: &BTreeMap<&HostName, &Facts>) -> Round {
     let rosters = Roster::all(cluster, facts);
     let (repair, mut ensembles) = (repair::needed(&rosters), cluster.ensembles.clone());
@@ -83,22 +87,23 @@ impl Round {
         Self { ensembles: cluster.ensembles.clone(), repair: None }
     }
 
-    /// Replaces the members of the given ensembles. Those ensembles start afresh, so any planned repair of members
-    /// without data is dropped.
+    /// Replaces the members of the given ensembles, which then start afresh. If an extra plan was scheduled to repair
+    /// members that have lost their data, it is cancelled.
     #[must_use]
     pub fn replacing(mut self, ensembles: Ensembles) -> Self {
         self.ensembles.extend(ensembles);
         Self { repair: None, ..self }
     }
 
-    /// The members for which the run needs another plan after this one: members that join later, and members that must
-    /// get their data back before others can leave.
+    /// The members that this plan cannot finish with, so that the run needs another plan. They are of two kinds: new
+    /// members that join in a later plan, and members that must get their lost data back before others can leave.
     pub fn waiting(&self) -> Vec<HostName> {
         let emptied = self.repair.iter().flat_map(|repair| repair.emptied.iter().cloned());
         self.ensembles.values().flat_map(|ensemble| hosts(&ensemble.deferred)).chain(emptied).collect()
     }
 
-    /// Whether this plan leaves the host unchanged, because its member can leave only after another member is repaired.
+    /// Whether this plan must leave `host` unchanged. That is the case if the host is leaving an ensemble, but must
+    /// wait until another member has got its lost data back.
     pub fn defers(&self, host: &HostName) -> bool {
         self.repair.as_ref().is_some_and(|repair| repair.deferred.contains(host))
     }

@@ -9,9 +9,9 @@ use config::resolve::majority;
 pub enum Move {
     /// Stops the unit on a host that has lost the role.
     Leave,
-    /// Makes the tie-breaker (the member that leaves last) follow a remaining member.
+    /// Makes the tie-breaker (the member that leaves last) give up leadership and follow a member that stays.
     HandOver,
-    /// Stops the tie-breaker.
+    /// Stops the tie-breaker: the leaving member that kept voting while the other members restarted.
     LeaveLast,
     /// Applies settings before the unit starts.
     Prepare,
@@ -21,11 +21,11 @@ pub enum Move {
     RestartAtOnce,
     /// Waits until the unit is healthy.
     AwaitHealthy,
-    /// Restarts an unhealthy unit, within the role's rollout limits, and waits for it.
+    /// Restarts an unhealthy unit as part of a rolling restart, and waits until it is healthy.
     Heal,
-    /// Restarts a healthy unit, within the role's rollout limits, and waits for it.
+    /// Restarts a healthy unit as part of a rolling restart, and waits until it is healthy again.
     Restart,
-    /// Starts a new member that raises the quorum, and waits for it.
+    /// Starts a new member whose addition raises the quorum size, and waits until it is healthy.
     Join,
     /// Applies a setting that is stored inside the service, and so needs the unit to be running.
     Configure,
@@ -34,7 +34,7 @@ pub enum Move {
 impl Move {
     /// The moves that start a process.
     pub const STARTS: &[Self] = &[Self::Start, Self::RestartAtOnce, Self::Heal, Self::Restart, Self::Join];
-    /// The rolling restarts.
+    /// The actions that are part of a rolling restart.
     pub const ROLLING: &[Self] = &[Self::Heal, Self::Restart];
 }
 
@@ -47,17 +47,17 @@ pub struct Stage(pub &'static [Move], pub After);
 /// the condition fails and the waiting move is skipped.
 #[derive(Debug)]
 pub enum After {
-    /// These moves have finished, successfully or not.
+    /// The listed actions have finished on all hosts, successfully or not.
     Ended(&'static [Move]),
-    /// These moves have succeeded.
+    /// The listed actions have succeeded on all hosts.
     Done(&'static [Move], &'static str),
-    /// Each host that makes one of these moves has completed all its steps before that move. These hosts do not wait
-    /// for the condition themselves.
+    /// Every host that performs one of the listed actions has completed all the steps that come before that action.
+    /// Those hosts are themselves exempt from waiting for this condition.
     Reached(&'static [Move], &'static str),
-    /// Each host that makes one of these moves has completed all its steps, except steps that themselves depend on the
-    /// waiting moves.
+    /// Every host that performs one of the listed actions has got as far as it can. That is, it has completed its steps
+    /// up to that action, except those that depend on the actions which are waiting for this condition.
     Ready(&'static [Move], &'static str),
-    /// This many starts have succeeded.
+    /// The unit has started successfully on this many hosts.
     Started(usize),
     /// The condition is never met.
     Never(String),
@@ -68,7 +68,7 @@ pub enum After {
 pub struct Voters<'a> {
     /// The unit.
     pub unit: &'a ManagedUnit,
-    /// The number of hosts.
+    /// The number of hosts that should run the unit.
     pub members: usize,
     /// The number of hosts on which the unit is healthy.
     pub healthy: usize,
@@ -76,7 +76,7 @@ pub struct Voters<'a> {
     pub lasting: usize,
     /// The number of hosts that could not be reached or planned.
     pub unreachable: usize,
-    /// Whether a restart gives any member a new member list or quorum.
+    /// Whether the run restarts any member with a new member list or quorum size.
     pub is_reconfigured: bool,
     /// The tie-breaker: the leaving member that keeps its vote during the restarts.
     pub last: Option<LeavesLast>,
@@ -86,8 +86,9 @@ impl Voters<'_> {
     /// Chooses the kind of start or restart for the unit on one host.
     pub fn start(&self, own: &ManagedUnit, is_restart: bool, is_unhealthy: bool) -> Move {
         let quorum = self.raised_from().filter(|_| self.is_reconfigured).unwrap_or(majority(self.members));
-        // Skip the rolling restart in two cases. Without a quorum, no member can become healthy on its own. And while a
-        // tie-breaker is leaving, an unhealthy member may be unable to recover until leadership is handed over.
+        // Restart all members at once, instead of one at a time, in two cases. First, if the quorum is lost, no member
+        // can become healthy on its own. Second, while the last leaving member (the tie-breaker) is still running, an
+        // unhealthy member may be unable to recover until that member gives up leadership.
         let is_lost = own.quorum && (self.healthy < quorum || self.last.is_some() && is_unhealthy);
         let joins = own.first_start.as_ref().is_some_and(|first| first.anew);
         match is_restart {
@@ -98,8 +99,8 @@ impl Voters<'_> {
         }
     }
 
-    /// The current quorum size of an ensemble with a fixed quorum (Mesos masters), if new members raise that size.
-    /// Returns `None` unless the existing members alone are enough to form the larger quorum.
+    /// If adding Mesos masters raises their quorum size, returns the current, smaller size. Returns `None` if the size
+    /// does not rise, or if the existing masters alone are too few to form the larger quorum.
     fn raised_from(&self) -> Option<usize> {
         let is_fixed = matches!(self.unit.protocol, Protocol::FixedQuorum { .. });
         let old = self.unit.first_start.as_ref().filter(|_| is_fixed)?.joins.len();
@@ -111,7 +112,8 @@ impl Voters<'_> {
         self.members > 1 && self.healthy == 1
     }
 
-    /// The stages that apply settings before starts, and keep restarts and stops from breaking the quorum.
+    /// The ordering rules that every service gets. They apply settings before units start, and keep restarts and stops
+    /// from breaking the quorum.
     pub(super) fn keep_quorum(&self, count: &dyn Fn(Move) -> usize) -> Vec<Stage> {
         let (Self { members, unreachable, .. }, ManagedUnit { role, quorum, .. }) = (*self, self.unit);
         let mut stages = vec![
@@ -138,8 +140,9 @@ impl Voters<'_> {
             let why = format!("{hosts} cannot be used, so this member is not stopped");
             stages.push(Stage(&[Move::Leave, Move::LeaveLast], After::Never(why)));
         }
-        // Delay the restart of running members until enough other members have started to form a quorum. If only one
-        // member is serving, it waits for all the others, because not every new member has a vote at first.
+        // Delay restarting the running members until enough other members have started to form a quorum. If only one
+        // member is serving, delay its restart until all the others have started, because not every new member has a
+        // vote at first.
         let (starts, restarts) = (count(Move::Start), count(Move::RestartAtOnce));
         let is_alone = self.is_single() && count(Move::Join) == 0;
         let needed = if is_alone { members - self.lasting } else { majority(members).min(starts + restarts) };
@@ -149,8 +152,9 @@ impl Voters<'_> {
     }
 }
 
-/// The condition for stopping a leaving member: the remaining members have completed every step that does not depend on
-/// this stop. If the member stopped earlier, a failure could leave neither the old ensemble nor the new one working.
+/// The condition that must hold before a leaving member is stopped: the members that stay have completed every step
+/// that does not depend on this stop. If the member stopped earlier, a failure could leave neither the old ensemble nor
+/// the new one working.
 pub(super) fn remaining_are_ready() -> After {
     use Move::{AwaitHealthy, Configure, Heal, Join, Prepare, Restart, RestartAtOnce, Start};
     let all = &[Prepare, Start, RestartAtOnce, AwaitHealthy, Heal, Restart, Join, Configure];

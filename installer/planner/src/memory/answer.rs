@@ -27,8 +27,8 @@ impl Records {
 }
 
 impl MemoryHost {
-    /// The text that the script for `query` would print on this host. It assumes that the host is fully installed, and
-    /// has no firewalld, no SELinux and no other listening processes.
+    /// The output that the real fact-gathering script would print for `query` on this simulated host. The host is
+    /// assumed to be fully installed, and to have no firewalld, no SELinux and no other listening processes.
     pub fn answer(&self, query: &FactsQuery, nonce: &Nonce, seconds: i64) -> String {
         let facts = self.facts(query);
         let mut records = Records(format!("begin\t{nonce}\n"));

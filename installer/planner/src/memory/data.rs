@@ -10,23 +10,24 @@ use model::RoleName;
 
 use super::MemoryError;
 
-/// The role data on a host. One string represents all files of a role.
+/// The data of the services on a simulated host. A single string stands for all data files of one role.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MemoryData {
     /// The data that the services use.
     pub in_use: BTreeMap<RoleName, String>,
-    /// The copies made before membership changes, by directory name.
+    /// The safety copies of data that were made before an ensemble's members changed, by directory name.
     pub copies: BTreeMap<String, String>,
     /// The data that restores have set aside, by directory and role.
     pub aside: BTreeMap<(String, RoleName), String>,
-    /// The unpacked parts of a backup that are not loaded yet.
+    /// The data from a backup that has been unpacked on the host but is not in use yet, by role.
     pub unpacked: BTreeMap<RoleName, String>,
     /// Whether the host has the marker file that indicates an unfinished restore.
     pub is_restoring: bool,
 }
 
 impl MemoryData {
-    /// Packs a role's data as a backup part: the copy that `script` selects, or else the data in use.
+    /// Packs a role's data into a gzipped tarball for a backup. If `script` names a safety copy in a `COPY=` line, that
+    /// copy is packed. Otherwise the data in use is packed.
     pub(crate) fn pack(&self, role: &RoleName, script: &str) -> io::Result<Vec<u8>> {
         let directory = script.lines().next().and_then(|line| line.strip_prefix("COPY=")?.rsplit('/').next());
         let text = directory.map_or(self.in_use.get(role), |directory| self.copies.get(directory));
@@ -55,7 +56,7 @@ impl MemoryData {
         }
     }
 
-    /// Loads the unpacked part. Like `cp`, this overwrites the data in use.
+    /// Installs the role's data that was unpacked from a backup. Like `cp`, this overwrites the data in use.
     pub(crate) fn load(&mut self, role: &RoleName) -> Result<(), MemoryError> {
         let text = self.unpacked.remove(role).ok_or("no part was unpacked")?;
         self.in_use.insert(role.clone(), text);

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::MemoryError;
 
-/// The prefix that a request puts before a network's name to refer to the network's profile. The stored profile is
-/// named after the network ID instead.
+/// Requests refer to a Docker network's Calico profile by this prefix followed by the network's name. In the stored
+/// policy, the profile is named after the network ID instead.
 const NETWORK: &str = "network ";
 
 /// The profiles and networks of a cluster.
@@ -20,7 +20,7 @@ pub struct MemoryProfiles {
     pub networks: BTreeMap<String, String>,
     /// The tasks that use each profile.
     pub tasks: BTreeMap<String, Vec<String>>,
-    /// The number of writes before the program is killed; `None` for no limit.
+    /// How many more writes succeed before the simulated policy program is killed; `None` for no limit.
     pub writes_left: Option<usize>,
 }
 
@@ -72,7 +72,7 @@ impl MemoryProfiles {
     }
 }
 
-/// The request in a script that calls the program with this verb.
+/// Extracts the JSON request from a shell script that calls the Python policy program with `verb` (`read` or `write`).
 fn request(script: &str, verb: &str) -> Option<Value> {
     let (_, call) = script.split_once(&format!("python3 -I - {verb} "))?;
     serde_json::from_str(call.lines().nth(1)?).ok()

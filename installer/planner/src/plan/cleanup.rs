@@ -5,8 +5,8 @@ use config::desired::{DesiredHost, ManagedUnit};
 use facts::Facts;
 use model::UnitName;
 
-/// The step that stops a unit and removes the processes, network interfaces and rules that it leaves behind. Returns
-/// `None` if there is nothing that the tool may remove.
+/// The step that stops a unit and removes the processes, network interfaces and packet filter rules that it leaves
+/// behind. Returns `None` if there is nothing that the tool may remove.
 pub(super) fn stop_with_cleanup(
     unit: &UnitName,
     desired: &DesiredHost,
@@ -17,7 +17,8 @@ pub(super) fn stop_with_cleanup(
     facts.units.get(unit).filter(|now| now.load != "not-found")?;
     let known = || desired.units.iter().chain(&desired.left);
     let is_found = |unit: &ManagedUnit| receipt.found_units.contains(&unit.name);
-    // Tasks that predate the tool's first run are kept, and so is the network that they use.
+    // If a service was already running tasks before the tool's first run on this host, skip the cleanup. That keeps
+    // those tasks, and the network that they use.
     let had_tasks = known().any(|unit| unit.tasks.is_some() && is_found(unit));
     let script =
         known().find(|known| known.name == *unit && !is_found(known) && !had_tasks)?.cleanup.clone()?;

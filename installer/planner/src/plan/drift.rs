@@ -6,7 +6,8 @@ use super::{Action, HostPlan};
 use model::HostName;
 use model::diagnostic::commas;
 
-/// Describes each host whose `new` plan has different changes from its `agreed` plan. Empty if the plans match.
+/// Compares the plans that the operator approved (`agreed`) with newly computed ones (`new`). Returns a message for
+/// each host whose changes differ.
 pub fn drift(agreed: &[HostPlan], new: &[&HostPlan]) -> Vec<String> {
     let mut drifted = Vec::new();
     let mut new: BTreeMap<&HostName, &HostPlan> = new.iter().map(|plan| (&plan.host, *plan)).collect();

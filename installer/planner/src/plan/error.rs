@@ -20,18 +20,19 @@ pub enum PlanError {
         /// rpm's error message.
         fault: String,
     },
-    /// Another cluster or another host name is in the host's receipt.
+    /// An earlier run installed the host for another cluster, or under another host name.
     ForeignHost {
-        /// The cluster in the receipt.
+        /// The cluster name that the earlier run recorded on the host.
         cluster: String,
-        /// The host in the receipt.
+        /// The host name that the earlier run recorded on the host.
         host: HostName,
     },
-    /// The receipt is damaged.
+    /// The host's receipt (the record of what earlier runs installed) cannot be parsed.
     DamagedReceipt,
-    /// The receipt was written in a newer format.
+    /// The host's receipt (the record of what earlier runs installed) was written in the format of a newer version of
+    /// the tool.
     LaterReceipt(model::LaterFormat),
-    /// dnf and yum, or rpm, are missing.
+    /// The host has no usable package manager: either rpm is missing, or both dnf and yum are.
     NoPackageManager {
         /// The distribution's name.
         os: String,

@@ -9,7 +9,7 @@ use facts::{Facts, FileFacts};
 use model::HostPath;
 use model::diagnostic::commas;
 
-/// The reason for replacing what an earlier run wrote.
+/// The reason that a plan shows when it replaces a file or block that an earlier run wrote.
 pub(super) const CHANGED: &str = "the inventory, a role or a template changed";
 
 /// The steps that create the desired files.
@@ -61,8 +61,8 @@ pub(super) fn removal(path: &HostPath, backup: bool) -> Action {
 fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<Step>, PlanError> {
     let (digest, now) = (file.digest(), facts.files.get(path));
     let receipt = facts.receipt.as_ref().and_then(|receipt| receipt.files.get(path)).copied();
-    // After an interrupted run, the receipt can list a file that the run never got to replace. That file is still the
-    // host's original.
+    // Determine whether the file on the host predates the tool. A file can be recorded as managed and still be the
+    // host's original, if an interrupted run never got to replace it.
     let is_foreign = facts
         .receipt
         .as_ref()

@@ -45,8 +45,8 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     kept.sort();
     kept.dedup();
     let names = few(&kept);
-    // Move a unit's restart inside the rollback only if nothing waits for that unit. All other units must keep their
-    // place in the restart order across hosts.
+    // Select the units whose restart the automatic rollback should cover: those that read a protected file, and that
+    // nothing waits for. All other units must keep their place in the restart order across hosts.
     let units = desired.units.iter().filter(|unit| {
         let reads = |kept: &Kept| matches!(kept, Kept::File(path) if unit.reads.contains(path));
         unit.needs.is_empty() && !unit.quorum && unit.tasks.is_none() && kept.iter().any(reads)
@@ -55,8 +55,8 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     let is_theirs = |step: &Step| step.action.starts_unit().is_some_and(|unit| units.contains(unit));
     let (theirs, mut steps): (Vec<Step>, Vec<Step>) = steps.into_iter().partition(is_theirs);
     if !theirs.is_empty() {
-        // Insert these units' steps after all steps that precede unit startup, so that the waits for leaving ensemble
-        // members come first.
+        // Insert the steps of the covered units just before the other units start. Everything earlier in the plan,
+        // including the waits for leaving ensemble members, must still run first.
         let is_first = |step: &Step| step.action.precedes_units();
         let at = steps.iter().rposition(is_first).map_or(0, |last| last + 1);
         last = at + theirs.len() - 1;
@@ -76,14 +76,16 @@ pub fn with_guard(plan: HostPlan, within: Duration, desired: &DesiredHost) -> Ho
     HostPlan { unhealthy, ..HostPlan::new(host, steps) }
 }
 
-/// The connectivity-related state that an action replaces, if any.
+/// If the action changes something that connections to the host depend on, such as the firewall or the SSH
+/// configuration, returns the state to save for a rollback.
 fn replaced(action: &Action) -> Option<Kept> {
     let path = match action {
         Action::WriteFile(file) => &file.path,
         Action::RemoveFile(file) => &file.path,
         Action::RestoreFile(file) => &file.path,
         Action::SetSystem(set) => return of_system(&set.setting),
-        // Closing this port needs no rollback: it is closed after the restarts, when the service no longer uses it.
+        // This step closes a port only after the host's services have restarted and no longer use it. It therefore
+        // needs no automatic rollback.
         Action::UnsetSystem(unset) if unset.follows_restarts() => return None,
         Action::UnsetSystem(unset) => return of_system(&unset.setting),
         Action::WriteBlock(block) => &block.path,

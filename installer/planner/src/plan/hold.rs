@@ -1,5 +1,6 @@
-//! Plans the package hold, which keeps `dnf upgrade` and `yum update` from replacing the release's packages. The hold
-//! is derived from the desired packages, so neither receipts nor run records store it.
+//! Plans the package hold, which keeps `dnf upgrade` and `yum update` from replacing the packages that the tool
+//! installs from its repository. The list of held packages is derived from the desired packages on every run, so it is
+//! not stored in the host's receipt or in run records.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +10,8 @@ use facts::Facts;
 use model::PackageName;
 use repository::PackageSet;
 
-/// The step that excludes the packages from the tool's repository from system updates. Packages from the host's own
-/// repositories are not excluded, so they get updates along with the rest of the host.
+/// The step that stops system updates from replacing the packages that come from the tool's repository. Packages from
+/// the host's own repositories are not affected, so they get updates along with the rest of the host.
 pub(super) fn step(desired: &DesiredHost, facts: &Facts, set: Option<&PackageSet>) -> Option<Step> {
     if !desired.holds_packages {
         return removal(facts, "`[packages] hold` is false");

@@ -1,5 +1,6 @@
-//! Plans identity changes. Some services, such as the Mesos agent, store an identity and fail to start if their
-//! configuration no longer matches it.
+//! Plans the deletion of a service's stored identity. Some services, such as the Mesos agent, save part of their
+//! configuration (their identity) at their first start. They fail to start if that configuration changes later, unless
+//! the saved copy is deleted.
 
 use super::files::removal;
 use super::{Action, FileChange, Step};
@@ -7,15 +8,16 @@ use config::desired::{DesiredHost, Identity};
 use facts::Facts;
 use model::HostPath;
 
-/// The steps that delete a service's stored identity if the file changes in `files` alter its configured identity.
+/// The steps that delete a service's stored identity: the configuration that a service such as the Mesos agent saves at
+/// its first start. A step is added if the plan's file changes (`files`) alter that configuration.
 ///
-/// Such a service compares its configuration with its stored state and exits if they differ; its role file has the
-/// details.
+/// Without the deletion, the service would find that its configuration differs from the saved one, and exit. Its role
+/// file has the details.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec<Step> {
     let mut steps = Vec::new();
     for unit in &desired.units {
         let Some(identity) = &unit.identity else { continue };
-        // A service that never ran has no stored identity.
+        // A service that is not installed yet has never run, so it has no saved state to delete.
         if facts.units.get(&unit.name).is_none_or(|now| now.load == "not-found") {
             continue;
         }
@@ -30,7 +32,9 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec
     steps
 }
 
-/// The changed paths that give a service a new identity.
+/// Returns the paths of the files that `steps` change and that configure the service's identity. The identity is the
+/// configuration that a service such as the Mesos agent saves at its first start. After a change to any of these files,
+/// the service must discard that state and start as a new instance.
 pub(super) fn changes<'s>(steps: &'s [Step], identity: &Identity) -> Vec<&'s str> {
     let replaced = steps.iter().filter_map(|step| match &step.action {
         Action::WriteFile(file) if file.change == FileChange::Replace => Some(file.path.as_str()),
@@ -40,7 +44,8 @@ pub(super) fn changes<'s>(steps: &'s [Step], identity: &Identity) -> Vec<&'s str
     changed(steps, &identity.files).into_iter().chain(replaced).collect()
 }
 
-/// The paths among `files` whose contents the steps change.
+/// Returns the paths that `steps` write or remove and that are listed in `files`. A change of only the owner or mode
+/// does not count.
 pub(super) fn changed<'s, 'f>(
     steps: &'s [Step],
     files: impl IntoIterator<Item = &'f String> + Clone,

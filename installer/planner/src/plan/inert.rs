@@ -7,7 +7,8 @@ use config::desired::{DesiredHost, ManagedUnit};
 use model::HostPath;
 
 impl HostPlan {
-    /// The paths of the plan's files, if it does nothing but write files that no unit reads.
+    /// If the plan does nothing except write files that no service reads, returns the paths of those files. Otherwise
+    /// returns `None`.
     pub fn inert_files(&self, desired: &DesiredHost) -> Option<Vec<HostPath>> {
         let paths = self.steps.iter().map(|step| match &step.action {
             Action::WriteFile(file) if is_inert(&file.path, desired) => Some(file.path.clone()),
@@ -17,9 +18,11 @@ impl HostPlan {
     }
 }
 
-/// Whether changing this file cannot affect any service. A service may reread a file, such as a revocation list,
-/// without a restart. So this is false for all files of a service's role, and for files that its configuration
-/// mentions. It is also false for certificates and passwords, because health checks read them.
+/// Whether changing this file cannot affect any service.
+///
+/// A service may reread a file, such as a revocation list, without a restart. So a file is assumed to affect a service
+/// if it belongs to the service's role, or if the service's configuration mentions it. Certificates and passwords are
+/// never inert either, because health checks read them.
 fn is_inert(path: &HostPath, desired: &DesiredHost) -> bool {
     let Some(file) = desired.files.get(path) else { return false };
     let may_read = |unit: &ManagedUnit| {

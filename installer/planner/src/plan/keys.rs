@@ -8,7 +8,8 @@ use config::receipt::Receipt;
 use facts::Facts;
 use model::KeyFingerprint;
 
-/// The steps that import missing keys and remove replaced ones. Without `[packages] keys` nothing is removed.
+/// The steps that import missing package signing keys into rpm, and remove keys that the inventory no longer lists. If
+/// the inventory has no `[packages] keys`, nothing is removed.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     let missing = desired.keys.iter().filter(|key| !facts.has_key(&key.fingerprint)).map(|key| {
         let (fingerprint, owner) = (key.fingerprint.clone(), key.owner.clone());
@@ -30,7 +31,8 @@ fn remove(key: &KeyFingerprint, reason: &str) -> Step {
     Step::new(Action::RemoveKey(RemoveKey { fingerprint: key.clone() }), reason)
 }
 
-/// The keys for the receipt: those that the tool imported and that may still exist.
+/// The package signing keys to record on the host as belonging to the tool: those that this run or an earlier one
+/// imported, and that may still be in rpm's keyring.
 pub(super) fn owned(desired: &DesiredHost, facts: &Facts) -> BTreeSet<KeyFingerprint> {
     let before = || facts.receipt.iter().flat_map(|receipt| &receipt.keys);
     let wanted = desired.keys.iter().map(|key| &key.fingerprint);

@@ -1,5 +1,5 @@
-//! Planning: a pure function from a host's desired state and facts to steps with reasons. Execution adds no steps; it
-//! only decides when each one runs, or that it is skipped.
+//! Planning: a pure function from a host's desired state and observed state (its facts) to a list of steps, each with a
+//! reason. Execution adds no steps; it only decides when each one runs, or that it is skipped.
 //!
 //! A dry run shows the same plan that `apply` executes. A second plan after the execution must be empty.
 
@@ -74,8 +74,9 @@ pub fn plan(
     let desired = &system::applicable(desired, facts);
     let mut changes = packages::steps(desired, facts, packages)?;
     let mut written = files::steps(desired, facts)?;
-    // Delete a service's stored identity before writing the files that change it. In the opposite order, an interrupted
-    // run could leave a service that cannot start.
+    // Some services, such as the Mesos agent, save their configuration and fail to start once it changes. Delete that
+    // saved state before writing the changed files. In the opposite order, an interrupted run could leave a service
+    // that cannot start.
     written.splice(0..0, identity::steps(desired, facts, &written));
     let mut restarts = units::steps(desired, facts, &changes, &written)?;
     defer_files(&mut written, desired, &restarts);
@@ -97,7 +98,8 @@ pub fn plan(
     Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }
 
-/// The files that the steps write or remove, each with the unit whose restart it waits for.
+/// The files that the steps write or remove. Each comes with the step's `held_by` field, which the caller can set to
+/// defer the change until that unit restarts.
 fn deferrable_files(steps: &mut [Step]) -> impl Iterator<Item = (&HostPath, &mut Option<UnitName>)> {
     steps.iter_mut().filter_map(|step| match &mut step.action {
         Action::WriteFile(file) => Some((&file.path, &mut file.held_by)),
@@ -138,7 +140,7 @@ fn defer_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredH
         _ => None,
     });
     let restarted: Vec<&ManagedUnit> = restarted.collect();
-    // Do not defer if the plan also starts a service, which would then start in its old version.
+    // Do not defer the package upgrade if the plan also starts a service, which would then start in its old version.
     let is_together = restarted.iter().all(|unit| unit.rolling == Rolling::AgentsAtOnce)
         && !restarts.iter().any(|step| matches!(step.action, Action::Start(_)));
     let first =
@@ -156,13 +158,14 @@ fn defer_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredH
     }
 }
 
-/// Defers changes to flag files (one command-line option each) to the same restart as the package upgrade, because the
-/// old version may not know the new version's flags.
+/// Defers changes to flag files, each of which holds one command-line option, until the unit `first` restarts. The
+/// package upgrade is deferred to the same restart, and the old version may not know the new version's flags.
 fn defer_flags(written: &mut [Step], desired: &DesiredHost, first: &ManagedUnit) {
     let is_flag =
         |path: &HostPath| desired.flag_folders.iter().any(|directory| directory.contains(path.as_str()));
     for (path, held_by) in deferrable_files(written) {
-        // Flags that are part of the agent's identity are already deferred to the agent's own restart.
+        // Leave a flag file alone if it is already deferred. That applies to flags that the Mesos agent cannot change
+        // without registering anew, which wait for the agent's own restart.
         if is_flag(path) && held_by.is_none() {
             *held_by = Some(first.name.clone());
         }
@@ -188,14 +191,15 @@ pub fn receipt(
     }
     receipt.roles = desired.roles.clone();
     receipt.files = desired.files.iter().map(|(path, file)| (path.clone(), file.digest())).collect();
-    // Members that left an ensemble stay in the receipt, since the other members may still list them.
+    // If this host has left an ensemble, keep the member's unit in the host's receipt, since the other members may
+    // still list it.
     let before = |unit: &&ManagedUnit| unit.quorum && facts.is_ours(&unit.name);
     let units = desired.units.iter().chain(desired.left.iter().filter(before));
     receipt.units = units.map(|unit| unit.name.clone()).collect();
     note_found(&mut receipt, facts);
     for unit in &desired.units {
-        // Do not record settings that the service can revert at any time (`recurs`). A rollback omits these settings,
-        // and omitting them must not change the receipt.
+        // Do not record a setting in the receipt if its service can revert it at any time (`recurs`). A rollback does
+        // not apply such settings, so recording them would make the receipt differ after a rollback.
         for setting in unit.settings.iter().filter(|setting| !setting.recurs) {
             receipt.settings.insert(setting.name.clone(), setting.wanted.clone());
         }
@@ -234,7 +238,8 @@ pub fn receipt(
     receipt
 }
 
-/// Records which of the receipt's files and units existed before the tool's first run.
+/// Records in `receipt` (the host's record of what the tool installed) which of its files and units already existed
+/// before the tool's first run.
 fn note_found(receipt: &mut Receipt, facts: &Facts) {
     let before = facts.receipt.as_ref();
     receipt.replaced_files = before.map(|before| before.replaced_files.clone()).unwrap_or_default();
@@ -253,11 +258,11 @@ fn note_found(receipt: &mut Receipt, facts: &Facts) {
     receipt.found_units = receipt.units.iter().filter(is_found).cloned().collect();
 }
 
-/// Adjusts the facts to reflect that the run has succeeded.
+/// Returns a copy of the host's observed state (`facts`), adjusted to reflect that the run has succeeded.
 ///
-/// Files that are neither desired nor present are dropped from the receipt. They need no further action, because the
-/// run restarted every unit that had read them. Settings that a service can revert at any time (`recurs`) count as
-/// applied.
+/// Files that are no longer desired and no longer exist are dropped from the host's receipt. They need no further
+/// action, because the run restarted every unit that had read them. Settings that a service can revert at any time
+/// (`recurs`) are treated as applied.
 pub fn after_execution(desired: &DesiredHost, facts: &Facts) -> Facts {
     let mut facts = facts.clone();
     if let Some(receipt) = &mut facts.receipt {

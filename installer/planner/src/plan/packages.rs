@@ -72,8 +72,9 @@ pub(super) fn steps(
     Ok(steps)
 }
 
-/// Whether the host has the complete RPM. The size is compared because a crash can leave a truncated file. If the
-/// package is known only from the record of an earlier run, its size is 0 (unknown), and any file size is accepted.
+/// Whether the complete RPM has already been uploaded to the host. The size is compared because a crash can leave a
+/// truncated file. An expected size of 0 means that the size is unknown, and accepts any file. That happens if the
+/// package is known only from the record of an earlier run.
 fn is_uploaded(built: &BuiltPackage, facts: &Facts) -> bool {
     facts.cache.get(&cached_name(built.sha256)).is_some_and(|size| [*size, 0].contains(&built.size))
 }
@@ -94,7 +95,8 @@ fn upload(set: &PackageSet, built: &BuiltPackage, desired: &DesiredHost) -> Acti
     })
 }
 
-/// Adds the repository's packages that the desired ones depend on.
+/// Adds dependencies to the host's desired packages: every package in the tool's repository that a desired package
+/// requires.
 pub fn with_required(desired: &mut DesiredHost, repository: &Repository) {
     let wanted = desired.packages.iter().filter(|package| !package.provided);
     let mut added = Vec::new();
@@ -110,8 +112,11 @@ pub fn with_required(desired: &mut DesiredHost, repository: &Repository) {
     desired.mirrored.extend(repository.required_by(&desired.mirrored.clone()).into_iter().cloned());
 }
 
-/// Verifies the mirror metadata and all RPMs to be installed. With `only_sent`, only the RPMs to be uploaded are
-/// verified. RPMs that are already in `verified` are skipped. Only verified files can be uploaded afterwards.
+/// Verifies the local files that the plans need: the RPMs to be installed, and the repository metadata for mirror
+/// hosts. Only verified files can be uploaded afterwards.
+///
+/// With `only_sent`, an RPM is verified only if it still has to be uploaded. RPMs that are already in `verified` are
+/// skipped.
 ///
 /// # Errors
 /// See [`VerifiedPackages::add`].

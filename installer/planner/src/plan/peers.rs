@@ -5,8 +5,10 @@ use crate::ensemble::Peers;
 use config::desired::DesiredHost;
 use model::UnitName;
 
-/// Makes these steps wait for the health checks of the other ensemble members: restarts, reboots, file writes that are
-/// deferred to a restart, and the wait before a member leaves.
+/// Makes the plan's disruptive steps wait until the other ensemble members pass their health checks. This applies to:
+/// - restarts and reboots
+/// - file writes that are deferred until just before a restart
+/// - the health wait that precedes stopping a leaving member
 pub fn with_peers(mut plan: HostPlan, desired: &DesiredHost, peers: &Peers) -> HostPlan {
     let before_restart = |name: &UnitName, steps_down: bool| {
         let unit = desired.units.iter().chain(&desired.left).find(|unit| unit.name == *name);

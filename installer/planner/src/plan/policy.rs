@@ -34,9 +34,11 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
     Some(Step::new(Action::SetPolicy(action), reason))
 }
 
-/// Updates the diff and the effects of a step that rewrites all groups, so that they show only how the desired policy
-/// differs from the `present` one. Affected connections are listed only if the present policy is known. Otherwise the
-/// comparison is with an empty policy, and every allowed connection would appear to be new.
+/// Recomputes what a plan displays for a step that rewrites the whole network policy, as in a restore. The diff then
+/// shows only how the desired policy differs from the cluster's `present` one.
+///
+/// The affected connections are listed only if the present policy could be read. Otherwise every allowed connection
+/// would appear to be new.
 pub(crate) fn compare_with_present(action: &mut SetPolicy, desired: &DesiredHost, present: &Facts) {
     let Some(desired) = &desired.policy else { return };
     let stored = present.stored_policy().ok();

@@ -5,8 +5,8 @@ use super::Set;
 use super::units::reads;
 use config::desired::{DesiredHost, Setting};
 
-/// Describes how a host's desired state changes from one plan of a run to the next. Each difference is worded like a
-/// plan step.
+/// Describes how a host's desired state changes from one plan (`now`) to the `next`. A run that changes ensemble
+/// members may need several successive plans. Each difference is worded like a plan step.
 pub fn preview(now: &DesiredHost, next: &DesiredHost) -> Vec<String> {
     let changed = || {
         next.files

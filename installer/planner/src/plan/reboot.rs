@@ -16,13 +16,13 @@ use services::components::{self, ServiceOnHost};
 /// The operator's options for a reboot.
 #[derive(Debug, Clone)]
 pub struct RebootOptions {
-    /// The command to run on each drained host.
+    /// The operator's command to run on each host after its tasks are moved away, and before it reboots.
     pub command: Option<String>,
     /// The timeout for a host to come back.
     pub within: Duration,
 }
 
-/// The plan of a host that has yet to reboot.
+/// Plans the reboot of a host: drain its tasks, run the operator's command, reboot, and wait for its services.
 pub fn before(cluster: &Cluster, desired: &DesiredHost, facts: &Facts, options: &RebootOptions) -> HostPlan {
     let mut steps: Vec<Step> = installed(desired, facts)
         .filter_map(|unit| drain(&ServiceOnHost { cluster, desired, unit }, facts))
@@ -53,12 +53,14 @@ pub fn after(desired: &DesiredHost, facts: &Facts) -> HostPlan {
     plan_of(desired, facts, units.filter_map(|(unit, problem)| Some(wait(unit, problem?))).collect())
 }
 
-/// An empty plan for a host that is not rebooted but counts towards quorums.
+/// An empty plan for a host that is not rebooted. The plan still records the host's unhealthy units, which are needed
+/// to decide whether a quorum survives the other reboots.
 pub fn bystander(desired: &DesiredHost, facts: &Facts) -> HostPlan {
     plan_of(desired, facts, Vec::new())
 }
 
-/// The desired units that are installed. A host may be rebooted before its first `apply`.
+/// The host's desired units that are already installed. Some may not be, because a host can be rebooted before its
+/// first `apply`.
 pub(crate) fn installed<'a>(
     desired: &'a DesiredHost,
     facts: &'a Facts,
@@ -97,7 +99,8 @@ pub(crate) fn outages(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -
     outages
 }
 
-/// The step that moves the tasks of a service to other hosts, if that is wanted and possible.
+/// The step that moves a service's tasks to other hosts before a reboot. Returns `None` if the inventory disables
+/// draining, or if the tasks cannot be moved.
 fn drain(place: &ServiceOnHost<'_>, facts: &Facts) -> Option<Step> {
     let ServiceOnHost { cluster, unit, .. } = place;
     let tasks = unit.tasks.as_ref()?;

@@ -1,4 +1,5 @@
-//! Plans the removal of everything that earlier runs installed, from the receipt.
+//! Plans the removal of everything that earlier runs installed on a host, as listed in the receipt that they left
+//! there.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -17,11 +18,13 @@ use config::receipt::{MOST, Receipt};
 use facts::{Facts, UnitFacts};
 use model::{HostPath, PackageName, UnitName};
 
-/// Plans the removal of everything listed in a host's receipt. A host without a receipt is left unchanged.
+/// Plans the removal of everything listed in a host's receipt (the record of what earlier runs installed). A host
+/// without a receipt is left unchanged.
 ///
-/// The `data` directories are deleted as well, unless they have content that predates the tool. Files are removed
-/// before packages, because rpm keeps copies of changed files when it removes a package. In a flag directory, where a
-/// program reads every file as an option, those copies would act as options.
+/// The `data` directories are deleted as well, unless they have content that predates the tool.
+///
+/// Files are removed before packages, because rpm keeps copies of changed files when it removes a package. Some
+/// programs read every file in a directory as an option, and would read those copies too.
 pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPlan {
     let mut steps = Vec::new();
     if let Some(receipt) = &facts.receipt {
@@ -89,7 +92,8 @@ fn keeps_running(unit: &ManagedUnit, receipt: &Receipt) -> bool {
     receipt.found_units.contains(&unit.name) && has_packages && !unit.quorum
 }
 
-/// The steps that stop and clean up the units besides the `kept` ones, in reverse start order.
+/// The steps that stop the units that earlier runs installed, in reverse start order, and clean up after them. Units in
+/// `kept` are left running.
 fn stops(desired: &DesiredHost, receipt: &Receipt, facts: &Facts, kept: &[&ManagedUnit]) -> Vec<Step> {
     let ours = receipt.units.iter().rev().filter(|unit| kept.iter().all(|kept| kept.name != **unit));
     let reason = "an earlier run started it";
@@ -133,7 +137,8 @@ fn files(receipt: &Receipt, facts: &Facts) -> Vec<Step> {
         .collect()
 }
 
-/// The steps that remove the tool's blocks from shared files and revert its settings.
+/// The steps that remove the tool's sections from shared files such as `/etc/hosts`, and revert the operating system
+/// settings that it applied.
 fn of_system(address: IpAddr, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
     let step = |action: Action| Step::new(action, "an earlier run applied it");
     let block = |path: &HostPath| RemoveBlock { path: path.clone(), restarts: Payload::default() };

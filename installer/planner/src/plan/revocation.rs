@@ -5,9 +5,9 @@ use config::resolve::Cluster;
 use config::tls::Revocation;
 use facts::Facts;
 
-/// Defers writing the revocation list to the end of the run if it revokes certificates of hosts that stay in the
-/// cluster. Those hosts' services use the old certificates until they restart. An earlier revocation would cut off the
-/// agents, which then could not take over each other's tasks.
+/// Defers writing the certificate revocation list to the end of the run, if the list revokes the old certificate of a
+/// host that stays in the cluster. Such a host's services use the old certificate until they restart. Revoking it
+/// earlier would cut off the agents, which then could not take over each other's tasks.
 #[must_use]
 pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> HostPlan {
     let Some(list) = &cluster.revoked else { return plan };

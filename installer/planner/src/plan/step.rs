@@ -27,16 +27,17 @@ impl HostPlan {
     /// that the plan starts or restarts. The change and the marking happen in one remote command. If the run is
     /// interrupted before the units restart, the next run finds the marks and restarts them.
     pub fn new(host: HostName, mut steps: Vec<Step>) -> Self {
-        // Do not mark a unit that the plan stops later. Such a unit is a leaving ensemble member, which restarts and
-        // stops before its files change.
+        // Collect the units to mark on the host as needing a restart. Skip a unit that the plan stops afterwards. Such
+        // a unit is a leaving ensemble member, which restarts and stops before its files change.
         let restarts = steps.iter().enumerate().filter_map(|(index, step)| {
             let unit = step.action.kind().must_follow()?;
             (!steps[index..].iter().any(|later| stops(later, unit))).then_some(unit)
         });
         let restarts: Arc<[UnitName]> = restarts.cloned().collect();
         for step in &mut steps {
-            // A package change marks all units that the plan restarts, since it runs before the first restart. A file
-            // change that is deferred to one unit's restart marks only that unit.
+            // Choose which units this step marks as needing a restart. A file change that is deferred to one unit's
+            // restart marks only that unit. A package change always marks all units that the plan restarts, since it
+            // runs before the first restart.
             let is_of_all = matches!(step.action, Action::Packages(_));
             let held_by = step.action.held_by().filter(|_| !is_of_all).cloned();
             if let Some(marks) = step.action.kind_mut().marks() {
@@ -68,11 +69,13 @@ impl HostPlan {
         self.steps.iter().filter(|step| step.action.changes_host()).count()
     }
 
-    /// Returns the plan's health waits, each with its reason, if every other step might be needless and caused only by
-    /// a leader election in progress. Otherwise returns `None`.
+    /// Detects a plan that may exist only because a leader election is in progress. If so, returns the steps that wait
+    /// for a unit to be healthy, each with its reason. Returns `None` if the plan contains a change that is certainly
+    /// needed.
     ///
     /// During an election, settings cannot be read in full, and a running new member cannot show that it has joined.
-    /// Likewise, a unit that is still stopping may only be in the middle of a restart.
+    /// Steps that apply settings or start a running unit may therefore be needless. Likewise, a unit that is still
+    /// stopping may only be in the middle of a restart.
     pub fn settling(&self, facts: &Facts) -> Option<Vec<(&AwaitHealthy, &str)>> {
         let is_certain = |step: &&Step| match &step.action {
             Action::Set(_) | Action::SetPolicy(_) => false,
@@ -92,7 +95,8 @@ impl HostPlan {
         self.steps.iter().filter(is_start).filter_map(|step| step.action.starts_unit())
     }
 
-    /// The waits for units that the plan does not start, with their reasons.
+    /// The steps that wait for a unit to become healthy although the plan does not start or restart that unit, each
+    /// with its reason.
     pub fn waits_for_running(&self) -> impl Iterator<Item = (&AwaitHealthy, &str)> {
         self.steps.iter().filter_map(|step| match &step.action {
             Action::AwaitHealthy(wait) if self.starts().all(|unit| *unit != wait.unit) => {
@@ -128,7 +132,7 @@ impl Step {
         Self { action, reason: beginning(reason) }
     }
 
-    /// The file that it writes or removes.
+    /// The file that this step writes or removes.
     pub(crate) fn file(&self) -> Option<&HostPath> {
         match &self.action {
             Action::WriteFile(file) => Some(&file.path),

@@ -7,8 +7,9 @@ use config::desired::{DesiredHost, MODULES_FILE, ManagedUnit, Opening, SystemSet
 use facts::{Effect, Facts};
 use model::HostPath;
 
-/// The desired state without the files that do not apply to this host. A file that is needed only while a certain unit
-/// runs is kept if it already exists, even if the unit is stopped: the unit needs the file at its next start.
+/// Returns the desired state without the files that this host does not need. Some files are needed only on hosts where
+/// a certain unit runs. If that unit is stopped but its file already exists, the file is kept, because the unit needs
+/// it at its next start.
 pub(super) fn applicable(desired: &DesiredHost, facts: &Facts) -> DesiredHost {
     let mut desired = desired.clone();
     desired.files.retain(|path, file| {
@@ -38,8 +39,9 @@ pub(super) fn reloads(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> V
     steps
 }
 
-/// The steps that apply missing settings, and revert settings that earlier runs applied but that are no longer
-/// required. `of_units` are the plan's steps for systemd units.
+/// The steps that apply missing operating system settings, such as sysctls and firewall rules. Also reverts the
+/// settings that earlier runs applied but that are no longer required. `of_units` are the plan's steps for systemd
+/// units.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> Vec<Step> {
     let possible = desired.system.iter().filter(|setting| !labels_missing_path(setting, desired, facts));
     let set = possible.filter_map(|setting| match facts.system.effect(setting) {
@@ -60,8 +62,8 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> 
     set.chain(unset).collect()
 }
 
-/// Whether the setting opens a port that a unit keeps using until the plan restarts it. This is assumed if one of the
-/// unit's files contains the port number now, but will not after the run.
+/// Whether `setting` opens a firewall port that a service keeps using until the plan restarts that service. This is
+/// assumed if the run removes the port number from one of the service's configuration files.
 fn is_in_use(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts, of_units: &[Step]) -> bool {
     let SystemSetting::Open { what: Opening::Port { ports, .. }, .. } = setting else { return false };
     let Some(port) = ports.only().map(|port| port.to_string()) else { return false };
@@ -76,8 +78,8 @@ fn is_in_use(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts, of_u
     desired.units.iter().filter(is_restarted).flat_map(|unit| &unit.reads).any(loses_port)
 }
 
-/// Whether the setting is an SELinux label for a path that does not exist, and that no managed file or new package can
-/// create.
+/// Whether `setting` is an SELinux label for a path that will not exist. That is the case if the path is missing now,
+/// and neither a file that the tool writes nor a newly installed package could create it.
 fn labels_missing_path(setting: &SystemSetting, desired: &DesiredHost, facts: &Facts) -> bool {
     let SystemSetting::Label { path, .. } = setting else { return false };
     let is_below = |file: &HostPath| Utf8Path::new(file.as_str()).starts_with(path.as_str());
@@ -86,13 +88,15 @@ fn labels_missing_path(setting: &SystemSetting, desired: &DesiredHost, facts: &F
         && desired.packages.iter().all(|wanted| wanted.optional || facts.packages.contains_key(&wanted.name))
 }
 
-/// The settings that an earlier run applied, that are no longer required, and that are still at least partly in effect.
+/// The operating system settings to revert. Of the settings that earlier runs applied, these are the ones that the
+/// inventory no longer requires. A setting is skipped if no part of it is still in effect.
 fn left_behind<'a>(desired: &'a DesiredHost, facts: &'a Facts) -> impl Iterator<Item = &'a SystemSetting> {
     let ours = facts.receipt.iter().flat_map(|receipt| &receipt.system);
     let is_left = |setting: &&SystemSetting| {
         setting.is_taken_back() && !is_wanted(desired, setting) && facts.system.has(setting)
     };
-    // In reverse order: the ipset must exist as long as rules refer to it.
+    // Revert the settings in reverse order, because the firewalld ipset must exist as long as firewall rules refer to
+    // it.
     ours.rev().filter(is_left)
 }
 
@@ -109,9 +113,9 @@ fn has_same_subject(one: &SystemSetting, other: &SystemSetting) -> bool {
     }
 }
 
-/// The settings to record in the receipt, so that they can be reverted later. Settings that predate the tool are not
-/// recorded. A setting that is no longer required stays recorded as long as it cannot be reverted, for example while
-/// firewalld is stopped.
+/// The operating system settings to record on the host as applied by the tool, so that they can be reverted later.
+/// Settings that predate the tool are not recorded. A setting that is no longer required stays recorded as long as it
+/// cannot be reverted, for example while firewalld is stopped.
 pub(super) fn owned(desired: &DesiredHost, facts: &Facts) -> Vec<SystemSetting> {
     let before = || facts.receipt.iter().flat_map(|receipt| &receipt.system);
     let known = |setting: &SystemSetting| before().any(|known| has_same_subject(known, setting));

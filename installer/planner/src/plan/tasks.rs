@@ -41,7 +41,8 @@ pub fn threat(plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
         return Some(Threat::Left);
     }
     let reboots = steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
-    // A service that is being installed has no identity to lose.
+    // Check whether the plan deletes the Mesos agent's saved identity, so that it registers as a new agent. An agent
+    // that is only now being installed has no saved identity to lose.
     let is_stored =
         |path: &HostPath| unit.identity.as_ref().is_some_and(|identity| identity.kept_in == *path);
     let is_renewed = gets_new_identity(unit, steps) && steps.iter().filter_map(Step::file).any(is_stored);
@@ -56,12 +57,13 @@ fn is_drained(steps: &[Step]) -> bool {
     steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
 }
 
-/// Whether a service is stopped for good, or moves away from the directory that holds its volumes.
+/// Whether the plan abandons the persistent volumes of the service's tasks. It does so if it stops the service
+/// permanently, or changes the directory in which the service keeps the volumes.
 fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
     let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
     let stays_stopped = steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts);
-    // Creating the file that sets the volume directory is not a move if it sets the default directory. Without that
-    // file, as after a reset, the volumes are already looked for in the default directory.
+    // The volume directory does not change if the plan only creates a configuration file that names the default
+    // directory. While that file is missing, for example after a reset, the default directory is used anyway.
     let keeps_default = |step: &Step| {
         matches!(&step.action, Action::WriteFile(write) if write.path.as_str() == volumes::DIRECTORY_SETTING
             && write.change == FileChange::Create
@@ -76,7 +78,7 @@ struct Ended<'a> {
     why: String,
     /// The restarted unit.
     by: &'a UnitName,
-    /// The fact that lists the tasks.
+    /// The name of the fact (a script's output on the host) that lists the tasks which would be killed.
     listed_by: &'a FactName,
 }
 
@@ -144,8 +146,9 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     }
 }
 
-/// For a stopped unit, adds the tasks that its start or cleanup will kill to the reason of that step. Tasks keep
-/// running when their service stops, but they cannot be moved to other hosts until it runs again.
+/// Handles a service that is stopped but still has running tasks. Those tasks cannot be moved to other hosts until the
+/// service runs again. If starting the service or cleaning up after it will kill them, their names are added to the
+/// reason shown for that step.
 fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut [Step]) {
     let has_tasks =
         facts.values.get(&tasks.listed_by).is_some_and(|list| list.split_whitespace().count() > 1);
@@ -170,21 +173,24 @@ pub(crate) fn restarts(step: &Step, unit: &UnitName) -> bool {
     matches!(&step.action, Action::Restart(restart) if restart.unit == *unit)
 }
 
-/// Why the unit's own restart kills its tasks.
+/// If restarting the unit will kill the tasks that it runs, returns the cause, such as a change to certain files.
+/// Returns `None` if the tasks survive the restart.
 fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> Option<String> {
     let mut changed = identity::changed(steps, &tasks.ended_by);
     changed.extend(unit.identity.iter().flat_map(|identity| identity::changes(steps, identity)));
     if !changed.is_empty() {
         return Some(format!("a change to {}", few(&changed)));
     }
-    // If the identity file is missing, an interrupted run has deleted it. The service is still running with the old
-    // identity, and gets a new one when it restarts.
+    // The service (such as the Mesos agent) keeps its identity in a file. If that file is missing, an interrupted run
+    // has deleted it. The service is still running with the old identity, and loses its tasks when it restarts with a
+    // new one.
     let is_forgotten =
         unit.identity.as_ref().is_some_and(|identity| !facts.files.contains_key(&identity.kept_in));
     is_forgotten.then(|| "an interrupted run changed the service's identity".to_owned())
 }
 
-/// Formats the task list in the given fact for a message, with at most five task IDs.
+/// Formats the tasks that the host reported under the name `fact`, for use in a message. At most five task IDs are
+/// shown.
 pub(super) fn listed(facts: &Facts, fact: &FactName) -> String {
     let mut words = facts.values.get(fact).map_or("", String::as_str).split_whitespace();
     let Some(count) = words.next().and_then(|count| count.parse::<usize>().ok()) else {

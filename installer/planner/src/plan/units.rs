@@ -21,8 +21,9 @@ pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
     for unit in left_behind.filter(|unit| !desired.units.iter().any(|wanted| wanted.name == **unit)) {
         let member = desired.left.iter().find(|left| left.name == *unit);
         let Some(now) = facts.units.get(unit).filter(|now| now.may_run()) else {
-            // The unit may have been stopped by hand and still need its cleanup. Skip quorum members: they stay in the
-            // receipt after they stop, so every later run would clean them up again.
+            // The unit is already stopped, but may have been stopped by hand, without its cleanup script. So run that
+            // script now. Skip quorum members: they stay recorded on the host after they stop, so every later run would
+            // clean them up again.
             if member.is_some_and(|left| !left.quorum) {
                 steps.extend(stop_with_cleanup(unit, desired, facts, "an earlier run started it"));
             }
@@ -162,15 +163,17 @@ fn of_unit(
             is_changed
         }
     };
-    // No other member may restart until this one has rejoined its cluster, and the facts do not show whether it has. So
-    // if the last run stopped before verifying this host, wait for the member to rejoin.
+    // If the last run was interrupted before it verified this host, wait for this quorum member to rejoin its cluster.
+    // No other member may restart before that, and the state gathered from the host does not show whether it has
+    // rejoined.
     let is_unconfirmed = facts.receipt.as_ref().is_some_and(|receipt| receipt.unconfirmed);
     let doubt = (is_unconfirmed && unit.quorum && unit.rejoined.is_some())
         .then(|| "the last run stopped before it verified this host".to_owned());
     let reason = if started { Some("after starting it".to_owned()) } else { problem.or(doubt) };
     if let Some(reason) = reason {
-        // Run the `rejoined` script only after a restart, since only a few hosts restart at a time. New units start on
-        // all hosts at once, and the script's queries from all of them would overload the service.
+        // The `rejoined` script tests whether the unit has rejoined its cluster. Run it only after a restart, which
+        // only a few hosts do at a time. New units start on all hosts at once, and the script's queries from all of
+        // them would overload the service.
         let rejoined = up.and(unit.rejoined.clone());
         let wait =
             AwaitHealthy { unit: name(), managed: Payload::new(ManagedUnit { rejoined, ..unit.clone() }) };
@@ -180,8 +183,9 @@ fn of_unit(
     Ok(steps)
 }
 
-/// The special start procedure for a unit whose host has yet to join the ensemble; `None` if the host is already a
-/// member. If the host did not report its membership, it counts as a member if the unit is installed.
+/// Returns the special start procedure that the unit needs if its host has yet to join the ensemble. Returns `None` if
+/// the host is already a member. A host that did not report its membership is assumed to be a member as long as the
+/// unit is installed.
 fn first_start<'a>(unit: &'a ManagedUnit, facts: &Facts) -> Option<&'a FirstStart> {
     let first = unit.first_start.as_ref()?;
     let is_member = match facts.values.get(&first.fact) {
@@ -191,15 +195,15 @@ fn first_start<'a>(unit: &'a ManagedUnit, facts: &Facts) -> Option<&'a FirstStar
     (!is_member).then_some(first)
 }
 
-/// The plan's changes to files and packages that the unit uses.
+/// The reasons to restart the unit: one for each file or package that it uses and that the plan changes.
 fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: &[Step]) -> Vec<String> {
     let mut reasons = Vec::new();
     for step in packages {
         let Action::Packages(transaction) = &step.action else { continue };
         let concerned =
             transaction.changes.iter().map(PackageChange::name).filter(|name| unit.packages.contains(name));
-        // If restarting this unit kills tasks, do not restart it for a package whose files stay the same. Other units
-        // do restart for such a package, which proves that they can still start.
+        // A package can be replaced by a build with identical files. Do not restart the unit for that if its restart
+        // kills tasks. Other units are restarted anyway, which proves that they can still start.
         let concerned =
             concerned.filter(|name| unit.ends_tasks.is_none() || !transaction.same_contents.contains(name));
         reasons.extend(concerned.map(|name| format!("package {name} changes")));
@@ -224,8 +228,8 @@ fn outdates(write: &WriteFile, facts: &Facts) -> bool {
     old.zip(write.file.get().ok()).is_none_or(|(old, new)| new.outdates(old))
 }
 
-/// Restart reasons for files that the unit has read, and that are now neither required nor present. The plan has no
-/// step to remove such a file, but the running unit may still be using its content.
+/// Returns a reason to restart the unit for each obsolete file that it has read and that has already been deleted. The
+/// plan has no step to remove such a file, but the running unit may still be using its content.
 fn gone(unit: &ManagedUnit, desired: &DesiredHost, facts: &Facts) -> Vec<String> {
     let written = facts.receipt.iter().flat_map(|receipt| receipt.files.keys());
     written
@@ -269,8 +273,8 @@ pub(super) fn reads(unit: &ManagedUnit, path: &HostPath) -> bool {
     unit.reads.contains(path) || defines(path, &unit.name)
 }
 
-/// Whether the receipt records that the unit reads `path`, a file that an earlier run wrote and that is no longer
-/// required.
+/// Whether earlier runs recorded that the unit reads `path`. This is used for files that an earlier run wrote but that
+/// the inventory no longer requires.
 fn has_read(unit: &ManagedUnit, facts: &Facts, path: &HostPath) -> bool {
     let readers = facts.receipt.as_ref().and_then(|receipt| receipt.readers.get(path));
     readers.is_some_and(|readers| readers.contains(&unit.name))

@@ -8,8 +8,8 @@ use facts::Facts;
 use model::RoleName;
 
 impl Step {
-    /// If this step writes a setting or the network policy, and the current value could not be read, returns a message
-    /// that explains why. Otherwise returns `None`.
+    /// For a step that writes a setting or the network policy, returns a message that explains why the current value
+    /// could not be read. Returns `None` if it could be read, and for all other steps.
     pub fn unknown(&self, facts: &Facts) -> Option<String> {
         match &self.action {
             Action::Set(set) => {
@@ -22,8 +22,8 @@ impl Step {
         }
     }
 
-    /// Whether the step was planned only because the current value could not be read. This is false unless a completed
-    /// run has already applied the desired value.
+    /// Whether the step writes a setting or the network policy only because the current value could not be read. This
+    /// requires that a completed run has already applied the desired value, so that the write is probably needless.
     pub fn is_only_unread(&self, desired: &DesiredHost, facts: &Facts) -> bool {
         let Some(receipt) = facts.receipt.as_ref().filter(|receipt| !receipt.unconfirmed) else {
             return false;
@@ -39,12 +39,12 @@ impl Step {
     }
 }
 
-/// Removes the steps that were planned only because a current value could not be read. Returns a message for each
+/// Removes the steps that write a setting only because its current value could not be read. Returns a message for each
 /// unreadable value.
 ///
-/// A step is kept if the service that stores its setting may not be running yet. That is assumed if the run starts a
-/// unit on this host, or if the setting's unit depends on one of the `starting` roles. These are the roles that the run
-/// starts on some host.
+/// Such a step is kept if the service that stores the setting may not be running yet. That is assumed in two cases:
+/// - The run starts a unit on this host.
+/// - The setting's unit depends on a role in `starting`, the roles that the run starts on any host.
 pub fn take_unknown(
     plan: &mut HostPlan,
     desired: &DesiredHost,

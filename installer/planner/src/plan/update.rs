@@ -5,9 +5,9 @@ use super::{Action, HostPlan, PackageChange};
 use config::receipt::{Origin, Receipt};
 use facts::Facts;
 
-/// If another version of the tool wrote the host's receipt, gives that version change as the reason for each step that
-/// changes what the receipt records. Steps that only repair the host keep their reasons, and restarts still list the
-/// changed files that cause them.
+/// Rewrites the reasons shown in a plan if the host was last changed by a different version of the tool. Steps that
+/// change what the earlier version installed get the version change as their reason. Steps that only repair the host
+/// keep their reasons, and restarts still list the changed files that cause them.
 pub fn with_update(mut plan: HostPlan, facts: &Facts, now: &Origin) -> HostPlan {
     let Some(receipt) = facts.receipt.as_ref().filter(|receipt| receipt.origin.version != now.version) else {
         return plan;
@@ -29,7 +29,8 @@ pub fn with_update(mut plan: HostPlan, facts: &Facts, now: &Origin) -> HostPlan 
     plan
 }
 
-/// Whether the action adds something that is not in the receipt, or removes something that is.
+/// Whether the action changes the set of things that the tool manages on the host: it adds something that earlier runs
+/// did not install, or removes something that they did.
 fn is_new(action: &Action, receipt: &Receipt) -> bool {
     let is_added = |change: &PackageChange| !receipt.packages.contains_key(change.name());
     match action {

@@ -32,8 +32,8 @@ impl<'a> Restoration<'a> {
         of_members.map(Requirement::check).chain(["membership", "left-members", "unfinished-restore"])
     }
 
-    /// Discards the failures and timeouts of fact scripts for the roles that the restore affects. Such failures are
-    /// expected, because a restore is needed when those roles' services are down.
+    /// Ignores failed and timed-out queries to the services that the restore affects, by removing those failures from
+    /// `facts`. They are expected, because a restore is needed when those services are down.
     pub fn ignore_failed_facts(&self, host: &'a ClusterHost, facts: &mut Facts) {
         for fact in self.roles_on(host).flat_map(|role| &role.facts) {
             facts.unanswered.remove(&fact.name.value);
@@ -41,7 +41,8 @@ impl<'a> Restoration<'a> {
         }
     }
 
-    /// Why the backup does not fit the inventory.
+    /// Returns an error message if the backup cannot be restored with this inventory: it is from a cluster with another
+    /// name, or no host can load its data.
     pub fn mismatch(&self) -> Option<String> {
         let (theirs, ours) = (&self.manifest.cluster, &self.cluster.name);
         if theirs != ours {
@@ -57,12 +58,13 @@ impl<'a> Restoration<'a> {
         })
     }
 
-    /// Refuses to restore to an installed cluster that has the backup's cluster name but none of its machine IDs or
-    /// CAs. Hosts without an installation are accepted, since they have no data to lose.
+    /// Refuses the restore if the backup is from a different cluster with the same name. That is assumed if the backup
+    /// shares no machine ID and no CA with this cluster. If nothing is installed on the hosts yet, the backup is
+    /// accepted, since they have no data to lose.
     pub fn namesake(&self, facts: &BTreeMap<&HostName, &Facts>) -> Option<Finding> {
         let mut receipts = facts.values().filter_map(|facts| facts.receipt.as_ref());
-        // A receipt that records the ensemble members also proves an installation, because only a completed run records
-        // them.
+        // The cluster counts as installed if any host shows that a run has completed there. A recorded list of ensemble
+        // members is proof of that too, because only a completed run records the list.
         let is_installed = receipts.any(|receipt| !receipt.unconfirmed || receipt.members.is_some());
         let is_other =
             fingerprints(self.cluster, facts.values().copied()).is_disjoint(&self.manifest.fingerprints);
@@ -78,7 +80,8 @@ impl<'a> Restoration<'a> {
         })
     }
 
-    /// Refuses to continue without a host that the restore affects. `why` is the reason for its absence.
+    /// Refuses the restore if `host`, which is missing from the run, has a role that the restore affects. `why` is the
+    /// reason why the host is missing.
     pub fn absent(&self, host: &'a ClusterHost, why: &str) -> Option<Finding> {
         let name = &host.name;
         self.roles_on(host).next()?;
@@ -103,8 +106,8 @@ impl<'a> Restoration<'a> {
         self.restored_on(host).any(|(role, _)| role.ensemble.is_some())
     }
 
-    /// The addresses of members that were in an ensemble at backup time and that the restore cannot stop. It cannot
-    /// stop a member if it does not affect the member's host and the host is not in `planned`.
+    /// The addresses of hosts that were ensemble members at backup time, but that the restore will not stop. The
+    /// restore stops a member only if its host has a role that the restore affects, or is in `planned`.
     pub fn former_members(&self, planned: &BTreeSet<&HostName>) -> BTreeMap<SocketAddr, &'a RoleName> {
         let is_reached =
             |host: &&'a ClusterHost| self.roles_on(host).next().is_some() || planned.contains(&host.name);
@@ -115,7 +118,8 @@ impl<'a> Restoration<'a> {
         members.filter(|(address, _)| !reached.contains(&address.ip())).collect()
     }
 
-    /// The refusal for a former member that is still running.
+    /// The error for a host that was an ensemble member at backup time, is not part of the restore, and is still
+    /// running the service.
     pub fn still_runs(address: SocketAddr, role: &RoleName) -> Finding {
         let seen = format!(
             "{role} is still running at {address}, which is not part of this run, and its data could \

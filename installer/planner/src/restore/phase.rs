@@ -8,7 +8,7 @@ use crate::rollout::{self, Graph, Opens, PlannedHost};
 use config::desired::{DesiredHost, ManagedUnit};
 use config::inventory::Rollout;
 
-/// The phases in order. Each finishes on all hosts before the next one begins.
+/// The phases of a restore, in order. Each finishes on all hosts before the next one begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Phase {
     /// Installs packages, files, and the services that the restore does not affect.
@@ -19,7 +19,8 @@ pub(super) enum Phase {
     Stop,
     /// Sets the current data aside, and loads the backup's data.
     Replace,
-    /// Starts the seed members, from which the others copy their data.
+    /// Starts the seed members: those that loaded the backup, and from which the other members of their ensemble copy
+    /// the data.
     Seed,
     /// Starts the restored services.
     Start,
@@ -29,7 +30,7 @@ pub(super) enum Phase {
     Release,
     /// Starts the clients of the restored services, and applies the inventory's network policy.
     Clients,
-    /// Starts the roles with `starts_last`.
+    /// Starts the roles whose role files set `starts_last`, and the roles that depend on them.
     Last,
 }
 
@@ -86,14 +87,16 @@ impl Restoration<'_> {
         match &unit.role {
             role if self.last.contains(role) => Phase::Last,
             role if !self.first.contains(role) => Phase::Clients,
-            // The seed is the member from which the others copy their data. Its settings are applied later, in the
-            // `Start` phase, because they are meant for a running member that others are about to join.
+            // The seed is the member from which the others copy their data, so it starts first. The steps that apply
+            // its settings still wait for the `Start` phase, because they expect a running member that others are about
+            // to join.
             _ if is_seed && !matches!(action, Action::Set(_)) => Phase::Seed,
             _ => Phase::Start,
         }
     }
 
-    /// Whether a managed file is inside the replaced data, and so must be written after the replacement.
+    /// Whether `file`, which the tool manages, lies among the service data that the restore replaces. Such a file must
+    /// be written after the data is replaced.
     pub(super) fn replaces(&self, desired: &DesiredHost, file: &HostPath) -> bool {
         let Some(host) = self.cluster.host(desired.host.as_str()) else { return false };
         let mut paths =

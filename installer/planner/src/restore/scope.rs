@@ -1,4 +1,4 @@
-//! The roles that a restore affects, and each host's part of the backup.
+//! Determines which roles a restore affects, and which data from the backup each host loads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use config::resolve::{Cluster, ClusterHost, Ensembles};
 use config::roles::{BackupKind, Role};
 use services::apps::volumes::Owners;
 
-/// A part of the backup with its content.
+/// One role's data in the backup: its description, its content and the content's digest.
 pub(super) type Stored<'a> = (&'a Part, &'a (Section, Digest));
 
 /// The restore of a backup to a cluster.
@@ -19,15 +19,15 @@ pub struct Restoration<'a> {
     pub(super) manifest: &'a Manifest,
     /// The name of the run.
     pub(super) run: &'a str,
-    /// For each restored role, the hosts whose data is replaced, with the backup part that each loads. A host with
-    /// `None` loads nothing, and gets the data by joining the host that loaded it.
+    /// For each restored role, the hosts whose data is replaced, each with the data that it loads from the backup. A
+    /// host with `None` loads nothing. It copies the data from another member when it joins the ensemble.
     pub(super) restored: BTreeMap<&'a RoleName, BTreeMap<&'a HostName, Option<Stored<'a>>>>,
     /// The restored roles, and all roles that depend on them.
     pub(super) concerned: BTreeSet<&'a RoleName>,
     /// The roles with `starts_last`, and all roles that depend on them.
     pub(super) last: BTreeSet<&'a RoleName>,
-    /// The roles that start before the `Reconcile` phase. These are the restored roles, except any that depends on a
-    /// client of restored data. (A client is a role that uses restored data but is not restored itself.)
+    /// The restored roles that start early, before the hosts are reconciled with the restored data. A restored role is
+    /// left out if it depends on a client, that is, on a role that uses restored data but is not restored itself.
     pub(super) first: BTreeSet<&'a RoleName>,
 }
 
@@ -42,7 +42,7 @@ impl<'a> Restoration<'a> {
         self.manifest.volumes.as_ref()
     }
 
-    /// The restore of `archive` by the run with the name `run`.
+    /// Prepares the restore of `archive` to `cluster`. `run` is the name of the current run.
     pub fn new(cluster: &'a Cluster, archive: &'a Archive, run: &'a str) -> Self {
         let mut restored: BTreeMap<_, _> =
             cluster.roles.iter().map(|role| (&role.name, assign_parts(cluster, archive, role))).collect();
@@ -78,7 +78,8 @@ impl<'a> Restoration<'a> {
         ensembles
     }
 
-    /// Whether a host gets the data of a role from another host.
+    /// Whether `host` gets the restored data of `role` by joining another member, instead of loading it from the
+    /// backup.
     pub(super) fn joins(&self, role: &RoleName, host: &HostName) -> bool {
         self.restored.get(role).and_then(|hosts| hosts.get(host)).is_some_and(Option::is_none)
     }
@@ -88,7 +89,8 @@ impl<'a> Restoration<'a> {
         self.cluster.roles_of(host).filter(|role| self.concerned.contains(&role.name))
     }
 
-    /// The host's roles whose data is replaced, each with the part that the host loads.
+    /// The host's roles whose data the restore replaces. Each comes with the data that the host loads from the backup,
+    /// or `None` if the host copies it from another member.
     pub(super) fn restored_on(
         &self,
         host: &'a ClusterHost,
@@ -97,7 +99,8 @@ impl<'a> Restoration<'a> {
     }
 }
 
-/// The hosts on which the data of a role is replaced, with their parts.
+/// Decides which hosts get their data for `role` replaced, and which data from the backup each one loads. `None` means
+/// that the host copies the data from another member.
 fn assign_parts<'a>(
     cluster: &'a Cluster,
     archive: &'a Archive,

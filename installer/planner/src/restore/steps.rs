@@ -96,7 +96,8 @@ impl Restoration<'_> {
         steps
     }
 
-    /// The facts that the host will have when its services are stopped and the data is replaced.
+    /// Predicts the host's state at the point in the restore when its services are stopped and their data has been
+    /// replaced.
     fn after_replacement(&self, desired: &DesiredHost, facts: &Facts) -> Facts {
         let mut facts = facts.clone();
         facts.policy = Some(Arc::new(Err("it is restored from the backup".to_owned())));
@@ -122,7 +123,8 @@ impl Restoration<'_> {
         facts
     }
 
-    /// Replaces the reason of an `apply` step with the one that applies in a restore.
+    /// A restore reuses the steps that `apply` would plan. This rewrites the reason shown for such a step, where the
+    /// usual reason would be wrong for a restore.
     fn correct_reason(&self, desired: &DesiredHost, facts: &Facts, step: &mut Step) {
         if let Action::SetPolicy(action) = &mut step.action {
             plan::policy::compare_with_present(action, desired, facts);

@@ -1,5 +1,5 @@
-//! Makes hosts that no longer use a service stop their clients first. Only then may the settings stored in that
-//! service, such as its user accounts, change.
+//! Orders the removal of a service's clients. A host that no longer uses the service stops its clients first. Only then
+//! may the settings stored in that service, such as its user accounts, change.
 
 use super::graph::{Node, NodeId, Opens};
 use super::nodes::Work;
@@ -11,14 +11,14 @@ const STILL_USED: &str = "a host whose roles were removed could not stop its ser
      revoked yet";
 
 impl Work<'_> {
-    /// Delays changes to a service's stored settings, so that a host that is losing its roles keeps its access to the
-    /// service until its tasks are moved and its clients have stopped.
+    /// Makes changes to a service's stored settings, such as its user accounts, wait for the hosts that are losing
+    /// their roles. Such a host needs its access to the service until its tasks are moved and its clients have stopped.
     pub(super) fn clients_stop_first(&mut self) {
         for service in self.units.values() {
             let mut settings = self.of(service, &[Prepare, Configure]);
             settings.retain(|id| self.stores_setting(&self.graph.nodes[*id]));
-            // Do not delay the settings if new clients need them in order to start. The tasks that are drained from the
-            // leaving hosts may have nowhere to go except the new hosts.
+            // Do not delay the settings if the run also starts new clients, which need those settings. The tasks
+            // drained from the leaving hosts may have nowhere to go except the new hosts.
             let is_client = |unit: &ManagedUnit| unit.needs.contains(&service.role);
             let has_new_clients =
                 || self.units.values().any(|unit| is_client(unit) && !self.of(unit, &[Start]).is_empty());

@@ -17,7 +17,7 @@ pub struct Graph {
     pub nodes: Vec<Node>,
     /// The conditions that nodes wait for. Nodes with the same condition share a gate.
     pub gates: Vec<Gate>,
-    /// The limits for restarts.
+    /// The limits on how many hosts may restart a role at once.
     pub windows: Vec<Window>,
 }
 
@@ -30,11 +30,12 @@ pub struct Node {
     pub steps: Vec<usize>,
     /// The node on the same host that must succeed first.
     pub after: Option<NodeId>,
-    /// The gates that must open first.
+    /// The conditions (gates) that must be met before this node starts.
     pub gates: Vec<GateId>,
     /// The concurrency limit that applies to this node, as an index in [`Graph::windows`].
     pub window: Option<usize>,
-    /// The extra ordering that applies if this node turns out to restart a leader.
+    /// An additional condition to wait for if, at execution time, the service that this node restarts turns out to be
+    /// the leader of its ensemble.
     pub if_leader: Option<Box<IfLeader>>,
 }
 
@@ -48,16 +49,16 @@ pub struct IfLeader {
     pub gate: GateId,
 }
 
-/// A condition on nodes, usually of several hosts.
+/// A condition that graph nodes can wait for. It depends on the progress of other nodes, usually on several hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gate {
-    /// The nodes.
+    /// The graph nodes whose progress the condition depends on.
     pub nodes: Vec<NodeId>,
-    /// The condition.
+    /// The rule for when the condition is met.
     pub opens: Opens,
 }
 
-/// The condition of a gate.
+/// The rule for when a gate (a condition that graph nodes wait for) opens and lets the waiting nodes run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Opens {
     /// All of the gate's nodes have finished, successfully or not.
@@ -82,7 +83,7 @@ pub enum Opens {
 /// The limits for restarts of a role.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Window {
-    /// What restarts: a role, or `host` for whole hosts.
+    /// The name of the role whose restarts are limited, or `host` if the limit applies to reboots of whole hosts.
     pub name: String,
     /// The maximum number of concurrent restarts.
     pub at_once: usize,
@@ -90,7 +91,7 @@ pub struct Window {
     pub max_failures: usize,
     /// The number of hosts that are already out of service. It is subtracted from the concurrency limit.
     pub unavailable: usize,
-    /// The graph nodes that are expected to return some of the unavailable hosts to service.
+    /// The graph nodes that, if they succeed, bring one of the hosts counted in `unavailable` back into service.
     pub returning: Vec<NodeId>,
 }
 
@@ -107,12 +108,13 @@ impl Graph {
         self.gates.len() - 1
     }
 
-    /// A gate that opens once these nodes have finished; `None` if there are no nodes.
+    /// Adds a condition (gate) that is met once all of `nodes` have finished, successfully or not. Returns `None` if
+    /// `nodes` is empty.
     pub(super) fn over(&mut self, nodes: Vec<NodeId>) -> Option<GateId> {
         (!nodes.is_empty()).then(|| self.gate(nodes, Opens::Over))
     }
 
-    /// Whether a node can start only after one of `others`, or is one of them.
+    /// Whether `node` is in `others`, or must wait, directly or indirectly, for a node in `others`.
     pub(super) fn depends_on(&self, node: NodeId, others: &[NodeId]) -> bool {
         let (mut seen, mut open) = (vec![false; self.nodes.len()], vec![node]);
         while let Some(id) = open.pop() {
@@ -127,7 +129,8 @@ impl Graph {
         false
     }
 
-    /// Makes nodes wait for gates. Duplicates are skipped, since several units may share a node or a gate.
+    /// Makes each of `nodes` wait for each of the conditions in `gates`. Duplicates are skipped; they arise because
+    /// several systemd units may share a node or a gate.
     pub(super) fn add_gates(&mut self, nodes: &[NodeId], gates: impl IntoIterator<Item = GateId>) {
         for gate in gates {
             for id in nodes {

@@ -1,5 +1,7 @@
-//! Splits each host's plan into graph nodes: the steps that stop leaving ensemble members, the steps that precede unit
-//! startup, and one node for each action (such as a start or a restart) on each unit.
+//! Splits each host's plan into graph nodes, which are sequences of steps. There are three kinds:
+//! - the steps that stop leaving ensemble members
+//! - the steps that precede unit startup, such as installing packages and writing files
+//! - one node for each action, such as a start or a restart, on each unit
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,12 +13,12 @@ use crate::plan::{Action, HostPlan, Step, restarts, stops};
 use config::desired::{DesiredHost, ManagedUnit};
 use model::{RoleName, UnitName};
 
-/// A host of a run with the data that determine the order of work.
+/// A host's desired state and plan, from which the order of its steps relative to other hosts is derived.
 #[derive(Debug, Clone, Copy)]
 pub struct PlannedHost<'a> {
-    /// Its desired state.
+    /// The host's desired state.
     pub desired: &'a DesiredHost,
-    /// Its plan; `None` if the host could not be reached or planned.
+    /// The host's plan; `None` if the host could not be reached or planned.
     pub plan: Option<&'a HostPlan>,
 }
 
@@ -29,18 +31,20 @@ pub(super) struct Work<'a> {
     pub(super) voters: BTreeMap<&'a UnitName, Voters<'a>>,
     /// The role of the mirror hosts, from which the other hosts download packages.
     pub(super) mirrors: Option<&'a RoleName>,
-    /// For each host, the last graph node before the nodes that start its units.
+    /// For each host index, the graph node that finishes preparing the host. The nodes that start the host's units come
+    /// after it.
     pub(super) prepared: BTreeMap<usize, NodeId>,
     /// The node that changes the network policy.
     pub(super) policy: Option<NodeId>,
-    /// The graph nodes that apply a setting only after a role is healthy on all hosts, each with that role.
+    /// The graph nodes that apply a setting and must first wait for some role to be healthy on all hosts. Each node is
+    /// paired with the role that it waits for.
     pub(super) waiting: Vec<(NodeId, RoleName)>,
     /// The nodes that write a certificate revocation list. They run after all others.
     pub(super) revoking: Vec<NodeId>,
     moves: BTreeMap<(&'a UnitName, &'a RoleName, Move), Vec<NodeId>>,
 }
 
-/// The indices of the hosts that have a unit of a matching role.
+/// The indices of the hosts that run a unit whose role satisfies `is_it`.
 pub(super) fn with_role(hosts: &[PlannedHost<'_>], is_it: impl Fn(&RoleName) -> bool) -> Vec<usize> {
     (0..hosts.len()).filter(|host| hosts[*host].desired.units.iter().any(|unit| is_it(&unit.role))).collect()
 }
@@ -87,7 +91,8 @@ impl<'a> Work<'a> {
         work
     }
 
-    /// The nodes that make these moves for units whose name and role match.
+    /// The graph nodes that perform one of the actions in `moves`, such as a start or a restart, on a unit whose name
+    /// and role satisfy `is_it`.
     fn nodes(&self, moves: &[Move], is_it: impl Fn(&UnitName, &RoleName) -> bool) -> Vec<NodeId> {
         let found =
             self.moves.iter().filter(|((unit, role, kind), _)| moves.contains(kind) && is_it(unit, role));
@@ -113,8 +118,8 @@ impl<'a> Work<'a> {
             self.prepared.insert(host, self.graph.push(host, rest));
         }
         let mut parts = self.order.parts(desired, plan, first, &self.voters);
-        // Start the mirror role first on its host. Other hosts wait for the mirror, so it must not come after any step
-        // that waits for them.
+        // If this host is a package mirror, start the mirror service before its other units. Other hosts wait for the
+        // mirror, so its start must not come after a step that waits for those hosts.
         parts.sort_by_key(|part| Some(&part.units[0].role) != self.mirrors);
         for mut part in parts {
             for index in &deferred {
@@ -149,12 +154,13 @@ impl<'a> Work<'a> {
         }
     }
 
-    /// Adds the graph nodes that stop the host's leaving ensemble members. Returns the indices of the other steps that
-    /// precede unit startup. Services stop before their dependencies. Members that must be removed from their ensemble
-    /// while still running, as in etcd, stop last.
+    /// Adds the graph nodes that stop the host's leaving ensemble members. Services stop before their dependencies.
+    /// Members that must be removed from their ensemble while still running, as in etcd, stop last.
+    ///
+    /// Returns the indices of the plan steps that come before unit startup and that were not put into these nodes.
     fn split_leaving(&mut self, host: usize, desired: &'a DesiredHost, plan: &HostPlan) -> Vec<usize> {
-        // A unit in `desired.left` is not leaving if it is also a desired unit, which happens when a rollback brings it
-        // back.
+        // `desired.left` lists the units that were removed from the host. Such a unit is not leaving if it is also a
+        // desired unit, which happens when a rollback brings it back.
         let is_left = |name: &UnitName| desired.units.iter().all(|own| own.name != *name);
         let mut parts = Vec::new();
         for unit in desired.left.iter().filter(|unit| unit.quorum && is_left(&unit.name)) {
@@ -189,8 +195,8 @@ impl<'a> Work<'a> {
     }
 }
 
-/// The index of the first step in the plan's final section, which only starts and configures units. Restarts of units
-/// that the host's connectivity depends on come before this index.
+/// The index at which the final section of the plan begins. That section only starts and configures units. It does not
+/// include restarts of units that connections to the host depend on, which happen earlier.
 fn first_of_units(plan: &HostPlan) -> usize {
     plan.steps.iter().rposition(|step| step.action.precedes_units()).map_or(0, |last| last + 1)
 }

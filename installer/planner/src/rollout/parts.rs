@@ -15,25 +15,25 @@ pub(super) fn units_of<'a>(hosts: impl Iterator<Item = &'a DesiredHost>) -> Unit
     hosts.flat_map(|host| &host.units).map(|unit| (&unit.name, unit)).collect()
 }
 
-/// Steps that run as a whole.
+/// A group of steps from one host's plan that runs without waiting for other hosts in between.
 pub(super) struct Part<'a> {
-    /// The unit, or the units that are restarted together.
+    /// The unit that these steps act on, or several units if they are restarted together.
     pub(super) units: Vec<&'a ManagedUnit>,
     pub(super) kind: Move,
     pub(super) steps: Vec<usize>,
-    /// Whether the part combines several restarts, so that the host is out of service only once.
+    /// Whether these steps restart several units together, so that the host is out of service only once.
     is_together: bool,
 }
 
-/// The order in which a host runs the parts of its plan. It is the same on all hosts, since two hosts could otherwise
-/// wait for each other forever.
+/// The order in which a host starts and restarts its services. It is the same on all hosts, since two hosts could
+/// otherwise wait for each other forever.
 pub(super) struct Order<'a> {
     /// The depth of each role in the dependency graph.
     levels: BTreeMap<&'a RoleName, usize>,
     /// The roles whose restarts are limited by `agents_at_once`. A host restarts them together, so that it is out of
     /// service only once.
     pub(super) together: BTreeSet<&'a RoleName>,
-    /// The roles that depend on one of the `together` roles.
+    /// The roles that depend on a role in `together`, the set of roles that a host restarts as one group.
     behind: BTreeSet<&'a RoleName>,
 }
 
@@ -48,8 +48,9 @@ impl<'a> Order<'a> {
             .filter(|unit| !relies_on(unit, units).is_disjoint(&together))
             .map(|unit| &unit.role)
             .collect();
-        // One `together` role may depend on another through a third role, which must then restart between the two.
-        // Restarting them together would deadlock, so in that case no roles are grouped.
+        // The roles in `together` are meant to restart as one group. But one of them may depend on another through a
+        // third role outside the group, which must restart between the two. That would deadlock, so in this case no
+        // roles are grouped.
         let is_between = |unit: &&ManagedUnit| {
             together.contains(&unit.role) && !relies_on(unit, units).is_disjoint(&behind)
         };
@@ -59,7 +60,7 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// The last role in the start order among those that restart together.
+    /// Of the roles that a host restarts as one group, returns the one that comes last in the start order.
     pub(super) fn last_together(&self) -> Option<&'a RoleName> {
         self.together.iter().copied().max_by_key(|role| (self.level(role), *role))
     }
@@ -68,7 +69,9 @@ impl<'a> Order<'a> {
         self.levels.get(role).copied().unwrap_or(0)
     }
 
-    /// The parts of a host's plan from the step `first` on, with dependencies first.
+    /// Groups the steps in `plan.steps[first..]` into parts, each of which runs as a whole. A part usually holds the
+    /// steps for one action on one unit. The parts are sorted so that a service comes after the services that it
+    /// depends on.
     pub(super) fn parts(
         &self,
         host: &'a DesiredHost,
@@ -96,8 +99,9 @@ impl<'a> Order<'a> {
             let is_set = |step: &usize| matches!(plan.steps[*step].action, Action::Set(_));
             part(Move::Prepare, std::iter::from_fn(|| steps.next_if(is_set)).collect());
             if is_unavailable && is_together(unit) {
-                // Move all the unit's remaining steps into the combined part. They include the settings that are stored
-                // inside the service, which are applied after its restart.
+                // This unit restarts together with other units, so move all its remaining steps into their shared
+                // group. Those steps include applying the settings that the service stores itself, which happens after
+                // its restart.
                 together.units.extend(steps.peek().map(|_| unit));
                 together.steps.extend(steps);
                 continue;
@@ -109,8 +113,8 @@ impl<'a> Order<'a> {
             if matches!(kind, Move::Restart | Move::Join) {
                 part(kind, steps);
             } else {
-                // Ensemble members become healthy only once enough of them have started. So starting a unit and waiting
-                // for its health are separate parts.
+                // Ensemble members become healthy only once enough of them have started on other hosts. So starting a
+                // unit and waiting for its health are scheduled separately.
                 let is_wait = |step: &usize| matches!(plan.steps[*step].action, Action::AwaitHealthy(_));
                 let (waits, starts): (Vec<usize>, Vec<usize>) = steps.into_iter().partition(is_wait);
                 part(kind, starts);
@@ -122,8 +126,8 @@ impl<'a> Order<'a> {
         parts.sort_by_key(|part| {
             let role = &part.units[0].role;
             let place = if part.is_together { 1 } else { 2 * u8::from(self.behind.contains(role)) };
-            // Starts of units without a quorum keep the plan's order, which follows the dependencies within the host.
-            // No other host depends on the order of these starts.
+            // Units that are not quorum members start in the order of the plan, which already follows the dependencies
+            // within the host. They need no common order across hosts, because no other host depends on it.
             let is_plain = part.kind == Move::Start && !part.units[0].quorum;
             (place, self.level(role), part.kind, is_plain, (!is_plain).then_some(role))
         });
@@ -145,12 +149,14 @@ pub(super) fn relies_on<'a>(unit: &'a ManagedUnit, units: &Units<'a>) -> BTreeSe
 /// The length of each role's longest dependency chain.
 pub(super) fn levels<'a>(units: &Units<'a>) -> BTreeMap<&'a RoleName, usize> {
     let mut levels: BTreeMap<&RoleName, usize> = BTreeMap::new();
-    // The roles were checked for cycles, so one iteration per unit is enough.
+    // No dependency chain is longer than the number of units, because the roles were checked for cycles. That many
+    // passes are therefore enough.
     for _ in 0..units.len() {
         let mut changed = false;
         for unit in units.values() {
-            // An external service has no unit, but still counts as one level of the dependency chain. That way its
-            // clients' units have the same order whether or not the service is external.
+            // A dependency on an external service (one that runs outside the cluster) counts as one level, although
+            // that service has no unit here. That way its clients start in the same order whether or not the service is
+            // external.
             let below = unit.needs.iter().map(|role| levels.get(role).copied().unwrap_or(0));
             let level = below.max().map_or(0, |level| level + 1);
             changed |= levels.insert(&unit.role, level) != Some(level);

@@ -51,8 +51,8 @@ fn of_steps(
 }
 
 impl Graph {
-    /// Appends the graph `next`. Each host begins its nodes from `next` after it has finished its existing nodes, and
-    /// once the gates in `behind` are open. Returns the IDs of the appended nodes.
+    /// Appends the graph `next` to this one. A host starts its appended nodes only after it has finished its existing
+    /// nodes, and after the conditions (gates) in `behind` are met. Returns the IDs of the appended nodes.
     fn append(&mut self, mut next: Self, behind: &[GateId]) -> Vec<NodeId> {
         let last_of_host: BTreeMap<usize, NodeId> =
             self.nodes.iter().enumerate().map(|(id, node)| (node.host, id)).collect();

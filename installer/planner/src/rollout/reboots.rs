@@ -32,8 +32,8 @@ pub fn reboots(cluster: &Cluster, hosts: &[PlannedHost<'_>], leads: &BTreeMap<Ho
     let others = in_window(&mut graph, hosts, &others, 1);
     let after_agents = graph.gate(agents, Opens::Done(STOPPED));
     graph.add_gates(&others, [after_agents]);
-    // Leaders can change during the run, so each host is queried for its leadership just before its reboot. Each host
-    // gets its own gate to wait at, since several hosts can be leaders.
+    // Make leaders reboot last. Leaders can change during the run, so each host is queried for its leadership just
+    // before its reboot. Several hosts can be leaders, so each gets its own condition (gate) to wait for.
     for id in &others {
         let units = hosts[graph.nodes[*id].host].desired.units.iter().filter(|unit| unit.leader.is_some());
         let gate = graph.gate(others.clone(), Opens::AllButOne);
@@ -63,8 +63,8 @@ fn in_window(graph: &mut Graph, hosts: &[PlannedHost<'_>], chosen: &[usize], at_
     nodes
 }
 
-/// The roles that all agents (hosts that run tasks) have in common. An agent with an additional service, such as a load
-/// balancer, does not reboot at the same time as other hosts.
+/// The roles that all agents (hosts that run tasks) have in common. They define which hosts may reboot concurrently. An
+/// agent with an additional service, such as a load balancer, reboots alone.
 fn roles_of_all_agents(cluster: &Cluster) -> BTreeSet<&RoleName> {
     let agents = cluster
         .hosts

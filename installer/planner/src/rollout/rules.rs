@@ -22,15 +22,16 @@ const NOT_SET: &str = "a setting was not applied, because a service that it depe
      run the command again";
 
 impl Work<'_> {
-    /// The last of these nodes on each host.
+    /// Of the given graph nodes, returns the last one on each host, by host index.
     fn by_host(&self, mut nodes: Vec<NodeId>) -> BTreeMap<usize, NodeId> {
         nodes.sort_unstable();
         nodes.into_iter().map(|id| (self.graph.nodes[id].host, id)).collect()
     }
 
-    /// For each host, the graph node after which `role` is healthy there. If the role is one of those that a host
-    /// restarts together, its restarts are left out. Such units keep serving until their host's turn to restart, and no
-    /// other unit may wait for that turn.
+    /// For each host, the graph node after which `role` is healthy there.
+    ///
+    /// Restarts are ignored for roles that a host restarts as one group, such as an agent's services. Those keep
+    /// serving until it is their host's turn to restart, and no other unit may be made to wait for that turn.
     fn ready(&self, role: &RoleName) -> BTreeMap<usize, NodeId> {
         let moves = if self.order.together.contains(role) { &[AwaitHealthy, Join] } else { SETTLING };
         self.by_host(self.of_role(role, moves))
@@ -53,9 +54,10 @@ impl Work<'_> {
 
     /// Makes units wait for their dependencies.
     ///
-    /// A unit starts once the roles that it needs are healthy and their settings are applied. Before the unit restarts
-    /// or gets its own settings, all roles that it depends on must have finished starting and restarting. Roles that a
-    /// host restarts together do not wait for each other across hosts.
+    /// A unit starts once the roles that it needs are healthy and their settings are applied. Restarting a unit, or
+    /// applying its own settings, waits longer: until all roles that it depends on have finished starting and
+    /// restarting. The exception is roles that a host restarts as one group, which do not wait for each other across
+    /// hosts.
     pub(super) fn dependencies_first(&mut self) {
         let mut gates: BTreeMap<&RoleName, [Option<GateId>; 3]> = BTreeMap::new();
         for role in self.units.clone().into_values().map(|unit| &unit.role) {
@@ -76,8 +78,8 @@ impl Work<'_> {
         }
     }
 
-    /// The gate that opens once a role is healthy on a majority of its hosts; `None` if it is already healthy on a
-    /// majority.
+    /// Adds a condition (gate) that is met once `role` is healthy on a majority of its hosts. Returns `None` if that is
+    /// already the case.
     fn healthy(&mut self, role: &RoleName) -> Option<GateId> {
         let (hosts, ready) = (with_role(self.hosts, |of| of == role), self.ready(role));
         let is_healthy = |host: &&usize| !ready.contains_key(host) && self.hosts[**host].plan.is_some();
@@ -86,8 +88,8 @@ impl Work<'_> {
         (at_least > 0).then(|| self.graph.gate(ready.into_values().collect(), opens))
     }
 
-    /// Limits how many hosts restart or remove a running unit at the same time. Each role has its own limit (a window),
-    /// except that roles which a host restarts together share one.
+    /// Limits how many hosts may restart or remove a running unit at the same time. Each role normally has its own
+    /// limit (a window). Roles that a host restarts as one group share a single limit.
     pub(super) fn windows(&mut self, rollout: Rollout) {
         for unit in self.units.values() {
             let nodes = self.of(unit, &[Leave, Heal, Restart]);
@@ -148,7 +150,7 @@ impl Work<'_> {
         self.graph.add_gates(&[id], gate);
     }
 
-    /// A setting with `after` is applied once the units of that role are healthy on all hosts.
+    /// Makes each setting that names a role in its `after` key wait until that role's units are healthy on all hosts.
     pub(super) fn settings_after_roles(&mut self) {
         for (id, role) in std::mem::take(&mut self.waiting) {
             let nodes = self.of_role(&role, SETTLING);

@@ -1,4 +1,4 @@
-//! Turns the stages of each unit into gates.
+//! Turns each unit's ordering rules (stages) into conditions (gates) in the execution graph.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +14,12 @@ impl Work<'_> {
             let stages = voters.stages(&|kind| self.of(voters.unit, &[kind]).len());
             all.extend(stages.into_iter().map(|stage| (voters.unit, stage)));
         }
-        // Add the stages with an `After::Ready` condition last. That condition ignores nodes which themselves depend on
-        // the stage, so all other dependencies must already be in the graph. If a host is in several ensembles, add the
-        // leadership handovers first, then the stages of members that are removed from their ensemble before they stop.
+        // Sort the ordering rules (stages) so that those with an `After::Ready` condition are added to the graph last.
+        // That condition ignores nodes which themselves depend on the stage, so it needs all other dependencies to be
+        // in the graph already.
+        //
+        // The order among those stages matters if a host is in several ensembles. Leadership handovers come first. Next
+        // come the stages for members that are removed from their ensemble before they stop.
         all.sort_by_key(|(unit, Stage(moves, after))| {
             matches!(after, After::Ready(..))
                 .then(|| (*moves != [Move::HandOver]).then(|| !is_removed_first(unit)))
@@ -32,8 +35,9 @@ impl Work<'_> {
         }
     }
 
-    /// The graph nodes that must wait for a stage's condition. With `After::Reached`, nodes on the hosts that make the
-    /// awaited move are left out, because those hosts would otherwise wait for themselves.
+    /// The graph nodes that must wait for the condition `after`: those that perform one of `moves` on `unit`. With
+    /// `After::Reached`, the hosts that are being waited for are exempt, because they would otherwise wait for
+    /// themselves.
     fn waiting(&self, unit: &ManagedUnit, moves: &[Move], after: &After) -> Vec<NodeId> {
         let mut waiting = self.of(unit, moves);
         if let After::Reached(awaited, _) = after {
@@ -44,8 +48,8 @@ impl Work<'_> {
         waiting
     }
 
-    /// Converts a stage's condition into the parts of a gate: the nodes that the `waiting` nodes wait for, and the rule
-    /// for when the gate opens.
+    /// Translates the condition `after` for the execution graph. Returns the nodes that the `waiting` nodes must wait
+    /// for, and the rule for when the wait is over.
     fn condition(&self, unit: &ManagedUnit, after: After, waiting: &[NodeId]) -> (Vec<NodeId>, Opens) {
         let before = |id: &NodeId| self.graph.nodes[*id].after;
         match after {

@@ -13,8 +13,8 @@ use model::UnitName;
 pub fn teardown(hosts: &[PlannedHost<'_>]) -> Graph {
     let units = units_of(hosts.iter().map(|host| host.desired));
     let levels = levels(&units);
-    // A unit that no role requires any more gets the highest level, so that it stops first. Nothing depends on such a
-    // unit.
+    // Units stop in descending order of their depth in the dependency graph. A unit that no role requires any more gets
+    // the maximum depth, so that it stops first. Nothing depends on such a unit.
     let level = |unit: &UnitName| {
         units.get(unit).and_then(|unit| levels.get(&unit.role)).copied().unwrap_or(usize::MAX)
     };

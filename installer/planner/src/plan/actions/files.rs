@@ -39,8 +39,9 @@ impl<'a> FileRecord<'a> {
         self
     }
 
-    /// Converts this record into the action to execute on the host. `run` is the name of the run. `marks` are the units
-    /// that the plan restarts, which the script marks as needing a restart.
+    /// Converts this file change into the action to execute on the host. `run` is the name of the run. `marks` are the
+    /// units that the plan restarts. The script notes on the host that they need a restart, in case the run is
+    /// interrupted.
     pub(super) fn remote<'r>(&self, run: &str, marks: &[UnitName]) -> Remote<'r> {
         Remote::Record(ScriptRecord {
             what: "change files",

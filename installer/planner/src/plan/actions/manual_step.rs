@@ -1,4 +1,4 @@
-//! The manual form of an action.
+//! The manual form of an action: instructions with which an operator can do the same by hand.
 
 use std::fmt::Write as _;
 
@@ -7,9 +7,9 @@ use std::fmt::Write as _;
 pub struct ManualStep {
     /// The step as a heading.
     pub heading: String,
-    /// Explanations.
+    /// The explanatory text below the heading.
     pub text: Option<String>,
-    /// Setup commands, printed once for a sequence of merged steps.
+    /// Setup commands that precede `commands`. If several steps are merged into one, these are printed only once.
     pub once: String,
     /// The commands for bash.
     pub commands: String,

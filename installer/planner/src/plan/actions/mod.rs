@@ -98,7 +98,7 @@ use config::desired::ManagedUnit;
 /// Defines the shell function `confirm`, which cancels the automatic rollback that an `Arm` step has scheduled.
 pub const CONFIRM_SCRIPT: &str = include_str!("confirm.sh");
 
-/// Syncs files to disk, for scripts whose files must be complete after a power failure.
+/// Defines the shell function `on_disk`, which syncs files to disk so that they are complete after a power failure.
 const ON_DISK_SCRIPT: &str = include_str!("on_disk.sh");
 
 /// An action on a host. Its text is in the imperative: `restart web.service`.
@@ -182,7 +182,7 @@ pub trait ActionKind: fmt::Display {
     /// The symbol that marks the action in a printed plan.
     fn sign(&self) -> Sign;
 
-    /// Whether it changes the host.
+    /// Whether the action changes the host.
     fn changes_host(&self) -> bool {
         true
     }
@@ -193,13 +193,14 @@ pub trait ActionKind: fmt::Display {
         None
     }
 
-    /// The running unit that it restarts or reloads.
+    /// The running unit that the action restarts or reloads.
     fn restarts(&self) -> Option<&UnitName> {
         None
     }
 
-    /// The unit that this action starts or restarts so that it uses changed files. If the run is interrupted after the
-    /// files change but before this action, the next run must restart the unit.
+    /// The unit that this action starts or restarts in order to pick up changed files. The unit is marked on the host
+    /// when those files change. If the run is interrupted before this action, the mark makes the next run restart the
+    /// unit.
     fn must_follow(&self) -> Option<&UnitName> {
         self.restarts()
     }
@@ -209,12 +210,12 @@ pub trait ActionKind: fmt::Display {
         Ok(None)
     }
 
-    /// Its changes to a file, as a unified diff.
+    /// The action's changes to a file, as a unified diff.
     fn diff(&self) -> Option<&str> {
         None
     }
 
-    /// Whether it keeps a backup of the current file.
+    /// Whether the action keeps a backup of the file that it replaces or removes.
     fn keeps_backup(&self) -> bool {
         false
     }
@@ -225,21 +226,22 @@ pub trait ActionKind: fmt::Display {
         None
     }
 
-    /// The units that this action marks on the host as needing a restart, before it changes their files or packages.
+    /// Mutable access to the list of units that this action marks on the host as needing a restart. The action sets the
+    /// marks before it changes the units' files or packages.
     fn marks(&mut self) -> Option<&mut Payload<[UnitName]>> {
         None
     }
 
-    /// How the action is executed on a host, in the run `run`.
+    /// Describes how to execute the action on a host. `run` is the name of the current run.
     ///
     /// # Errors
-    /// The action was read from a file, so its payload is missing.
+    /// The action was read from a saved plan, which omits the file contents and scripts needed to execute it.
     fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload>;
 
-    /// The action as a manual step on `host`.
+    /// The instructions with which an operator can perform the action by hand on `host`.
     ///
     /// # Errors
-    /// The action was read from a file, so its payload is missing.
+    /// The action was read from a saved plan, which omits the file contents and scripts needed for the instructions.
     fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload>;
 
     /// Executes the action on an in-memory host.
@@ -266,11 +268,11 @@ pub enum Sign {
 /// A script that executes several steps in one round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Batch {
-    /// Files, and blocks in files.
+    /// The script that changes files, and the sections that the tool manages in shared files.
     Files,
-    /// Settings of the operating system.
+    /// The script that changes operating system settings.
     System,
-    /// Downloads from mirrors.
+    /// The script that downloads packages from mirror hosts.
     Fetch,
 }
 
@@ -317,7 +319,8 @@ macro_rules! kind {
     };
 }
 
-/// Actions are equal if a saved plan shows them as equal, so that a saved plan can be compared with a new one.
+/// Two actions are equal if they serialize to the same JSON in a saved plan. This lets a saved plan be compared with a
+/// newly computed one.
 impl PartialEq for Action {
     fn eq(&self, other: &Self) -> bool {
         std::mem::discriminant(self) == std::mem::discriminant(other)
@@ -328,18 +331,19 @@ impl PartialEq for Action {
 impl Eq for Action {}
 
 impl Action {
-    /// The action's JSON in a saved plan, which has no payloads.
+    /// The action's JSON as it appears in a saved plan. It omits data that only the execution needs, such as file
+    /// contents and scripts.
     pub fn saved_form(&self) -> String {
         // Serialization cannot fail: all keys are strings.
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// The action's behaviour.
+    /// The action as an [`ActionKind`] trait object.
     pub fn kind(&self) -> &dyn ActionKind {
         kind!(self, kind)
     }
 
-    /// The action's behaviour, for setting its payload.
+    /// The action as a mutable [`ActionKind`] trait object, for filling in the data that its execution needs.
     pub(super) fn kind_mut(&mut self) -> &mut dyn ActionKind {
         kind!(self, kind)
     }
@@ -349,10 +353,10 @@ impl Action {
         self.kind().changes_host()
     }
 
-    /// The health checks that must pass before the action.
+    /// The health checks that must pass before the action runs.
     ///
     /// # Errors
-    /// The step was read from a file.
+    /// The action was read from a saved plan, which omits the health checks.
     pub fn waits_for(&self) -> Result<Option<&ManagedUnit>, NoPayload> {
         self.kind().waits_for()
     }
@@ -367,7 +371,7 @@ impl Action {
         }
     }
 
-    /// Whether the action comes before those that start units.
+    /// Whether the action belongs to the first part of a host's plan, which runs before any unit is started.
     pub(crate) fn precedes_units(&self) -> bool {
         self.starts_unit().is_none() && !matches!(self, Self::SetPolicy(_)) && !self.follows_restarts()
     }
@@ -377,8 +381,8 @@ impl Action {
         matches!(self, Self::UnsetSystem(unset) if unset.follows_restarts())
     }
 
-    /// If this action applies a setting that must wait until a role's units have started on all hosts, returns that
-    /// role.
+    /// Some settings may be applied only after a certain role's units have started on all hosts. If this action applies
+    /// such a setting, returns that role.
     pub(crate) fn after_role(&self) -> Option<&RoleName> {
         let Self::Set(set) = self else { return None };
         set.after.as_ref()

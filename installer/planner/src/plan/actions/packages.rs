@@ -119,20 +119,20 @@ pub enum PackageChange {
     },
 }
 
-/// A package of the repository in a transaction.
+/// A package from the tool's own repository that a package transaction installs.
 #[derive(Debug, Clone, Copy)]
 pub struct Built<'a> {
     /// The package to install.
     pub to: &'a Nevra,
     /// The uploaded RPM.
     pub digest: &'a Digest,
-    /// The expected header digest after the installation.
+    /// The digest of the RPM header that the package must have once it is installed.
     header_sha1: &'a Payload<str>,
 }
 
-/// What is installed after a change.
+/// What is installed after a change to one package.
 enum Leaves<'a> {
-    /// A package of the repository.
+    /// A package from the tool's own repository.
     Built(Built<'a>),
     /// A package of the host's own repositories.
     Provided(&'a PackageName),
@@ -165,7 +165,8 @@ impl PackageChange {
         }
     }
 
-    /// The build from the repository; `None` for other packages.
+    /// The package that this change installs from the tool's repository. `None` for a removal, or for a package from
+    /// the host's own repositories.
     pub fn built(&self) -> Option<Built<'_>> {
         match self.leaves() {
             Leaves::Built(built) => Some(built),
@@ -188,12 +189,12 @@ impl PackageChange {
         matches!(self.leaves(), Leaves::Nothing(_) | Leaves::Needed(_))
     }
 
-    /// The uploaded RPM.
+    /// The digest of the uploaded RPM that this change installs, if any.
     pub fn digest(&self) -> Option<&Digest> {
         self.built().map(|built| built.digest)
     }
 
-    /// The script's input records for this change.
+    /// The input lines that make the host's package script perform this change.
     fn record(&self) -> Result<String, NoPayload> {
         let Built { to: Nevra { name, .. }, digest, header_sha1 } = match self.leaves() {
             Leaves::Built(built) => built,
@@ -218,8 +219,9 @@ impl PackageChange {
     }
 }
 
-/// The duplicate versions to remove before `to` is installed, formatted as arguments for rpm. One version is kept: `to`
-/// if it is installed, and otherwise the latest. Removing all versions would stop the package's services.
+/// For a package that is installed in several versions (`from`), returns the versions to remove before `to` is
+/// installed, as arguments for rpm. One version is kept, because removing all of them would stop the package's
+/// services. The kept version is `to` if that is already installed, and otherwise the latest.
 fn superseded(from: &[Nevra], to: &Nevra) -> Vec<String> {
     let latest = from.iter().max_by(|a, b| a.compare_evr(b));
     let stays = if from.contains(to) { Some(to) } else { latest };

@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// has no payload, and cannot be executed.
 pub struct Payload<T: ?Sized>(Option<Arc<T>>);
 
-/// The step was read from a file, which does not contain the payload.
+/// The step was read from a saved plan, which omits the data needed to execute it, such as file contents and scripts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "cannot execute a step of a saved plan, because the plan file does not contain the step's data: \
@@ -23,10 +23,10 @@ impl<T: ?Sized> Payload<T> {
         Self(Some(value.into()))
     }
 
-    /// The value.
+    /// The data that the step needs for its execution.
     ///
     /// # Errors
-    /// The step was read from a file.
+    /// The step was read from a saved plan, which omits this data.
     pub fn get(&self) -> Result<&T, NoPayload> {
         self.0.as_deref().ok_or(NoPayload)
     }

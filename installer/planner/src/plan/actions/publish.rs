@@ -32,7 +32,7 @@ pub struct Publish {
 }
 
 impl Publish {
-    /// The action for a package set.
+    /// The action that publishes the packages in `set` as a repository on a mirror host.
     pub fn of(set: &PackageSet) -> Self {
         let digest = set.manifest.repodata_digest();
         Self { digest, set: Payload::new(set.clone()), repodata: Payload::default() }

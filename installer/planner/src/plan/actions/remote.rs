@@ -1,4 +1,4 @@
-//! The execution of an action on a host, as data.
+//! Describes as data how an action is executed on a host.
 
 use std::time::Duration;
 
@@ -23,20 +23,20 @@ pub enum Remote<'a> {
     Download {
         /// The command that creates the file and prints its size.
         make: Invocation,
-        /// The file.
+        /// The path on the host of the file to download.
         path: String,
-        /// The backup.
+        /// The backup archive that receives the file's content.
         sink: &'a Sink,
         /// The command that removes the file, also after a failure.
         remove: Invocation,
     },
-    /// Copies a part of a backup to a file on the host.
+    /// Copies one role's data from a backup to a file on the host.
     Send {
-        /// The part.
+        /// The section of the backup file to send.
         content: &'a Section,
-        /// The file.
+        /// The destination path on the host.
         path: String,
-        /// The command that uses the file.
+        /// The command to run afterwards, which uses the uploaded file.
         then: Invocation,
     },
     /// Polls until a unit is healthy or its timeout expires.
@@ -57,7 +57,7 @@ pub enum Remote<'a> {
         /// The timeout for the host to come back.
         within: Duration,
     },
-    /// Runs a service-specific procedure whose steps depend on how the services respond.
+    /// Runs a service-specific procedure, such as draining an agent, whose steps depend on how the services respond.
     Procedure(&'a dyn Procedure),
 }
 
@@ -68,22 +68,22 @@ pub struct Transfer<'a> {
     pub package: &'a Nevra,
     /// The local file.
     pub source: &'a PackageFile,
-    /// Its length in bytes.
+    /// The file's length in bytes.
     pub size: u64,
-    /// Its digest.
+    /// The file's digest.
     pub digest: Digest,
-    /// The mirrors that may have it, as `ADDRESS:PORT`.
+    /// The mirror hosts from which the package may be downloaded instead, as `ADDRESS:PORT`.
     pub mirrors: &'a [String],
 }
 
 /// A command that must exit with status 0.
 #[derive(Debug)]
 pub struct Invocation {
-    /// The operation, for messages.
+    /// A description of the operation, for use in messages.
     pub what: String,
     /// The command.
     pub command: Command,
-    /// The unit that it starts. If the command fails, the error includes the unit's journal.
+    /// The unit that the command starts, if any. If the command fails, the error includes the unit's journal.
     pub starts: Option<UnitName>,
     /// Whether the command runs detached from the SSH session, because an interruption would leave the host broken.
     pub is_detached: bool,
@@ -102,7 +102,7 @@ impl Invocation {
 /// One input record for a script that processes several. The script prints a line after completing each record.
 #[derive(Debug)]
 pub struct ScriptRecord {
-    /// The operation, for messages.
+    /// A description of the operation, for use in messages.
     pub what: &'static str,
     /// The script with its arguments.
     pub command: Command,

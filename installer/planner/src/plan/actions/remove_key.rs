@@ -11,7 +11,8 @@ use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
 
-/// Older versions of rpm store keys as packages. A missing key is not an error.
+/// Deletes a signing key with `rpmkeys`. Falls back to `rpm -e`, because older versions of rpm store keys as packages.
+/// A missing key is not an error.
 const SCRIPT: &str = "\
 rpmkeys --delete \"$1\" 2>/dev/null && exit
 rpm -q --qf '%{VERSION} %{RELEASE}\\n' gpg-pubkey | while read -r version release; do

@@ -31,7 +31,7 @@ pub struct Restart {
 }
 
 impl Restart {
-    /// Restarts a unit without checking other members.
+    /// Creates a restart that does not wait for the other members of a quorum service to be healthy.
     pub fn new(unit: UnitName) -> Self {
         Self { unit, others: Payload::default(), steps_down: false }
     }

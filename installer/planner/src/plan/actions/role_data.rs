@@ -1,4 +1,5 @@
-//! What the actions of `backup` and `restore` have in common: the data of a role on a host, and the script that handles it.
+//! Shared code for the actions of `backup` and `restore`: the location of a role's data on a host, and the shell script
+//! that saves and loads that data.
 
 use std::time::Duration;
 
@@ -60,7 +61,8 @@ impl RoleData {
         format!("{STATE_DIR}/transfer/{}", self.role)
     }
 
-    /// Calls a function of the script.
+    /// Builds the command that runs one `operation` of `role_data.sh`, such as `save` or `load`, on this role's data.
+    /// `what` describes the operation in messages.
     pub(super) fn call(&self, what: impl ToString, operation: &str, argument: &str) -> Invocation {
         let command = Command::new("bash")
             .args(["-c", &joined([ENTER, SCRIPT]), "bash"])

@@ -37,7 +37,8 @@ pub struct Set {
 }
 
 impl Set {
-    /// The value of a setting as a plan shows it.
+    /// Formats a setting's value for a printed plan. If `is_fingerprint` is set, `value` is the fingerprint of a
+    /// secret, and is labelled as such.
     pub(crate) fn shown(value: &str, is_fingerprint: bool) -> String {
         if is_fingerprint {
             format!("the secret with the fingerprint `{value}`")

@@ -40,8 +40,8 @@ impl ActionKind for Start {
         Some(&self.unit)
     }
 
-    /// A start also needs the pending-restart marker, because systemd may already be starting the unit with its old
-    /// files.
+    /// Like a restart, a start needs the unit to be marked on the host when its files change. systemd may already be
+    /// starting the unit with the old files. If the run is then interrupted, the mark makes the next run restart it.
     fn must_follow(&self) -> Option<&UnitName> {
         self.first.get().is_ok_and(Option::is_none).then_some(&self.unit)
     }
@@ -66,8 +66,8 @@ impl ActionKind for Start {
     }
 }
 
-/// The command that starts or restarts a unit. If `first` is given, that script runs instead, and starts the unit by
-/// calling the shell function `start`.
+/// The command that starts or restarts a unit. If `first` contains a shell script, that script runs instead. It must
+/// start the unit itself, by calling the shell function `start`.
 pub(super) fn invocation<'r>(unit: &UnitName, what: &str, first: Option<&str>) -> Remote<'r> {
     let script = format!("{SCRIPT}\n{}", first.unwrap_or("start"));
     let command = Command::bash(&script, [STATE_DIR, unit.as_str()]);

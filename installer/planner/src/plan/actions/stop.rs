@@ -26,12 +26,12 @@ pub struct Stop {
 }
 
 impl Stop {
-    /// Stops a unit without a cleanup.
+    /// Creates a stop that runs no cleanup script afterwards.
     pub fn new(unit: UnitName) -> Self {
         Self { unit, cleanup: Payload::new(None) }
     }
 
-    /// Whether it has a cleanup.
+    /// Whether this step also runs a script that removes what the stopped service leaves behind.
     pub(crate) fn cleans_up(&self) -> bool {
         self.cleanup().is_ok_and(|script| !script.is_empty())
     }

@@ -29,7 +29,8 @@ pub struct UnsetSystem {
 }
 
 impl UnsetSystem {
-    /// Whether this step waits for the host's restarts, and is skipped if one of them fails.
+    /// Whether this step must wait until the host's services have restarted. Such a step is skipped if one of the
+    /// restarts fails.
     pub(crate) fn follows_restarts(&self) -> bool {
         self.is_in_use
     }

@@ -60,7 +60,7 @@ impl ActionKind for WriteBlock {
     fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
         let (path, content) = (quoted(self.path.as_str()), self.content.get()?);
         let ours = quoted(&format!("# BEGIN calico-mesos-install\n{content}# END calico-mesos-install"));
-        // The file is read completely before it is written.
+        // The shell command reads the whole file into a variable first, because it then overwrites the same file.
         let commands = format!(
             "before=$(cat {path} 2>/dev/null || true)\nprintf '%s\\n' {ours} \"$before\" | install -D -o root -g root \
              -m 0644 /dev/stdin {path}"
