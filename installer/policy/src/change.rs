@@ -19,9 +19,9 @@ use model::diagnostic::few;
 /// A change of the stored policy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Change {
-    /// The profiles to write, in order.
+    /// The Calico profiles to write, each with its task group, in order.
     pub written: Vec<(Group, Profile)>,
-    /// The groups to remove afterwards.
+    /// The task groups to remove after the profiles are written.
     pub removed: Vec<Group>,
 }
 
@@ -71,8 +71,9 @@ impl Change {
             stored.policy.profiles.get(group) != Some(profile) || stored.foreign.contains_key(group)
         };
         let mut written: Vec<(Group, Profile)> = resolved.filter(differs).collect();
-        // Write the profiles that gain permissions before those that lose them. If a permission moves from one of a
-        // task's groups to another, the task then never loses it in between.
+        // Write the profiles that gain permissions before those that lose them. A task can be in several groups, and
+        // the change may move a permission from one of them to another. With this order, the task has the permission
+        // throughout.
         written.sort_by_cached_key(|(group, new)| {
             let old = stored.policy.profile(group);
             (may_allow_more(&old, new), !may_allow_more(new, &old))
@@ -81,7 +82,8 @@ impl Change {
         Self { written, removed }
     }
 
-    /// The reasons, if any, why the change cannot be applied.
+    /// The reasons, if any, why the policy change cannot be applied, such as tasks that still use a group that would be
+    /// removed.
     pub fn obstacles(&self, stored: &Stored) -> Vec<Obstacle> {
         let in_use = self.removed.iter().filter_map(|group| {
             let seen = format!(
@@ -132,8 +134,8 @@ impl Change {
         written.chain(self.removed.iter().map(|group| (group, None))).map(of_group).collect()
     }
 
-    /// The connections that the change closes, followed by those that it opens. Each task is assumed to be in a single
-    /// group.
+    /// The connections that the change blocks, followed by those that it newly allows. Each task is assumed to be in a
+    /// single group.
     pub fn effects(&self, before: &Policy, site: &Site) -> Vec<Effect> {
         let mut after = before.clone();
         after.profiles.extend(self.written.iter().cloned());

@@ -90,10 +90,10 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// The reason for the verdict in one direction.
+/// Why the sender's outbound rules, or the receiver's inbound rules, allow or deny a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cause {
-    /// A rule.
+    /// A policy rule matched the connection.
     Rule {
         /// The group that the rule belongs to.
         group: Group,
@@ -108,12 +108,12 @@ pub enum Cause {
     NoTask,
 }
 
-/// The verdict of one direction.
+/// Whether one end of a connection, the sender or the receiver, allows it, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ruling {
     /// The verdict.
     pub verdict: Verdict,
-    /// Its cause.
+    /// The rule or other cause that led to the verdict.
     pub cause: Cause,
 }
 
@@ -127,7 +127,7 @@ pub struct Decision {
 }
 
 impl Decision {
-    /// The verdict of both ends together.
+    /// The overall verdict for the connection: the more restrictive of the sender's and the receiver's.
     pub fn verdict(&self) -> Verdict {
         self.outbound.verdict.min(self.inbound.verdict)
     }
@@ -178,7 +178,8 @@ impl<'a> End<'a> {
         }
     }
 
-    /// Whether this end of the connection meets the tag and address conditions of `side`.
+    /// Whether this end of the connection has the tag and the address that a rule's `from` or `to` clause (`side`)
+    /// requires.
     fn meets(&self, side: &Side, address: Ipv4Net) -> Holds {
         let is_in = |cidr: Ipv4Net| Holds::new(cidr.contains(&address), address.contains(&cidr));
         let of_tag = side.tag.as_ref().map_or(Holds::Always, |tag| self.has(tag));
@@ -186,7 +187,7 @@ impl<'a> End<'a> {
     }
 }
 
-/// A rule that can match packets between two parties.
+/// A rule that can match packets between a given sender and receiver.
 struct Candidate<'a> {
     group: &'a Group,
     index: usize,
@@ -224,7 +225,8 @@ impl Candidate<'_> {
     }
 }
 
-/// The rules that can apply to traffic from one party to another. They are selected once and reused for all packets.
+/// The rules that can apply to traffic from one sender to one receiver. They are selected once and reused for all
+/// packets.
 pub(super) struct Path<'a> {
     from: &'a Party,
     to: &'a Party,
@@ -251,7 +253,7 @@ impl<'a> Path<'a> {
         Self { from: from.party, to: to.party, outbound, inbound }
     }
 
-    /// The rules that can match any packet on this path.
+    /// The rules that can match at least one packet from this sender to this receiver.
     pub(super) fn rules(&self) -> impl Iterator<Item = &'a Rule> {
         self.outbound.iter().chain(&self.inbound).map(|candidate| candidate.rule)
     }

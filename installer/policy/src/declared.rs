@@ -23,18 +23,20 @@ pub struct Declared {
     /// The Calico profiles of the groups that the inventory declares in a `[netgroups.NAME]` or `[networks.NAME]`
     /// table.
     pub policy: Policy,
-    /// The addresses of the cluster.
+    /// The cluster's host addresses and the IP pool of its tasks.
     pub site: Site,
-    /// The rule lists as written in the inventory. An omitted direction has no entry.
+    /// The inbound and outbound rule lists of each task group, as written in the inventory. A list that the inventory
+    /// omits has no entry.
     pub lists: BTreeMap<(Group, Direction), DeclaredList>,
-    /// The kinds of groups that the cluster's containerizers support.
+    /// The kinds of task groups (netgroups, Docker networks) that the cluster's containerizers support.
     pub kinds: BTreeSet<Kind>,
-    /// The tags of the profiles that the inventory only lists by name in a variable, without a `[netgroups.NAME]` or
-    /// `[networks.NAME]` table.
+    /// The tags of additional Calico profiles that exist without declared rules. The inventory lists only their names
+    /// in a variable, and has no `[netgroups.NAME]` or `[networks.NAME]` table for them.
     pub other_profiles: BTreeSet<Tag>,
-    /// The host that applies the policy for the whole cluster. A run may choose another one.
+    /// The host that normally applies the network policy for the whole cluster. A run may use another host instead.
     pub host: Option<HostName>,
-    /// The groups that earlier runs declared while a different host applied the policy.
+    /// The task groups that earlier runs declared, as recorded by a different host that applied the network policy at
+    /// the time.
     pub inherited: Applied,
 }
 
@@ -46,12 +48,13 @@ impl Declared {
     }
 }
 
-/// The rules of one direction of a group, as they are written.
+/// A task group's inbound or outbound rules, as they are written in the inventory.
 #[derive(Debug, Clone)]
 pub struct DeclaredList {
     /// The source location of the list.
     pub place: Place,
-    /// The text of each rule, with the rules that it expands to: `hosts` yields one rule per address block.
+    /// The text of each inventory rule, with the Calico rules that it expands to. A rule with a `hosts` condition
+    /// expands to one Calico rule per block of host addresses.
     pub rules: Vec<(Spanned<String>, Vec<Rule>)>,
 }
 
@@ -83,15 +86,16 @@ impl Declared {
         self.lists.get(&(group.clone(), direction))
     }
 
-    /// The inventory text of the deciding rule; `None` if no written rule decided.
+    /// The inventory text of the rule that allowed or denied a connection. Returns `None` if `cause` is not a rule that
+    /// is written in the inventory.
     pub fn written(&self, direction: Direction, cause: &Cause) -> Option<&Spanned<String>> {
         let Cause::Rule { group, index } = cause else { return None };
         let written = self.list(group, direction)?.rules.iter();
         written.flat_map(|(text, rules)| rules.iter().map(move |_| text)).nth(*index)
     }
 
-    /// Returns the reasons for a decision. The sender and the receiver each contribute a reason only if their own
-    /// verdict equals the overall verdict.
+    /// Explains why a connection is allowed or denied. The sender's rules and the receiver's rules each reach their own
+    /// verdict. Only an end whose verdict equals the overall verdict is explained.
     pub fn reasons(&self, from: &Party, to: &Party, decision: &Decision) -> Vec<Reason> {
         let ends =
             [(from, Direction::Outbound, &decision.outbound), (to, Direction::Inbound, &decision.inbound)];

@@ -1,4 +1,5 @@
-//! The policy that a host applies for the whole cluster, and what becomes of groups that are no longer declared.
+//! The network policy that one host applies for the whole cluster. Also decides what happens to task groups that were
+//! removed from the inventory.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +10,8 @@ use super::profile::{Policy, Profile};
 use super::program::Program;
 use super::stored::Stored;
 
-/// The groups that earlier runs have declared. Each maps to the profile that it had in the cluster before it was first
-/// declared, if there was one.
+/// The task groups that earlier runs have declared. Each maps to the Calico profile that the group had before the tool
+/// began to manage it, or to `None` if it had none.
 pub type Applied = BTreeMap<Group, Option<Profile>>;
 
 /// The policy that a host applies for the whole cluster.
@@ -18,19 +19,19 @@ pub type Applied = BTreeMap<Group, Option<Profile>>;
 pub struct DesiredPolicy {
     /// The profiles of the declared groups.
     pub policy: Policy,
-    /// The addresses of the cluster.
+    /// The cluster's host addresses and the IP pool of its tasks.
     pub site: Site,
     /// Whether the host can manage Docker networks.
     pub has_networks: bool,
-    /// The tags of the profiles that the inventory only lists by name in a variable, without a `[netgroups.NAME]` or
-    /// `[networks.NAME]` table.
+    /// The tags of additional Calico profiles that exist without declared rules. The inventory lists only their names
+    /// in a variable, and has no `[netgroups.NAME]` or `[networks.NAME]` table for them.
     pub other_profiles: BTreeSet<Tag>,
-    /// The groups that earlier runs declared while a different host applied the policy. If a group is also in this
-    /// host's receipt (its record of what was applied), the receipt takes precedence.
+    /// The task groups that earlier runs declared, as recorded by a different host that applied the network policy at
+    /// the time. If this host has its own record of a group, that record takes precedence.
     pub inherited: Applied,
     /// Whether this policy comes from an earlier run and is being restored by a rollback.
     pub is_rollback: bool,
-    /// The program that reads and writes the stored policy.
+    /// The Python program that runs on the host to read and write the cluster's network policy.
     pub program: Program,
 }
 
@@ -48,8 +49,8 @@ impl DesiredPolicy {
         manageable.filter(|(group, _)| !self.policy.profiles.contains_key(group))
     }
 
-    /// Returns the script that reads the cluster's current policy for planning. Returns `None` if there is nothing to
-    /// plan: the inventory declares no group, and no previously declared group has been removed from it.
+    /// Returns the script that reads the cluster's current network policy for planning. Returns `None` if there is
+    /// nothing to plan, because neither the inventory nor any earlier run declares a task group.
     pub fn question(&self, earlier: &Applied) -> Option<String> {
         let has_dropped = self.dropped(earlier).next().is_some();
         let declares_networks = self.policy.profiles.keys().any(|group| group.kind() == Kind::Network);
@@ -57,8 +58,8 @@ impl DesiredPolicy {
         (has_dropped || !self.policy.is_empty()).then(|| self.program.read(with_networks, has_dropped))
     }
 
-    /// The change that turns the `stored` policy into this one. If `stored` is unknown, the change works from any
-    /// state.
+    /// The change that turns the cluster's current policy (`stored`) into this one. If the current policy is unknown,
+    /// the change rewrites every profile, so that it works from any state.
     pub fn change(&self, earlier: &Applied, stored: Option<&Stored>) -> Change {
         let mut change =
             Change { written: self.policy.profiles.clone().into_iter().collect(), removed: Vec::new() };
@@ -75,19 +76,21 @@ impl DesiredPolicy {
         }
     }
 
-    /// Returns the profile to leave in the cluster for a group that is no longer declared; `None` if the group is
-    /// removed.
+    /// Decides what happens to a task group that was removed from the inventory. Returns the Calico profile to leave in
+    /// the cluster, or `None` to delete the group.
     ///
-    /// A rollback must reconnect the tasks that were cut off when the group was first declared. It therefore restores
-    /// the rules that those tasks would have if the inventory did not declare the group.
+    /// A rollback can also remove a group, by returning to a run from before the group was declared. The declared rules
+    /// may have blocked connections of existing tasks, and the rollback must allow them again. So it restores the
+    /// group's original profile (`found`). If there was none, a netgroup that tasks still use gets Calico's default
+    /// profile.
     fn remaining(&self, group: &Group, found: Option<&Profile>, is_used: bool) -> Option<Profile> {
         let exists_anyway = self.other_profiles.contains(&Tag::Group(group.clone()))
             || self.is_rollback && is_used && group.kind() == Kind::Netgroup;
         found.filter(|_| self.is_rollback).cloned().or_else(|| exists_anyway.then(|| Profile::initial(group)))
     }
 
-    /// Returns the declared groups, to be saved in the host's receipt (its record of what was applied). `stored` is the
-    /// cluster's policy before this run.
+    /// Returns the task groups that this policy declares, each with the profile that it had before the tool managed it.
+    /// The result is recorded on the host for later runs. `stored` is the cluster's policy before this run.
     pub fn applied(&self, earlier: &Applied, stored: Option<&Stored>) -> Applied {
         let found = |group: &Group| match earlier.get(group).or(self.inherited.get(group)) {
             Some(found) => found.clone(),

@@ -35,7 +35,7 @@ impl Kind {
     /// Both kinds.
     pub const ALL: [Self; 2] = [Self::Netgroup, Self::Network];
 
-    /// Its keyword in rules.
+    /// The keyword for this kind of group in policy rules.
     pub fn keyword(self) -> &'static str {
         match self {
             Self::Netgroup => "netgroup",
@@ -115,12 +115,12 @@ impl Group {
         self.kind == Kind::Netgroup && self.name() == PUBLIC
     }
 
-    /// Its kind.
+    /// Whether the group is a netgroup or a Docker network.
     pub fn kind(&self) -> Kind {
         self.kind
     }
 
-    /// Its name.
+    /// The group's name.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -139,7 +139,7 @@ impl Group {
         format!("{}:{}", self.kind, self.name)
     }
 
-    /// The header of its table in an inventory.
+    /// The header of the group's TOML table in the inventory, such as `[netgroups.web]`.
     pub fn header(&self) -> String {
         let quote = if self.name.contains('.') { "\"" } else { "" };
         format!("[{}s.{quote}{}{quote}]", self.kind, self.name)
@@ -188,7 +188,7 @@ impl TryFrom<String> for Group {
 pub enum Tag {
     /// The tag of a group's members.
     Group(Group),
-    /// Any other tag.
+    /// A tag that does not identify a task group.
     Plain(Arc<str>),
 }
 

@@ -1,4 +1,4 @@
-//! The connectivity matrix: which parties may reach which others.
+//! The connectivity matrix: which task groups, hosts and other addresses may connect to which others.
 
 use std::fmt;
 
@@ -36,7 +36,8 @@ impl<'a> Matrix<'a> {
         Self { policy, parties }
     }
 
-    /// One cell of the matrix; `None` if neither party is a task, because the policy does not cover such connections.
+    /// The traffic that `from` may send to `to`, which is one cell of the matrix. Returns `None` if neither is a task,
+    /// because the policy does not cover such connections.
     pub fn reach(&self, from: &Party, to: &Party) -> Option<Reach> {
         if !from.is_task() && !to.is_task() {
             return None;

@@ -12,7 +12,7 @@ use model::HostName;
 /// The label for all addresses that are outside the tasks' IP pool and that no rule mentions.
 const ELSEWHERE: &str = "(elsewhere)";
 
-/// The addresses of a cluster.
+/// The addresses in a cluster: those of its hosts, and the IP pool of its tasks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Site {
     /// The pool from which tasks get their addresses.
@@ -26,25 +26,28 @@ pub struct Site {
 /// A host of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SiteHost {
-    /// Its name.
+    /// The host's name.
     pub name: HostName,
-    /// The port at which executors in netgroups reach the host's agent; `None` if the host cannot run such executors.
+    /// The port of the host's Mesos agent, which executors that run in netgroups must be able to reach. `None` if the
+    /// host cannot run such executors.
     pub agent_port: Option<u16>,
 }
 
 /// One end of a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Party {
-    /// The kind of a task's groups; `None` for anything other than a task with its own IP address.
+    /// For a task with its own IP address, whether it is in netgroups or in a Docker network. `None` for any other
+    /// endpoint, such as a host.
     pub kind: Option<Kind>,
     /// A task's groups, in the order in which their rules apply.
     pub groups: Vec<Group>,
     /// For a host, its name. For a task, the name of the host that it runs on. A task with `None` is assumed to run on
     /// a different host than the other end of the connection.
     pub host: Option<HostName>,
-    /// The range that the party's address is known to be in.
+    /// The range that this endpoint's IP address is known to be in.
     pub(super) address: Ipv4Net,
-    /// The address range known to contain the source address of packets that this endpoint sends to tasks.
+    /// The range that the source address is known to be in when this endpoint sends packets to tasks. It differs from
+    /// `address` for a host that reaches tasks through a tunnel.
     pub(super) source: Ipv4Net,
 }
 
@@ -61,7 +64,7 @@ impl Party {
         Self { address: address.into(), source: address.into(), ..self }
     }
 
-    /// Whether it is a task, and so has rules.
+    /// Whether this endpoint is a task. Only tasks have policy rules.
     pub fn is_task(&self) -> bool {
         self.kind.is_some()
     }
@@ -90,7 +93,7 @@ impl Site {
         Party { kind: None, groups: Vec::new(), host: host.map(|host| host.name.clone()), address, source }
     }
 
-    /// A task of each group, with its name.
+    /// Returns one representative task for each of the `groups`, with a display label for that group.
     pub(super) fn tasks(&self, groups: &BTreeSet<&Group>) -> Vec<(String, Party)> {
         let label = |group: &Group| match self.hosts.values().any(|host| host.name.as_str() == group.name()) {
             true => group.full_label(),
@@ -100,8 +103,9 @@ impl Site {
         groups.iter().copied().map(task).collect()
     }
 
-    /// Returns the labelled non-task endpoints that these rules can tell apart: one for each CIDR in the rules that is
-    /// outside the tasks' IP pool, and a final one for all other addresses.
+    /// Returns one representative machine, with a label, for each address range that these rules can tell apart. There
+    /// is one for each CIDR that the rules mention, and a final one for all other addresses. CIDRs inside the tasks' IP
+    /// pool are skipped.
     pub(super) fn machines<'a>(&self, rules: impl Iterator<Item = &'a Rule>) -> Vec<(String, Party)> {
         let everything = Ipv4Net::default();
         let mut cidrs: BTreeSet<Ipv4Net> = rules.flat_map(Rule::sides).filter_map(Side::ipv4).collect();

@@ -37,11 +37,11 @@ impl fmt::Display for Direction {
 /// The rules of a group, and the tags of its members.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Profile {
-    /// The rules for connections to its members, in order.
+    /// The rules for incoming connections to the group's tasks, in order.
     pub inbound: Vec<Rule>,
-    /// The rules for connections that its members open, in order.
+    /// The rules for connections that the group's tasks open, in order.
     pub outbound: Vec<Rule>,
-    /// The tags, including the group's own tag.
+    /// The tags that the group's tasks carry, including the one that identifies the group itself.
     pub tags: BTreeSet<Tag>,
 }
 
@@ -84,7 +84,7 @@ impl Profile {
         self.all_rules().flat_map(Rule::tags).filter_map(Tag::group)
     }
 
-    /// The profile with each tag replaced, also in its rules.
+    /// Returns the profile with `replace` applied to each of its own tags and to each tag in its rules.
     pub(crate) fn with_tags(self, replace: impl Fn(Tag) -> Tag) -> Self {
         let in_rules = |rules: Vec<Rule>| rules.into_iter().map(|rule| rule.with_tags(&replace)).collect();
         let tags = self.tags.into_iter().map(&replace).collect();
@@ -101,7 +101,7 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// Whether it has no group.
+    /// Whether the policy has no task groups.
     pub fn is_empty(&self) -> bool {
         self.profiles.is_empty()
     }

@@ -1,4 +1,5 @@
-//! Parses the parties in policy queries: `web`, `web,db`, `network:web`, `web@agent-1`, `agent-1`, `10.9.0.7`.
+//! Parses the connection endpoints that an operator names when querying the policy: `web`, `web,db`, `network:web`,
+//! `web@agent-1`, `agent-1`, `10.9.0.7`.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -12,7 +13,7 @@ use super::syntax::cidr;
 use model::HostName;
 use model::diagnostic::{alternatives, suggestion};
 
-/// The error for a string that matches no party or is ambiguous.
+/// The error for an endpoint name that matches no task group, host or address, or that is ambiguous.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}\n{help}")]
 pub struct PartyError {
@@ -25,7 +26,7 @@ fn error(message: String, help: impl Into<String>) -> PartyError {
 }
 
 impl Declared {
-    /// Resolves a string to a party.
+    /// Resolves a string such as `web@agent-1` to one end of a connection: a task, a host or an address.
     ///
     /// # Errors
     /// The string matches nothing in the inventory, or is ambiguous.
@@ -63,7 +64,8 @@ impl Declared {
         self.site.hosts.values().map(|host| &host.name)
     }
 
-    /// Resolves a group or host name, optionally prefixed with its kind. A group stands for one of its tasks.
+    /// Resolves the name of a task group or a host to one end of a connection. The name may have a prefix such as
+    /// `network:` or `host:`. A group name resolves to a representative task in that group.
     fn named(&self, text: &str) -> Result<Party, PartyError> {
         let (prefix, name) = text.split_once(':').map_or((None, text), |(prefix, name)| (Some(prefix), name));
         let groups = self.known_groups();
@@ -103,7 +105,7 @@ impl Declared {
         Ok(self.site.task(&groups))
     }
 
-    /// Applies the part after an `@`, which is the task's address or host.
+    /// Gives `task` the address or the host that follows the `@` in a string such as `web@agent-1`.
     fn placed(&self, task: Party, place: &str) -> Result<Party, PartyError> {
         if !task.is_task() {
             return Err(error(format!("`@{place}` is only valid after a group"), "remove the `@` suffix"));

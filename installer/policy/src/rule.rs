@@ -102,7 +102,7 @@ impl Protocol {
         }
     }
 
-    /// Whether its packets have ports.
+    /// Whether packets of this protocol have port numbers.
     pub fn has_ports(self) -> bool {
         matches!(self, Self::Tcp | Self::Udp)
     }
@@ -118,7 +118,7 @@ impl Side {
         }
     }
 
-    /// The ports that it matches.
+    /// The port ranges that this side of the rule matches; all ports if it lists none.
     pub(super) fn matched_ports(&self) -> &[Ports] {
         if self.ports.is_empty() { &[Ports::ALL] } else { &self.ports }
     }
@@ -138,7 +138,7 @@ impl Ports {
         self.first <= other.last && other.first <= self.last
     }
 
-    /// Whether each of its ports is in one of the `ranges`.
+    /// Whether every port in this range is in one of the `ranges`.
     pub(super) fn is_within(self, ranges: &[Self]) -> bool {
         let mut next = self.first;
         while let Some(range) = ranges.iter().find(|range| range.overlaps(Self::one(next))) {

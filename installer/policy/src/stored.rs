@@ -24,13 +24,13 @@ pub struct Stored {
     pub policy: Policy,
     /// The parts of profiles that an inventory cannot express, such as rules with selectors.
     pub(super) foreign: BTreeMap<Group, Vec<String>>,
-    /// The networks by ID.
+    /// The cluster's Docker networks, by network ID.
     pub(super) networks: BTreeMap<String, Group>,
     /// The names of networks that cannot be managed, each with the reason.
     pub(super) unusable: BTreeMap<String, String>,
-    /// The profiles that belong neither to a group nor to a host.
+    /// The names of the Calico profiles that belong to no task group, and that are not per-host profiles either.
     pub(super) others: Vec<String>,
-    /// The tasks in each group, if they were requested.
+    /// The tasks in each group. Empty unless the policy was read with its tasks.
     pub(super) tasks: BTreeMap<Group, Vec<String>>,
 }
 
@@ -205,7 +205,7 @@ impl StoredRule {
         }
     }
 
-    /// The rule, if an inventory can express it.
+    /// Converts the stored rule to a [`Rule`]. Returns `None` if the inventory's rule syntax cannot express it.
     fn into_rule(self) -> Option<Rule> {
         let side = |tag: Option<String>, net: Option<String>, ports: &[StoredPorts]| {
             let cidr = match net {

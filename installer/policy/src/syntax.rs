@@ -29,9 +29,9 @@ const MOST_PORTS: usize = 1000;
 pub struct WrittenRule {
     /// The rule, without its conditions on hosts.
     pub rule: Rule,
-    /// The groups after `netgroup` and `network`.
+    /// The task groups that the rule's `netgroup` and `network` conditions name, each with its byte range in the text.
     pub groups: Vec<(Group, Range<usize>)>,
-    /// The selectors after `hosts`, for the sender and for the receiver.
+    /// The host selectors in the rule's `hosts` conditions: first the sender's, then the receiver's.
     pub hosts: [Option<Selector>; 2],
 }
 
@@ -59,7 +59,7 @@ impl WrittenRule {
     }
 }
 
-/// Parses a rule without `hosts`.
+/// Parses a rule, and rejects `hosts` conditions, which can only be resolved against an inventory.
 impl FromStr for Rule {
     type Err = SyntaxError;
 

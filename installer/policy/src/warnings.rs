@@ -10,7 +10,7 @@ use super::profile::Direction;
 use super::rule::{Ports, Protocol, Rule, Side};
 use model::diagnostic::{Diagnostic, Diagnostics, Place, Spanned, closest};
 
-/// The warnings about a policy, in the order of the file.
+/// The warnings about a network policy, in the order in which the rules appear in the inventory file.
 pub fn warnings(declared: &Declared) -> Diagnostics {
     let mut kinds_by_tag: BTreeMap<&Tag, BTreeSet<Kind>> = BTreeMap::new();
     for (group, profile) in &declared.policy.profiles {
@@ -39,7 +39,7 @@ fn never(place: &Place, why: &str, help: impl Into<String>) -> Diagnostic {
 /// The context for checking one rule list.
 struct Review<'a> {
     declared: &'a Declared,
-    /// The kinds of the declared groups that have each tag.
+    /// For each tag, the kinds (netgroup or Docker network) of the declared groups that carry it.
     kinds_by_tag: &'a BTreeMap<&'a Tag, BTreeSet<Kind>>,
     group: &'a Group,
     direction: Direction,
