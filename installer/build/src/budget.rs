@@ -1,7 +1,7 @@
-//! The number of concurrent builds, and of compiler processes in each.
+//! Decides how many packages are built concurrently, and how many compiler processes each build may run.
 
-/// The memory of one compiler process, in bytes. The largest known translation units, with templates of protobuf and
-/// boost, take about 1.4 GiB with g++ 12 and `-O2`.
+/// The estimated memory use of one compiler process, in bytes. The largest known translation units use protobuf and
+/// boost templates, and take about 1.4 GiB with g++ 12 and `-O2`.
 const COMPILER: u64 = 3 << 29;
 
 /// The degree of parallelism that a build run may use.
@@ -17,8 +17,8 @@ impl Budget {
     /// Decides how many builds and compiler processes fit into `cores` CPU cores and `memory` bytes.
     ///
     /// `jobs` is the operator's limit on concurrent builds, and `compiling` is the number of packages that compile
-    /// code. Each build may use all cores, because two such builds take no longer in parallel than in sequence. Memory
-    /// is divided among the builds, because the kernel kills compilers when memory runs out.
+    /// code. Cores are not divided among the builds: two builds that each use all cores take no longer in parallel than
+    /// in sequence. Memory is divided among the builds, because the kernel kills compilers when memory runs out.
     pub(super) fn new(jobs: Option<usize>, cores: usize, memory: u64, compiling: usize) -> Self {
         let fit = usize::try_from(memory / COMPILER).unwrap_or(usize::MAX).max(1);
         let packages = jobs.unwrap_or_else(|| cores.min(fit)).max(1);

@@ -1,5 +1,5 @@
-//! The third-party code in a package: `specs/bundled/<package>.toml.tera`. This one list is the source of the spec's
-//! `Provides: bundled(…)`, of its `License`, and of the bill of materials.
+//! Parses `specs/bundled/<package>.toml.tera`, which lists the third-party code bundled in a package. The spec's
+//! `Provides: bundled(…)` and `License` tags and the software bill of materials are all generated from this list.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use serde::Deserialize;
 use model::diagnostic::Explanation;
 use repository::Bundled;
 
-/// An entry of the list, whose key is the library's name.
+/// One bundled library. In the TOML file, the entry's key is the library's name.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
@@ -17,7 +17,7 @@ struct Entry {
     subpackage: Option<String>,
 }
 
-/// Parses a rendered list, and sorts it by name.
+/// Parses the rendered TOML list of bundled libraries, and returns the libraries sorted by name.
 ///
 /// # Errors
 /// The text is not such a list, or a licence is not an SPDX expression.

@@ -1,4 +1,4 @@
-//! Named TOML definitions below `specs/`: releases and distribution profiles.
+//! Reads the TOML files below `specs/` that define releases and distribution profiles.
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;

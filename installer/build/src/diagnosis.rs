@@ -2,7 +2,7 @@
 
 use super::distro::{Distro, PackageManager};
 
-/// Hints for a failed build: a few lines, each based on a line of the log.
+/// Returns up to five hints about why a build failed. Each hint is derived from one line of the build's `log`.
 pub(super) fn diagnose(log: &str, distro: &Distro) -> Vec<String> {
     let mut hints: Vec<String> = Vec::new();
     let mut patch = Patch::default();
@@ -71,8 +71,8 @@ fn other(line: &str) -> Option<String> {
     Some(format!("configure failed: {}", error.trim()))
 }
 
-/// Returns a hint for a missing file: the command that installs its package if the profile lists one, or otherwise a
-/// command that searches for the package.
+/// Returns a hint for a file that the build could not find. If the distribution profile lists the package that provides
+/// the file, the hint is the command that installs it. Otherwise the hint is a command that searches for that package.
 fn install(distro: &Distro, what: &str, path: &str) -> String {
     let suffix = path.rsplit_once("/usr/include/").map_or(path, |(_, header)| header);
     let brings = |require: &super::distro::BuildRequire| {

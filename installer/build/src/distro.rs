@@ -1,4 +1,5 @@
-//! Distribution profiles: the names and paths of one distribution (`specs/distros/*.toml`).
+//! Distribution profiles (`specs/distros/*.toml`). A profile holds the package names and paths that are specific to one
+//! Linux distribution.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -193,10 +194,10 @@ impl Distro {
         Ok(document.finish(Self { id: id.to_owned(), file, ..profile })?)
     }
 
-    /// The profile for `os_release`, the text of this machine's `/etc/os-release`.
+    /// Returns the distribution profile that matches `os_release`, the text of this machine's `/etc/os-release`.
     ///
     /// # Errors
-    /// No profile matches; the error lists all and explains how to choose one.
+    /// No profile matches; the error lists all profiles and explains how to choose one.
     pub fn recognise(data: &Data, os_release: &str) -> Result<Self, BuildError> {
         let os = OsRelease::read(os_release);
         let known: Vec<_> = data.stems("specs/distros", ".toml").collect();
@@ -210,9 +211,12 @@ impl Distro {
         Err(BuildError::UnknownMachine { id, version_id, known: known.join(", ") })
     }
 
-    /// Returns the profile whose install command suits the machine with this `/etc/os-release`. The order of preference
-    /// is: `self` if it matches the machine, any other profile that matches, and the last profile of the same
-    /// distribution family (Debian's profile for Ubuntu).
+    /// Returns the distribution profile whose package install command suits the machine with this `/etc/os-release`. In
+    /// order of preference:
+    ///
+    /// 1. `self`, if it matches the machine.
+    /// 2. Any other profile that matches the machine.
+    /// 3. The last profile of the same distribution family, such as Debian's profile for Ubuntu.
     pub(super) fn or_closest(&self, data: &Data, os_release: &str) -> Option<Self> {
         let os = OsRelease::read(os_release);
         if self.matches.accepts(os) {
@@ -241,12 +245,13 @@ impl Distro {
         tag.replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "_")
     }
 
-    /// The epoch of a package; `None` if it has none.
+    /// The RPM epoch that this profile sets for `package`; `None` if it sets none.
     pub(super) fn epoch(&self, package: &PackageName) -> Option<&str> {
         self.macros.get(&format!("{}_epoch", package.as_str().replace('-', "_"))).map(String::as_str)
     }
 
-    /// Adapts the profile for building directly on the machine with this `/etc/os-release`.
+    /// Adapts the profile for building directly on the machine with this `/etc/os-release`. If the profile has
+    /// `any_version` and the machine runs the same distribution, the packages then target the machine's version.
     #[must_use]
     pub fn built_on(mut self, os_release: &str) -> Self {
         let os = OsRelease::read(os_release);

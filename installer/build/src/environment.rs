@@ -17,7 +17,7 @@ pub(super) type Environment = BTreeMap<String, String>;
 #[derive(Debug, Default)]
 pub(super) struct Installed {
     packages: BTreeMap<String, Package>,
-    /// Packages by the capabilities that they provide.
+    /// Maps each capability, such as a virtual package or a shared library, to the installed packages that provide it.
     providers: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -88,7 +88,8 @@ impl Installed {
         self.packages.insert(name.to_owned(), package);
     }
 
-    /// The installed packages among `names` and all their installed dependencies.
+    /// Returns the versions of the packages in `names` and of all their transitive dependencies. Packages that are not
+    /// installed are omitted.
     pub(super) fn closure<'a>(&'a self, names: impl IntoIterator<Item = &'a str>) -> Environment {
         let mut found = Environment::new();
         let mut open: Vec<&str> = names.into_iter().collect();
@@ -109,7 +110,7 @@ impl Installed {
     }
 }
 
-/// The command whose output [`Installed::read`] parses.
+/// Returns the program and arguments that list the installed packages. [`Installed::read`] parses the output.
 pub(super) fn question(manager: PackageManager) -> (&'static str, &'static [&'static str]) {
     match manager {
         PackageManager::Dpkg => (

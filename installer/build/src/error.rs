@@ -12,14 +12,14 @@ use model::diagnostic::{Diagnostic, Diagnostics, Explanation, suggestion, with_c
 /// Why a build failed. The message includes help.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
-    /// An unknown name.
+    /// A name, for example of a release or a package, is not known.
     #[error("unknown {kind} `{name}`\n{help}")]
     Unknown {
         /// The kind of item that was looked up.
         kind: &'static str,
-        /// The name.
+        /// The name that was not found.
         name: String,
-        /// A suggested name, or all known names.
+        /// Help text that suggests a similar name, or lists all known names.
         help: String,
     },
     /// No distribution profile matches this machine.
@@ -32,13 +32,13 @@ pub enum BuildError {
         id: String,
         /// `VERSION_ID` of `/etc/os-release`.
         version_id: String,
-        /// The available profiles.
+        /// The names of the available distribution profiles, separated by commas.
         known: String,
     },
     /// Errors in a release, a profile or a template.
     #[error(transparent)]
     Diagnostics(#[from] Diagnostics),
-    /// A data file is missing or not text.
+    /// A data file, such as a spec template or a release file, is missing or is not text.
     #[error(transparent)]
     Data(#[from] DataError),
     /// A value in a data file cannot be used.
@@ -46,7 +46,7 @@ pub enum BuildError {
     File {
         /// The display name of the file.
         file: String,
-        /// The problem.
+        /// What is wrong with the value, with help.
         problem: Explanation,
     },
     /// The distribution's profile declares that it has no package for a build requirement.
@@ -56,11 +56,11 @@ pub enum BuildError {
          have a package for it"
     )]
     UnpackagedRequirement {
-        /// The profile's file.
+        /// The name of the distribution profile's file.
         file: String,
         /// The distribution's name.
         distro: String,
-        /// The build requirement.
+        /// The name of the build requirement that has no package.
         name: String,
     },
     /// The distribution's profile does not mention a build requirement.
@@ -69,9 +69,9 @@ pub enum BuildError {
          }}`, or correct the name in the release"
     )]
     UndefinedRequirement {
-        /// The profile's file.
+        /// The name of the distribution profile's file.
         file: String,
-        /// The build requirement.
+        /// The name of the undefined build requirement.
         name: String,
     },
     /// Programs or files are missing on the build machine.
@@ -79,7 +79,7 @@ pub enum BuildError {
     MissingTools {
         /// The missing programs and files.
         missing: String,
-        /// How to install them on this machine.
+        /// Help text that explains how to install the missing programs and files on this machine.
         remedy: String,
     },
     /// The build machine has an architecture that is not supported.
@@ -94,15 +94,15 @@ pub enum BuildError {
     /// The build machine has several problems.
     #[error("{}", .0.iter().map(|error| with_causes(error)).collect::<Vec<_>>().join("\n\n"))]
     Machine(Vec<BuildError>),
-    /// A source is unavailable.
+    /// A package's source, such as a download or a git commit, cannot be obtained.
     #[error(transparent)]
     Source(#[from] SourceError),
-    /// Several sources are unavailable.
+    /// Several package sources cannot be obtained.
     #[error("{}", problems.join("\n"))]
     Sources {
         /// The error for each source, with its help.
         problems: Vec<String>,
-        /// Whether at least one of the errors was caused by a server.
+        /// Whether at least one source failed because of its download server, rather than because of a local problem.
         unreachable: bool,
     },
     /// The chosen back end is not installed.
@@ -111,11 +111,11 @@ pub enum BuildError {
          --backend host."
     )]
     NoBackend {
-        /// The back end.
+        /// The name of the chosen back end: `mock` or `container`.
         backend: &'static str,
         /// The missing programs.
         programs: String,
-        /// How to install them.
+        /// Help text that explains how to install the missing programs.
         remedy: String,
     },
     /// There is not enough disk space.
@@ -126,40 +126,40 @@ pub enum BuildError {
         bytesize::ByteSize(*needed).display()
     )]
     NoSpace {
-        /// The directory.
+        /// The directory whose file system has too little space.
         directory: Utf8PathBuf,
-        /// Free bytes.
+        /// The free space, in bytes.
         free: u64,
-        /// Required bytes.
+        /// The space that the build may need, in bytes.
         needed: u64,
-        /// The option that selects the directory.
+        /// The command-line option that selects the directory: `--out` or `--cache`.
         option: &'static str,
     },
     /// The signing key is unusable.
     #[error("cannot sign with the key `{key}`: {problem}")]
     Key {
-        /// The key as given.
+        /// The signing key, as the operator specified it.
         key: String,
-        /// The error, with its help.
+        /// Why the key cannot be used, with help.
         problem: Explanation,
     },
-    /// The repository is signed, and this build is not.
+    /// The existing repository is signed, but this build was started without a signing key.
     #[error(
         "cannot add unsigned packages to {directory}: its packages are signed by {fingerprint}\nPass \
          --sign {fingerprint}, or choose another directory with --out."
     )]
     Unsigned {
-        /// The repository.
+        /// The directory of the signed repository.
         directory: Utf8PathBuf,
-        /// The key's fingerprint.
+        /// The fingerprint of the key that signed the repository.
         fingerprint: String,
     },
     /// `build --verify` cannot read the existing build that it is to check.
     #[error("cannot find a build to verify in {directory}\n{problem}")]
     Verify {
-        /// The directory.
+        /// The directory that was searched for a build.
         directory: Utf8PathBuf,
-        /// The problem.
+        /// Why no build could be read from the directory.
         problem: String,
     },
     /// rpmbuild failed.
@@ -173,7 +173,7 @@ pub enum BuildError {
     Failed {
         /// The number of packages that failed or were skipped.
         failed: usize,
-        /// The number of packages to build.
+        /// The total number of packages that this run had to build.
         total: usize,
     },
     /// Another build is using the output directory.
@@ -182,7 +182,7 @@ pub enum BuildError {
          --out."
     )]
     Locked {
-        /// The directory.
+        /// The locked output directory.
         directory: Utf8PathBuf,
     },
     /// The directory's path contains characters that rpmbuild does not support.
@@ -191,7 +191,7 @@ pub enum BuildError {
          `%\\$,`\nChoose another directory with --out."
     )]
     DirectoryName {
-        /// The directory.
+        /// The directory whose path is not supported.
         directory: Utf8PathBuf,
     },
     /// A program of the build tool chain failed.
@@ -206,13 +206,13 @@ pub enum BuildError {
 #[derive(Debug, thiserror::Error)]
 #[error("building `{package}` failed{step} ({status}); last lines of {log}:\n{tail}{hints}")]
 pub struct FailedPackage {
-    /// The package.
+    /// The package whose build failed.
     pub package: PackageName,
     /// The spec section that failed, such as ` in %build`. Empty if no section had started.
     pub step: String,
     /// The exit status of rpmbuild.
     pub status: String,
-    /// The log.
+    /// The path of the build log.
     pub log: Utf8PathBuf,
     /// The last lines of the log.
     pub tail: String,
@@ -225,13 +225,14 @@ impl BuildError {
         IoError::new(doing, source).into()
     }
 
-    /// Combines the results of the checks of the build machine.
+    /// Combines the results of several checks of the build machine into one result that reports every error.
     pub(super) fn all(results: Vec<Result<(), Self>>) -> Result<(), Self> {
         let mut errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
         if errors.len() > 1 { Err(Self::Machine(errors)) } else { errors.pop().map_or(Ok(()), Err) }
     }
 
-    /// The error for the unknown `name` of a `kind`, with a suggestion from `known`.
+    /// Returns the error for an unknown `name`, with a suggestion taken from the `known` names. `kind` is what was
+    /// looked up, such as "package".
     pub(super) fn unknown<'a>(
         kind: &'static str,
         name: &str,

@@ -129,16 +129,16 @@ impl std::fmt::Display for Reason {
 /// The result of a build.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Summary {
-    /// The release.
+    /// The name of the release that was built.
     pub release: String,
-    /// The distribution profile.
+    /// The name of the distribution profile that the packages were built for.
     pub distro: String,
     /// The repository directory.
     #[serde(rename = "folder")]
     pub directory: Utf8PathBuf,
     /// The number of built packages.
     pub built: usize,
-    /// The number of unchanged packages.
+    /// The number of packages that were not rebuilt, because their inputs are unchanged.
     pub unchanged: usize,
     /// For `build --verify`: the number of repository files that differ from their rebuilt versions.
     pub different: usize,

@@ -19,7 +19,8 @@ pub struct Difference {
     pub new: Option<String>,
 }
 
-/// The changed inputs, sorted by name. Installed packages are compared one by one.
+/// Returns the cache key inputs that differ between two builds of a package, sorted by name. If the packages installed
+/// in the build environment differ, each changed package is listed separately.
 pub(super) fn differences(old: &PackageBuild, new: &PackageBuild) -> Vec<Difference> {
     let (before, after) = (to_current_inputs(&old.inputs), to_current_inputs(&new.inputs));
     let mut found: Vec<_> =

@@ -14,14 +14,14 @@ const ENVIRONMENT: &str = "environment.json";
 /// The results of a package's build.
 #[derive(Debug, Clone, Default)]
 pub(super) struct FinishedBuild {
-    /// The RPMs.
+    /// The paths of the binary RPMs.
     pub(super) rpms: Vec<Utf8PathBuf>,
     /// The source RPM.
     pub(super) source_rpm: Option<Utf8PathBuf>,
-    /// rpmlint's report; `None` if it is not installed.
+    /// rpmlint's report; `None` if rpmlint is not installed.
     pub(super) lint: Option<String>,
-    /// The packages that were installed in the build environment. Only set for back ends where this list is not known
-    /// until the build has finished.
+    /// The packages that were installed in the build environment. Only the mock back end sets this, because its list is
+    /// not known until the build has finished.
     pub(super) environment: Option<Environment>,
 }
 
@@ -78,7 +78,7 @@ pub(super) fn environment_of(topdir: &Utf8Path) -> Option<Environment> {
     Some(read_installed(&text))
 }
 
-/// Parses lines that begin with `name-version-release.arch`.
+/// Parses mock's list of installed packages, in which each line begins with `name-version-release.arch`.
 fn read_installed(text: &str) -> Environment {
     let read = |line: &str| {
         let nevra: model::Nevra = line.split_whitespace().next()?.parse().ok()?;

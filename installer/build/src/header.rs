@@ -78,7 +78,7 @@ pub(super) fn describe(directory: &Utf8Path) -> Result<Vec<BuiltPackage>, BuildE
     Ok(packages)
 }
 
-/// The executable files and links in a built RPM.
+/// Returns the paths of the executable files and the symbolic links in a built RPM.
 fn programs(file: &Utf8Path) -> Result<Vec<String>, BuildError> {
     let mut rpm = program::command("rpm");
     rpm.args(["-qp", "--nosignature", "--qf", "[%{FILEMODES:perms} %{FILENAMES}\\n]"]).arg(file);

@@ -23,40 +23,42 @@ const BUILD_ROOT: [&str; 2] = ["rpmbuild", "tar"];
 /// A package with everything that its build depends on.
 #[derive(Debug)]
 pub(super) struct Job {
-    /// The package.
+    /// The name of the package to build.
     pub(super) package: PackageName,
-    /// The component's version.
+    /// The version of the software that is packaged.
     pub(super) version: String,
     /// Whether the build compiles code.
     pub(super) compiles: bool,
     /// The rendered spec with its additional files.
     pub(super) spec: RenderedSpec,
-    /// The sources.
+    /// The source files that the spec builds from.
     pub(super) sources: Vec<SourceFile>,
-    /// The packages of this release that this one depends on, with their cache keys.
+    /// The other packages of the release that this package depends on, each with its cache key.
     pub(super) needs: Vec<(PackageName, Digest)>,
     /// The distribution packages that the build uses.
     pub(super) packages: Vec<String>,
     /// The installed versions of `packages` and of their dependencies. Empty if the versions are not known until the
     /// build has finished.
     pub(super) environment: Environment,
-    /// All inputs that affect the result, by name.
+    /// The inputs of the cache key, by name: everything that affects the built RPMs.
     pub(super) inputs: BTreeMap<String, String>,
-    /// The digest of the inputs: equal keys mean equal RPMs.
+    /// The cache key: a digest of `inputs`. Builds with equal keys produce equal RPMs.
     pub(super) key: Digest,
 }
 
-/// The properties of the build machine that affect the result.
+/// The properties of the build machine that affect the cache key of a package.
 pub(super) struct BuildHost<'a> {
-    /// The installed packages; `None` unless packages are built on this machine or in an image.
+    /// The packages installed in the build environment; `None` for the mock back end, where they are not known in
+    /// advance.
     pub(super) installed: Option<&'a Installed>,
-    /// The back end.
+    /// The back end that runs the builds.
     pub(super) builder: &'a Builder,
     /// Returns whether the output directory has a build of a package with this cache key.
     pub(super) is_built: &'a dyn Fn(&PackageName, Digest) -> bool,
 }
 
-/// Renders the specs of `packages`, which must be in dependency order.
+/// Returns a build job for each of `packages`, with its rendered spec and its cache key. `packages` must be in
+/// dependency order.
 pub(super) fn prepare(
     request: &Request<'_>,
     release: &Release,
@@ -89,8 +91,8 @@ pub(super) fn prepare(
             key: Digest::of(""),
         };
         job.inputs = inputs(&job, distro, release.source_date_epoch, build_host.builder.input(distro));
-        // If the package was already built under a cache key in the legacy format, keep that key. The key is an input
-        // of dependent packages, so changing it would rebuild them too.
+        // Version 0.2.0 of this tool computed cache keys differently. If the package was already built under such a
+        // legacy key, keep that key. The key is an input of dependent packages, so changing it would rebuild them too.
         let former = key::to_legacy_inputs(&job.inputs, build_host.builder.image());
         if (build_host.is_built)(name, key::of(name, &former)) {
             job.inputs = former;
@@ -108,7 +110,7 @@ pub(super) fn packages_of(recipe: &Recipe, distro: &Distro) -> Vec<String> {
     packages.into_iter().map(str::to_owned).collect()
 }
 
-/// All inputs that affect the result, by name. Two builds with equal inputs produce equal RPMs.
+/// Returns the inputs of a job's cache key, by name. Two builds with equal inputs produce equal RPMs.
 fn inputs(job: &Job, distro: &Distro, epoch: u64, backend: Option<String>) -> BTreeMap<String, String> {
     let mut inputs = BTreeMap::new();
     let mut add = |kind: &str, name: &str, value: String| {
@@ -138,7 +140,7 @@ fn inputs(job: &Job, distro: &Distro, epoch: u64, backend: Option<String>) -> BT
 }
 
 impl Job {
-    /// The package's entry in `build.json`.
+    /// Returns the record of this package's build for the repository manifest, `build.json`.
     pub(super) fn record(&self) -> PackageBuild {
         let sources = self.sources.iter().map(|source| SourceRecord {
             name: source.name.clone(),

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use model::{Digest, PackageName};
 
-/// The inputs of a build, by name.
+/// The inputs of a build's cache key, as a map from name to value.
 pub(super) type Inputs = BTreeMap<String, String>;
 
-/// The cache key input that represents this tool's own effect on the packages: the macros and variables that it passes
-/// to rpmbuild, and the way it packs sources. Incrementing the number rebuilds all packages, so do it only when a
-/// change to the tool alters the packages.
+/// The name and value of the cache key input that versions this tool's build procedure. The procedure covers the macros
+/// and variables that the tool passes to rpmbuild, and the way it packs sources. Incrementing the number rebuilds all
+/// packages, so do it only when a change to the tool alters the packages.
 pub(super) const PROCEDURE: (&str, &str) = ("procedure", "1");
 
 /// The name of the cache key input that holds mock's configuration name or the container image.
@@ -26,7 +26,8 @@ pub(super) fn of(package: &PackageName, inputs: &Inputs) -> Digest {
     Digest::of(format!("{package}\n{lines}"))
 }
 
-/// Converts `inputs` to the format that version 0.2.0 recorded. `image` is the prepared container image.
+/// Converts the cache key `inputs` to the format that version 0.2.0 of this tool recorded. For a container build,
+/// `image` is the image that has the build requirements installed.
 pub(super) fn to_legacy_inputs(inputs: &Inputs, image: Option<&str>) -> Inputs {
     let mut inputs = replaced(inputs, FIRST_PROCEDURE, FIRST_TOOL);
     inputs.extend(image.map(|image| (BACK_END.to_owned(), format!("container {image}"))));

@@ -77,17 +77,18 @@ use supply::Supply;
 /// What to build, with which inputs, and where the output goes.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
-    /// The data files.
+    /// The data files: spec templates, releases and distribution profiles.
     pub data: &'a Data,
     /// The release's name.
     pub release: &'a str,
     /// The packages to build; empty builds the whole release.
     pub packages: &'a [String],
-    /// Whether an unavailable source stops the run before anything is built.
+    /// Whether every source must be available. If so, an unavailable source stops the run before anything is built.
     pub needs_all: bool,
-    /// The packages for which to report why they would be built. If this list is not empty, nothing is built.
+    /// The packages named with `--explain`. If this list is not empty, the run builds nothing, and only reports why
+    /// each of these packages would be built.
     pub explain: &'a [String],
-    /// The distribution profile; `None` selects the one that matches this machine.
+    /// The name of the distribution profile to build for; `None` selects the profile that matches this machine.
     pub distro: Option<&'a str>,
     /// The output directory, which contains the repositories.
     pub out: &'a Utf8Path,
@@ -95,7 +96,7 @@ pub struct Request<'a> {
     pub sources: &'a sources::Options,
     /// The build environment: this machine, mock or a container.
     pub backend: Backend,
-    /// The number of packages built in parallel; `None` derives it from cores and memory.
+    /// The maximum number of packages to build in parallel; `None` derives the number from the CPU cores and memory.
     pub jobs: Option<usize>,
     /// The memory limit for compilers in bytes; `None` uses the available memory.
     pub memory: Option<u64>,
@@ -103,7 +104,7 @@ pub struct Request<'a> {
     pub sign: Option<&'a str>,
     /// The URL at which hosts reach the output directory, for the generated `.repo` file.
     pub base_url: Option<&'a str>,
-    /// Cancels the run when set.
+    /// A flag that cancels the run when it is set to `true`.
     pub cancel: &'a AtomicBool,
 }
 
@@ -182,7 +183,7 @@ pub fn check(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
     Ok(Summary { release, distro, directory, built: 0, unchanged: 0, different: 0, missing: BTreeMap::new() })
 }
 
-/// Loads the distribution profile and the release, adapted to that profile.
+/// Loads the distribution profile and the release, and applies the release's overrides for that distribution.
 fn load(
     request: &Request<'_>,
     observe: &(dyn Fn(BuildEvent) + Sync),

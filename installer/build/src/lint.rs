@@ -7,10 +7,11 @@ use data::Data;
 use local::program;
 use repository::Lint;
 
-/// The rpmlint configuration, which lists the disabled checks with reasons. It also works for running rpmlint by hand.
+/// The path of the rpmlint configuration, which lists the disabled checks with reasons. The same file can be used to
+/// run rpmlint by hand.
 const CONFIG: &str = "specs/rpmlint.toml";
 
-/// Runs rpmlint on RPMs; `None` if it is not installed. The report is deterministic.
+/// Runs rpmlint on `rpms` and returns its report, which is deterministic. Returns `None` if rpmlint is not installed.
 ///
 /// # Errors
 /// rpmlint does not start.
@@ -32,7 +33,7 @@ pub(super) fn lint(data: &Data, rpms: &[Utf8PathBuf]) -> Result<Option<String>, 
     Ok(Some(tidy(&String::from_utf8_lossy(&output.stdout))))
 }
 
-/// The sorted findings, without rpmlint's timing and configuration lines.
+/// Returns the findings in rpmlint's output, sorted, without the lines about timing and configuration.
 fn tidy(text: &str) -> String {
     let mut findings: Vec<&str> = text.lines().filter(|line| severity(line).is_some()).collect();
     findings.sort_unstable();

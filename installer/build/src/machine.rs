@@ -14,7 +14,8 @@ use model::PackageName;
 use model::diagnostic::Explanation;
 use repository::PackageSet;
 
-/// The architecture of the binaries and images that releases download.
+/// The only supported CPU architecture. The prebuilt binaries and images that releases download are for this
+/// architecture.
 const ARCHITECTURE: &str = "x86_64";
 
 /// Checks the prerequisites for building `packages`.
@@ -27,8 +28,8 @@ pub(super) fn check_for_build(
     BuildError::all(check_prerequisites(request, release, distro, packages, &BTreeSet::new()))
 }
 
-/// Like [`check_for_build`], but also finds problems that `sources lock` or a build into `directory` would only hit
-/// partway through.
+/// Runs the checks of [`check_for_build`] and some additional ones. The additional checks find problems that would
+/// otherwise appear only partway through `sources lock`, or partway through a build into `directory`.
 pub(super) fn check_in_advance(
     request: &Request<'_>,
     release: &Release,

@@ -1,10 +1,11 @@
-//! The RPM macros of a build profile, for rpmbuild and for the preamble of specs.
+//! The rpm macros for a distribution profile. They are passed to rpmbuild, and defined in the preamble of each spec.
 
 use std::collections::BTreeMap;
 
 use super::distro::Distro;
 
-/// Returns the macros that do not depend on the back end. Changing them requires incrementing `PROCEDURE` in `key.rs`.
+/// Returns the rpm macros that are the same for every back end. If you change them, increment `PROCEDURE` in `key.rs`,
+/// so that cached packages are rebuilt.
 pub(super) fn macros(distro: &Distro, make_jobs: usize) -> Vec<(String, String)> {
     let macros = [
         ("_libdir", distro.libdir.clone()),

@@ -23,10 +23,10 @@ use local::program;
 use model::Digest;
 use repository::Manifest;
 
-/// The directory of source RPMs, which is a separate repository.
+/// The subdirectory of source RPMs. It is a separate yum repository with its own metadata.
 pub(super) const SOURCES: &str = "SRPMS";
 
-/// The file with the digests of all other files.
+/// The name of the checksum file, which lists the digests of all other files in the repository.
 pub(super) const SUMS: &str = "SHA256SUMS";
 
 /// Writes all metadata of a repository, and records the digests of `repodata/` in `manifest`.

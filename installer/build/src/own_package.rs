@@ -7,8 +7,8 @@ use super::{BuildError, Release};
 use local::program;
 use model::Version;
 
-/// Removes this tool's own package from `requested` if the binary cannot run on the distribution, and returns a note
-/// that explains why.
+/// Removes this tool's own package from `requested` if the running binary cannot run on `distro`. Returns a note that
+/// explains the removal. `is_named` is whether the operator listed the requested packages explicitly.
 ///
 /// # Errors
 /// The operator requested that package explicitly, or no other package remains.
@@ -47,8 +47,8 @@ fn requirements() -> Option<String> {
     program::capture(&mut elfdeps, "listing the libraries that this executable requires").ok()
 }
 
-/// Returns the requirement of this binary that the distribution does not meet, if any. The glibc version is checked
-/// first, then the libssl version.
+/// Returns the glibc or libssl version that this binary requires and the distribution does not provide, if there is
+/// one. glibc is checked first.
 fn unmet_requirement(requirements: &str, distro: &Distro) -> Option<String> {
     let version = |line: &str| line.split_once("(GLIBC_")?.1.split(')').next()?.parse::<Version>().ok();
     let glibc = requirements.lines().filter_map(version).max();

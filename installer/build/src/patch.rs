@@ -1,4 +1,5 @@
-//! Patches in `specs/patches/<package>/*.patch`, whose headers declare their purpose and versions.
+//! Source patches in `specs/patches/<package>/*.patch`. The header of each patch states why it is needed, and which
+//! versions of the package it applies to.
 //!
 //! ```text
 //! Why: the problem without the patch
@@ -18,14 +19,15 @@ use model::{PackageName, Version};
 /// A patch for a version of a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Patch {
-    /// Its file name.
+    /// The patch's file name.
     pub(super) name: String,
     /// The text of the file.
     pub(super) text: String,
 }
 
-/// Returns the patches for `package` in the version and variant of `recipe`, sorted by name. Patches target upstream
-/// code, so a recipe without an upstream source has none.
+/// Returns the patches of `package` that apply to `recipe`, sorted by name. A patch applies if its header matches the
+/// recipe's version and optional build requirements. Patches modify upstream code, so a recipe without an upstream
+/// source gets none.
 ///
 /// # Errors
 /// A patch header is missing its `Why:` or `Versions:` line.

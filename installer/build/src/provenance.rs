@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use model::PackageName;
 use repository::{Manifest, PackageBuild};
 
-/// The statement about the RPMs of one package.
+/// Returns the in-toto provenance statement for the RPMs of one package.
 pub(super) fn statement(manifest: &Manifest, package: &PackageName, build: &PackageBuild) -> Value {
     let rpms = manifest.packages.iter().filter(|built| build.rpms.contains(&built.file));
     let mut subjects: Vec<Value> = rpms.map(|rpm| subject(rpm.file.as_str(), rpm.sha256)).collect();

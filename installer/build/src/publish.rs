@@ -22,17 +22,17 @@ use repository::{Manifest, PackageBuild, PackageSet};
 
 /// A package to be published.
 pub(super) struct Staged {
-    /// Its entry in `build.json`.
+    /// The package's entry in `build.json`.
     pub(super) build: PackageBuild,
-    /// Its files.
+    /// The package's RPMs and rpmlint report.
     pub(super) files: FinishedBuild,
-    /// Whether it was built in this run and is still unsigned.
+    /// Whether the package was built in this run, and so is not signed yet.
     pub(super) is_new: bool,
 }
 
 /// The output directory for one release, distribution and architecture.
 pub(super) struct OutputDirectory {
-    /// The repository.
+    /// The directory of the published repository.
     pub(super) directory: Utf8PathBuf,
     logs: Utf8PathBuf,
     /// The directory for running builds and for finished builds that are not published yet.
@@ -75,7 +75,7 @@ impl OutputDirectory {
         self.work.join("build").join(package.as_str())
     }
 
-    /// The directory of a package's finished build.
+    /// The directory that holds a package's finished but unpublished build with the cache key `key`.
     pub(super) fn finished(&self, package: &PackageName, key: &Digest) -> Utf8PathBuf {
         self.work.join("built").join(format!("{package}-{}", key.short()))
     }
@@ -97,7 +97,7 @@ impl OutputDirectory {
         sums.lines().all(whole)
     }
 
-    /// Replaces the repository by a new one with the packages in `staged`.
+    /// Replaces the repository with a new one that contains the packages in `staged`.
     ///
     /// The old repository stays complete until the new one replaces it in one step.
     pub(super) fn publish(
@@ -109,8 +109,8 @@ impl OutputDirectory {
     ) -> Result<(), BuildError> {
         let stage = self.work.join("stage");
         remove(&stage)?;
-        // Re-sign all packages when the public key has changed. gpg may now sign with a different subkey, and the
-        // subkey behind the old signatures may expire.
+        // Re-sign all packages if the exported public key differs from the one in the repository. gpg may now sign with
+        // a different subkey, and the subkey that made the old signatures may expire.
         let is_new_key = signer.is_some_and(|signer| !signer.is_published_in(&self.directory));
         let io = |source| BuildError::io(format!("writing {stage}"), source);
         let mut unsigned = Vec::new();
@@ -133,7 +133,7 @@ impl OutputDirectory {
         remove(&self.work)
     }
 
-    /// Swaps `stage` and the repository.
+    /// Replaces the published repository with the new repository in the directory `stage`.
     fn swap(&self, stage: &Utf8Path) -> Result<(), BuildError> {
         let io = |source| BuildError::io(format!("replacing {}", self.directory), source);
         if !self.directory.exists() {
@@ -157,7 +157,8 @@ pub(super) fn lint_file(directory: &Utf8Path, package: &PackageName) -> Utf8Path
     directory.join("rpmlint").join(format!("{package}.txt"))
 }
 
-/// Copies a package's results to their places in a repository.
+/// Copies a package's RPMs and rpmlint report into the new repository in `stage`, and returns the new paths of the
+/// RPMs.
 fn place(stage: &Utf8Path, package: &PackageName, files: &FinishedBuild) -> std::io::Result<FinishedBuild> {
     let sources = stage.join(SOURCES);
     fs::create_dir_all(&sources)?;

@@ -85,7 +85,8 @@ pub struct Recipe {
 pub struct FormerVersion {
     /// The component's version.
     pub version: String,
-    /// Replacements for all sources.
+    /// The sources of this earlier version. When this version is built, they replace the package's whole `sources`
+    /// table.
     pub sources: BTreeMap<String, Source>,
 }
 
@@ -98,11 +99,11 @@ pub struct Variant {
     /// Additional build requirements.
     #[serde(default)]
     pub build_requires: BTreeSet<String>,
-    /// Replacements for all sources.
+    /// The sources to use on this distribution. If set, they replace the package's whole `sources` table.
     pub sources: Option<BTreeMap<String, Source>>,
 }
 
-/// The tag of stub packages, which `stand_in = true` implies.
+/// The `tag` that marks a package as a stub of the real software. The deprecated `stand_in = true` implies this tag.
 pub(super) const STAND_IN: &str = "standin";
 
 fn small_build() -> u32 {
@@ -145,8 +146,8 @@ impl Release {
         }
     }
 
-    /// Sets the version of this tool's own package to the version of the running binary, if the operator's release file
-    /// specifies an older version.
+    /// Raises the version of this tool's own RPM to the version of the running binary. This has an effect only if the
+    /// operator's release file specifies an older version.
     fn use_running_version(&mut self) {
         let own = env!("CARGO_PKG_VERSION");
         let version = |text: &str| text.parse::<model::Version>().ok();
@@ -205,9 +206,12 @@ impl Release {
         diagnostics
     }
 
-    /// Adapts the release to `distro`. Applies the recipes' overrides for that distribution, and removes the packages
-    /// that the distribution already provides. Each entry of `prefers` that the distribution packages becomes a build
-    /// requirement.
+    /// Adapts the release to `distro`:
+    ///
+    /// - Packages that the distribution already provides are removed.
+    /// - Each remaining package gets its overrides for that distribution.
+    /// - Each optional build requirement (`prefers`) that the distribution provides becomes a regular build
+    ///   requirement.
     #[must_use]
     pub fn on(mut self, distro: &Distro) -> Self {
         self.packages.retain(|name, _| !distro.has.contains_key(name));
@@ -237,7 +241,8 @@ impl Recipe {
         distro.packages(self.build_requires.iter().map(String::as_str).chain([SYSTEMD_MACROS]))
     }
 
-    /// Returns each source's name paired with the build requirements in its `exclude_with`.
+    /// Returns the keys of every git source's `exclude_with` table, each paired with the name of its source. These keys
+    /// are names of build requirements.
     fn exclusion_keys(&self) -> impl Iterator<Item = (&str, &String)> {
         self.sources.iter().flat_map(|(name, source)| {
             let keys = match source {
@@ -248,7 +253,8 @@ impl Recipe {
         })
     }
 
-    /// Calls `wrong` for each error, with the path of the value inside the recipe, the message and the help.
+    /// Validates the recipe. Calls `wrong` for each error, with the key path of the invalid value, a message and help
+    /// text.
     fn check(&self, mut wrong: impl FnMut(&[&str], String, &str)) {
         let tag = self.tag.iter().map(|tag| ("tag", tag));
         let former = self.former.iter().map(|former| ("former version", &former.version));

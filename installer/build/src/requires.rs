@@ -8,8 +8,9 @@ use super::BuildError;
 use local::program;
 use model::PackageName;
 
-/// Returns, for each RPM in `files`, the packages among `names` that it requires, either by name or through a
-/// capability that they provide. `names` holds the package name of each file, in the same order as `files`.
+/// Returns, for each RPM in `files`, which of the other RPMs it requires. A requirement counts whether it names the
+/// other package or a capability that the other package provides. `names` holds the package name of each file, in the
+/// same order as `files`.
 ///
 /// # Errors
 /// rpm cannot read one of the files.
@@ -27,7 +28,8 @@ pub(super) fn requires(
     Ok(among(&program::capture(&mut rpm, "reading the dependencies of the built RPMs")?, names))
 }
 
-/// Parses the output of rpm, which has a paragraph for each package.
+/// Parses rpm's listing of provided and required capabilities, which has one paragraph for each package in `names`.
+/// Returns, for each package, the other packages in `names` that it requires.
 fn among(answer: &str, names: &[PackageName]) -> Vec<BTreeSet<PackageName>> {
     let paragraphs: Vec<_> = answer.split("\n\n").zip(names).collect();
     let mut providers: BTreeMap<&str, &PackageName> = BTreeMap::new();

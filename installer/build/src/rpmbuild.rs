@@ -20,17 +20,17 @@ use local::program;
 pub(super) struct Site<'a> {
     /// rpmbuild's `_topdir`, recreated for each build.
     pub(super) topdir: &'a Utf8Path,
-    /// The log file, truncated at the start.
+    /// The build's log file, which is emptied when the build starts.
     pub(super) log: &'a Utf8Path,
     /// The RPMs of the package's dependencies.
     pub(super) needed: &'a [Utf8PathBuf],
     /// The timestamp of all files in the package.
     pub(super) epoch: u64,
-    /// The back end.
+    /// The back end that runs the build.
     pub(super) builder: &'a Builder,
-    /// The number of compiler processes.
+    /// The maximum number of parallel compiler processes (`make -j`).
     pub(super) make_jobs: usize,
-    /// ccache, if it is used.
+    /// The ccache settings; `None` if the build does not use ccache.
     pub(super) ccache: Option<&'a Ccache>,
     /// The flag that interrupts the build.
     pub(super) cancel: &'a AtomicBool,
@@ -39,7 +39,7 @@ pub(super) struct Site<'a> {
 /// The RPMs that a build produced. They are still below rpmbuild's `topdir`.
 #[derive(Debug)]
 pub(super) struct Built {
-    /// The RPMs.
+    /// The paths of the binary RPMs.
     pub(super) rpms: Vec<Utf8PathBuf>,
     /// The source RPM.
     pub(super) source_rpm: Utf8PathBuf,
@@ -62,8 +62,8 @@ pub(super) fn build(
     unpack(site)?;
     let mut macros = macros(distro, site.make_jobs);
     let source_rpm = source_rpm(job, &macros, site)?;
-    // Skip rpm's `BuildRequires` check. The back end provides the requirements, and rpm's database lists neither
-    // unpacked dependencies nor Debian packages.
+    // Skip rpm's `BuildRequires` check, which would fail wrongly: rpm's database lists neither Debian packages nor
+    // dependencies that were unpacked instead of installed. The back end provides the build requirements.
     macros.push(("_without_buildrequires".to_owned(), "1".to_owned()));
     let task = BuildTask {
         package: job.package.as_str(),
@@ -108,8 +108,8 @@ fn prepare(job: &Job, site: &Site<'_>) -> std::io::Result<()> {
     for directory in ["SOURCES", "SPECS", "BUILD", "RPMS", "SRPMS", "root", "tmp"] {
         fs_err::create_dir_all(site.topdir.join(directory))?;
     }
-    // Stop git from searching parent directories by writing a dangling `.git` file. `GIT_CEILING_DIRECTORIES` normally
-    // does this, but it cannot hold a path with a colon.
+    // Write a `.git` file that points to no repository, so that git does not search parent directories.
+    // `GIT_CEILING_DIRECTORIES` normally prevents that search, but the variable cannot hold a path with a colon.
     if site.topdir.as_str().contains(':') {
         fs_err::write(site.topdir.join(".git"), "gitdir: none\n")?;
     }
@@ -189,7 +189,7 @@ fn collect(directory: &Utf8Path) -> Result<Vec<Utf8PathBuf>, BuildError> {
         .filter_map(|entry| Utf8PathBuf::from_path_buf(entry.into_path()).ok())
         .filter(|path| path.extension() == Some("rpm"))
         .collect();
-    // mock writes the source RPM into the same directory.
+    // Drop the source RPM from a list of binary RPMs. mock writes both kinds into the same directory.
     if rpms.iter().any(|path| !is_source(path)) {
         rpms.retain(|path| !is_source(path));
     }

@@ -23,7 +23,7 @@ use model::diagnostic::with_causes;
 use model::{Nevra, PackageName};
 use repository::{Manifest, PackageSet};
 
-/// The parameters of a run.
+/// The parameters of a build run.
 pub(super) struct RunContext<'a> {
     pub(super) request: &'a Request<'a>,
     pub(super) place: &'a OutputDirectory,
@@ -31,11 +31,11 @@ pub(super) struct RunContext<'a> {
     pub(super) distro: &'a Distro,
     pub(super) builder: &'a Builder,
     pub(super) signer: Option<&'a Signer>,
-    /// The existing repository.
+    /// The repository that an earlier run published in the output directory, if there is one.
     pub(super) old: Option<&'a PackageSet>,
 }
 
-/// The packages of a run, with those that must be built.
+/// A build run: all selected packages, and the subset of them that must be built.
 pub(super) struct Run<'a> {
     setting: RunContext<'a>,
     jobs: &'a [Job],
@@ -50,7 +50,8 @@ struct PendingBuild<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Compares the inputs of all packages with those of the existing repository.
+    /// Decides which packages must be built, by comparing each package's cache key with the one in the existing
+    /// repository.
     pub(super) fn new(setting: RunContext<'a>, jobs: &'a [Job]) -> Self {
         let todo = jobs.iter().filter_map(|job| {
             let (reason, differences) = reason(job, setting.old)?;
@@ -73,7 +74,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// The unchanged packages.
+    /// The packages that are up to date and need no build.
     pub(super) fn unchanged(&self) -> impl Iterator<Item = &PackageName> {
         self.jobs.iter().map(|job| &job.package).filter(|package| !self.todo.contains_key(package))
     }
@@ -89,14 +90,15 @@ impl<'a> Run<'a> {
         let old = self.setting.old.map(|set| &set.manifest);
         self.must_build()
             || (signed_by.is_some() && old.map(|manifest| manifest.signed_by.as_ref()) != Some(signed_by))
-            // Republish a manifest that has no `repodata` digests, but only if a signing key was given. Without a key,
-            // republishing would remove the signatures of a signed repository.
+            // A manifest without digests of the `repodata/` files must be republished to add them. Do this only if a
+            // signing key was given, because republishing without a key would remove the signatures of a signed
+            // repository.
             || (signed_by.is_some() && old.is_some_and(|manifest| manifest.repodata.is_empty()))
             || self.setting.signer.is_some_and(|signer| !signer.is_published_in(&self.setting.place.directory))
             || !self.setting.place.is_intact()
     }
 
-    /// The totals of this run.
+    /// Returns the summary of this run. `missing` lists the packages that were skipped because a source is unavailable.
     pub(super) fn summary(&self, missing: BTreeMap<PackageName, String>) -> Summary {
         Summary {
             release: self.setting.release.name.clone(),
@@ -229,7 +231,7 @@ impl<'a> Run<'a> {
         due.or_else(|| self.published(package)).unwrap_or_default().rpms
     }
 
-    /// The package's results in the existing repository.
+    /// Returns the package's RPMs and rpmlint report from the existing repository; `None` if the package is not in it.
     fn published(&self, package: &PackageName) -> Option<FinishedBuild> {
         let set = self.setting.old?;
         let build = set.manifest.builds.get(package)?;
@@ -250,7 +252,8 @@ impl<'a> Run<'a> {
         let Some(old) = self.setting.old.map(|set| &set.manifest) else { return Ok(()) };
         for (package, due) in &self.todo {
             let finished = self.finished(due.job).unwrap_or_default();
-            // Header digests cover all files, but not the signature.
+            // Compare header digests. They cover all files in the RPM but not its signature, so signing does not change
+            // them.
             let is_reused = |new: &header::Header| {
                 old.packages.iter().any(|old| old.nevra == new.nevra && old.header_sha1 != new.sha1)
             };
@@ -280,7 +283,8 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Publishes a repository with the packages of this run and the remaining ones of the old repository.
+    /// Publishes a new repository. It contains the packages built in this run, and the release's other packages from
+    /// the old repository.
     pub(super) fn publish(&self) -> Result<(), BuildError> {
         let RunContext { request, place, release, distro, builder, signer, old } = &self.setting;
         let mut staged = BTreeMap::new();

@@ -128,18 +128,20 @@ fn id(kind: &str, name: &str) -> String {
     format!("SPDXRef-{kind}-{name}")
 }
 
-/// A valid SPDX licence expression; otherwise `NOASSERTION`.
+/// Returns `text` if it is a valid SPDX licence expression, and `NOASSERTION` otherwise.
 fn license(text: &str) -> String {
     let valid = spdx::Expression::parse(text).is_ok();
     if valid { text.to_owned() } else { "NOASSERTION".to_owned() }
 }
 
-/// The licences in an expression that SPDX does not list, and that the document must therefore describe.
+/// Returns the `LicenseRef-…` identifiers in a licence expression. These licences are not on SPDX's list, so the SPDX
+/// document must describe them.
 fn references(license: &str) -> impl Iterator<Item = String> {
     license.split([' ', '(', ')']).filter(|word| word.starts_with("LicenseRef-")).map(str::to_owned)
 }
 
-/// A download location for SPDX. A source without a URL is described in `sourceInfo` only.
+/// Returns the SPDX download location of a source: its URL, or `NOASSERTION` if it has none. A source without a URL is
+/// described only in the `sourceInfo` field.
 fn location(uri: &str) -> String {
     if uri.contains("://") { uri.to_owned() } else { "NOASSERTION".to_owned() }
 }

@@ -5,10 +5,10 @@ use std::sync::{Condvar, Mutex, PoisonError};
 
 use model::PackageName;
 
-/// The results of all packages.
+/// Which packages were built, and which were not.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Outcomes {
-    /// Built.
+    /// The packages that were built successfully.
     pub(super) built: BTreeSet<PackageName>,
     /// The packages that failed, or were skipped because a dependency failed.
     pub(super) failed: BTreeSet<PackageName>,
@@ -22,7 +22,7 @@ pub(super) struct ScheduledBuild<'a, T> {
     pub(super) work: T,
 }
 
-/// The next step of a worker.
+/// What a worker thread should do next.
 enum Next<'a, T> {
     Build(ScheduledBuild<'a, T>),
     Skip(&'a PackageName, &'a PackageName),
@@ -84,7 +84,8 @@ fn next<'a, T>(tasks: &mut Vec<ScheduledBuild<'a, T>>, ended: &Outcomes, total: 
     }
     let ready =
         |task: &ScheduledBuild<'_, T>| task.needs.iter().all(|need| ended.built.contains(need.as_str()));
-    // Start the packages that others depend on first, because they determine the total duration.
+    // First start the package that the most other packages depend on, because such packages determine the total build
+    // time.
     let waited_for = |name: &PackageName| tasks.iter().filter(|task| task.needs.contains(&name)).count();
     let candidates = tasks.iter().enumerate().filter(|(_, task)| ready(task));
     let best = candidates.max_by_key(|(index, task)| (waited_for(task.package), std::cmp::Reverse(*index)));

@@ -11,7 +11,7 @@ impl Release {
     /// Checks that each `--source` option refers to a source of this release that can be overridden.
     ///
     /// # Errors
-    /// The first invalid name.
+    /// A source name is unknown or cannot be overridden. Only the first such name is reported.
     pub fn check_overrides(&self, options: &Options) -> Result<(), BuildError> {
         let all = || self.packages.values().flat_map(|recipe| &recipe.sources);
         for name in options.overrides.keys() {
@@ -37,15 +37,16 @@ impl Release {
         Ok(())
     }
 
-    /// Returns a note for each source where the operator uses a file other than the default one, which `default_sha256`
-    /// identifies.
+    /// Returns a note for each source whose file differs from the known upstream file. The source's `default_sha256`
+    /// identifies the known file; the operator can choose another with `--source` or the lock file.
     pub fn replaced_files(&self, options: &Options) -> Vec<String> {
         let sources = self.sources(&[]).unwrap_or_default();
         sources.iter().filter_map(|wanted| replacement(wanted, options)).collect()
     }
 
-    /// Returns the packages to build: `named`, or by default all packages whose sources are available. The second list
-    /// has a note for each skipped package that explains how to supply its source.
+    /// Returns the packages to build, and notes about skipped packages. If `named` is not empty, exactly those packages
+    /// are returned. Otherwise a package is skipped if the operator has not supplied one of its sources, and its note
+    /// explains how to supply that source.
     pub fn requested(&self, named: &[String], options: &Options) -> (Vec<String>, Vec<String>) {
         if !named.is_empty() {
             return (named.to_vec(), Vec::new());
@@ -55,7 +56,8 @@ impl Release {
             let missing = recipe.sources.iter().find_map(|(name, source)| {
                 let remedy = match source {
                     Source::Given { file, how } => format!("{how}; then pass --source {name}={file}"),
-                    // Hosts can pull the image themselves, so the lock file does not have to include it.
+                    // Skip an image that is not in the lock file instead of failing, because hosts can pull the image
+                    // themselves.
                     Source::Image { path: None, .. }
                         if !is_pinned(source, options) && !options.overrides.contains_key(name) =>
                     {
@@ -81,10 +83,10 @@ impl Release {
         (requested, left_out)
     }
 
-    /// All packages in dependency order.
+    /// Returns all packages in dependency order.
     ///
     /// # Errors
-    /// The packages of a cycle.
+    /// The dependencies form a cycle. The error holds the packages that could not be ordered.
     pub(super) fn order(&self) -> Result<Vec<&PackageName>, Vec<&PackageName>> {
         let mut ordered: Vec<&PackageName> = Vec::new();
         while ordered.len() < self.packages.len() {

@@ -13,7 +13,7 @@ use model::diagnostic::Explanation;
 /// The public key's file name in a repository.
 pub(super) const PUBLIC_KEY: &str = "RPM-GPG-KEY-calico-mesos-install";
 
-/// How long before a key expires the tool starts to warn.
+/// How long before the signing key expires the tool starts to warn about the expiry.
 const NOTICE: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 /// A usable signing key.
@@ -21,9 +21,9 @@ const NOTICE: SignedDuration = SignedDuration::from_hours(30 * 24);
 pub(super) struct Signer {
     /// The fingerprint of the primary key.
     pub(super) fingerprint: String,
-    /// The exported public key. It changes when the key is extended or gets a subkey.
+    /// The exported public key. The export changes when the key's expiry date is extended or a subkey is added.
     pub(super) public_key: String,
-    /// The time at which the key expires for signing.
+    /// The time after which the key can no longer sign; `None` if it never expires.
     expires: Option<Timestamp>,
 }
 
@@ -152,7 +152,7 @@ fn expiry(listing: &str) -> Option<Timestamp> {
         if field(0) == "sec" {
             primary = expires;
         }
-        // `#` marks a key whose secret part is kept elsewhere.
+        // In gpg's listing, `#` marks a key whose secret part is not in this keyring.
         let signs = field(11).contains('s') && !["r", "e", "d"].contains(&field(1)) && field(14) != "#";
         if signs && ["sec", "ssb"].contains(&field(0)) {
             signing = signing.max(Some(expires));
@@ -169,7 +169,8 @@ fn usable(listing: &str) -> Vec<String> {
         let fields: Vec<&str> = line.split(':').collect();
         let field = |index: usize| fields.get(index).copied().unwrap_or_default();
         match field(0) {
-            // Upper-case letters are the capabilities of the whole key; an unusable key has no `S`.
+            // In the capabilities field, upper-case letters describe the key together with its subkeys. `S` means that
+            // it can sign.
             "sec" => signs = field(11).contains('S') && !["r", "e", "d"].contains(&field(1)),
             "fpr" if signs => {
                 found.push(field(9).to_owned());
@@ -181,7 +182,7 @@ fn usable(listing: &str) -> Vec<String> {
     found
 }
 
-/// A gpg program with access to the user's keyring.
+/// Returns a command for `name` (gpg or rpmsign) with the environment variables that give access to the user's keyring.
 fn program(name: &str) -> Command {
     let mut command = program::command(name);
     for kept in ["HOME", "GNUPGHOME", "GPG_TTY", "GPG_AGENT_INFO"] {

@@ -17,7 +17,7 @@ const COMPILED: u64 = 40;
 /// are unpacked, installed below the build root, and packed again.
 const COPIED: u64 = 8;
 
-/// The minimum build size in bytes.
+/// The disk space, in bytes, that every package's build is assumed to need regardless of the size of its sources.
 const ALWAYS: u64 = 16 << 20;
 
 /// Checks that `directory` has enough free space to build `jobs`.

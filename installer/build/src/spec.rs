@@ -17,7 +17,7 @@ use repository::Bundled;
 /// A rendered spec with its additional files.
 #[derive(Debug, Clone)]
 pub struct RenderedSpec {
-    /// The spec.
+    /// The text of the rendered spec.
     pub text: String,
     /// The files from `specs/files/` that the spec lists as sources. Templates among them are rendered.
     pub files: BTreeMap<String, Vec<u8>>,
@@ -183,7 +183,8 @@ fn changelog_date(epoch: u64) -> String {
     time.unwrap_or_default().strftime("%a %b %d %Y").to_string()
 }
 
-/// The names after `SourceN:` and `PatchN:`. Macros and conditions of the spec are not evaluated.
+/// Returns the file names in a spec's `SourceN:` and `PatchN:` tags. The spec's macros and conditionals are not
+/// evaluated.
 fn source_names(spec: &str) -> impl Iterator<Item = &str> {
     spec.lines().filter_map(|line| {
         let (tag, name) = line.split_once(':')?;
@@ -195,9 +196,9 @@ fn source_names(spec: &str) -> impl Iterator<Item = &str> {
 /// The template engine of `specs/` for one release.
 struct Templates<'a> {
     data: &'a Data,
-    /// The names available to templates.
+    /// The variables that templates may use, for detecting unknown names.
     shape: Shape,
-    /// The templates that others can include: those in `specs/` that are not specs.
+    /// The templates that other templates can include: every template in `specs/` that is not itself a spec.
     parts: BTreeMap<String, Source>,
 }
 
@@ -220,7 +221,8 @@ impl<'a> Templates<'a> {
         Ok(template.render(context)?)
     }
 
-    /// Renders and parses the list of a package's third-party code; it is empty without the file.
+    /// Renders and parses `specs/bundled/<package>.toml.tera`, the list of third-party code in a package. Returns an
+    /// empty list if that file does not exist.
     fn bundled(
         &self,
         package: &PackageName,
@@ -265,7 +267,8 @@ fn found<T>(read: Result<T, DataError>) -> Result<Option<T>, DataError> {
     }
 }
 
-/// The key of a package in the map of versions; the template language does not allow `-` in names.
+/// Returns the key of `package` in the template variable `versions`. `-` is replaced by `_`, because the template
+/// language does not allow `-` in names.
 fn version_key(package: &PackageName) -> String {
     package.as_str().replace('-', "_")
 }

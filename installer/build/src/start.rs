@@ -15,7 +15,8 @@ use local::program;
 use model::PackageName;
 use repository::PackageSet;
 
-/// The chosen back end, with the installed packages of the build environment if they are known in advance.
+/// Prepares the chosen back end. Also returns the packages installed in its build environment, unless the back end is
+/// mock, where they are not known in advance.
 ///
 /// # Errors
 /// The back end is not installed, or its image cannot be created.
@@ -35,7 +36,8 @@ pub(super) fn builder(
     }
 }
 
-/// The container image with the build requirements, created if needed.
+/// Prepares the container back end, creating the image with the build requirements if needed. Also returns the packages
+/// installed in that image.
 fn container(
     request: &Request<'_>,
     release: &Release,
@@ -74,7 +76,7 @@ fn container(
     Ok((builder, Some(Installed::read(distro.package_manager, &text))))
 }
 
-/// Checks that a signed repository stays signed by one key.
+/// Prevents a run without a signing key from publishing to a signed repository.
 ///
 /// # Errors
 /// The repository is signed, and this run has no key.
@@ -91,7 +93,7 @@ pub(super) fn check_signature(
     }
 }
 
-/// Warns about missing isolation on the build machine.
+/// Warns if builds on this machine would run as root, or without isolation from the network and other processes.
 pub(super) fn warn(builder: &Builder, observe: &(dyn Fn(BuildEvent) + Sync)) {
     let Builder::Host(isolation) = builder else { return };
     let warn = |message: &str| observe(BuildEvent::Warning { message: message.to_owned() });

@@ -1,4 +1,5 @@
-//! Fetches the sources for a run. An unavailable source only excludes its own package and that package's dependents.
+//! Fetches the sources for a build run. If a source is unavailable, only the package that uses it and that package's
+//! dependents are skipped.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +10,20 @@ use model::PackageName;
 /// The packages that can be built, and those that cannot.
 #[derive(Default)]
 pub(super) struct Supply<'a> {
-    /// The packages with all their sources, in dependency order.
+    /// The packages whose sources were all obtained, each with its source files, in dependency order.
     pub(super) ready: Vec<(&'a PackageName, Vec<SourceFile>)>,
-    /// The other packages, each with the reason and the fix.
+    /// The packages that cannot be built because a source is unavailable, each with the reason and the fix.
     pub(super) missing: BTreeMap<PackageName, String>,
 }
 
 /// Obtains the sources of `packages`, which must be in dependency order, and reports the packages that are skipped.
 ///
 /// # Errors
-/// A `--source` path is unusable, a source is unavailable although `needs_all` is set, or no package can be built. The
-/// error lists all unavailable sources.
+/// The error lists all unavailable sources. It is returned in any of these cases:
+///
+/// - A path passed with `--source` is unusable.
+/// - A source is unavailable, and `request.needs_all` is set.
+/// - No package can be built.
 pub(super) fn obtain<'a>(
     request: &Request<'_>,
     release: &Release,

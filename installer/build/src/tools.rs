@@ -11,10 +11,11 @@ use super::distro::{BuildRequire, Distro};
 use super::release::Recipe;
 use data::Data;
 
-/// The build requirements of every build on this machine, by the names in the profile.
+/// The build requirements that this machine needs for every build. The names are keys of `[build_requires]` in the
+/// distribution profile.
 const ALWAYS: [&str; 5] = ["rpmbuild", "createrepo_c", "tar", "rpm2cpio", "cpio"];
 
-/// The programs for signing.
+/// The programs that are needed to sign packages and repository metadata.
 const SIGNING: [&str; 2] = ["gpg", "rpmsign"];
 
 /// The names of the build requirements that this machine itself must have to build `recipes`.
@@ -62,8 +63,9 @@ pub(super) fn check(
         if !is_there(require) {
             let what = require.program.as_deref().or(require.file.as_deref().map(Utf8Path::as_str));
             missing.push(what.unwrap_or(name));
-            // Suggest this machine's package only if it installs the required file at the path that the target
-            // distribution's profile expects.
+            // This machine may run another distribution than the one being built for. Suggest a package from this
+            // machine's distribution only if it installs the required file at the path that the target distribution
+            // expects.
             let own = here.unwrap_or(distro).build_requires.get(*name).filter(|own| own.file == require.file);
             packages.extend(own.map(|own| own.package.as_str()));
             is_foreign |= own.is_none();
@@ -85,10 +87,10 @@ pub(super) fn check(
     Err(BuildError::MissingTools { missing: missing.join(", "), remedy })
 }
 
-/// The distribution's package for a build requirement.
+/// Looks up the build requirement `name` in the distribution profile.
 ///
 /// # Errors
-/// The profile does not define it, or has no package for it.
+/// The profile does not define the requirement, or declares that the distribution has no package for it.
 fn find_in_profile<'a>(distro: &'a Distro, name: &str) -> Result<&'a BuildRequire, BuildError> {
     distro.build_requires.get(name).ok_or_else(|| {
         let (file, name) = (distro.file.clone(), name.to_owned());
@@ -103,7 +105,8 @@ fn find_in_profile<'a>(distro: &'a Distro, name: &str) -> Result<&'a BuildRequir
 /// Finds an installed container engine.
 ///
 /// # Errors
-/// None is installed. The help uses the install command of `here`, this machine's profile.
+/// No engine is installed. The help text uses the install command from `here`, the distribution profile of this
+/// machine.
 pub(super) fn engine(data: &Data, here: Option<&Distro>) -> Result<Engine, BuildError> {
     let engines = Engine::all(data)?;
     let names = engines.iter().map(|engine| engine.program.as_str()).collect::<Vec<_>>().join(" or ");

@@ -60,7 +60,8 @@ pub fn verify(
     Ok(Summary { directory: old.directory, different, ..summary })
 }
 
-/// Opens the repository in `directory`, or the one below it that matches the request.
+/// Opens the repository in or below `directory`. If there are several, opens the one for the requested release and
+/// distribution.
 fn open(directory: &Utf8Path, request: &Request<'_>) -> Result<PackageSet, BuildError> {
     let fail = |problem: String| BuildError::Verify { directory: directory.to_owned(), problem };
     let mut found: Vec<Utf8PathBuf> = walkdir::WalkDir::new(directory)
@@ -95,7 +96,8 @@ fn open(directory: &Utf8Path, request: &Request<'_>) -> Result<PackageSet, Build
     }
 }
 
-/// The files of one build with their differences.
+/// Compares each RPM of the original `build` with the same RPM from the rebuild, `built`. Returns each file with a list
+/// of its differences.
 fn compare(
     old: &PackageSet,
     build: &PackageBuild,

@@ -1,5 +1,5 @@
-//! Chooses between the current and the former version of a package, so that updating the tool does not change the
-//! version that a site uses.
+//! Chooses which version of a package to build when a release offers both a current and a former version. An operator
+//! who already uses the former version keeps it, so that upgrading this tool does not change package versions.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,9 @@ use model::diagnostic::Explanation;
 use repository::PackageSet;
 
 impl Release {
-    /// Keeps a package at its former version if the command line, the lock file or the builds in the output directory
-    /// `out` indicate that the operator uses that version. Returns a note for each such package.
+    /// Switches a package to its former version if there is evidence that the operator uses that version. The evidence
+    /// comes from the command line, the lock file, and existing builds in the output directory `out`. Returns a note
+    /// for each switched package.
     ///
     /// # Errors
     /// `--package-version` specifies a package or version that the release does not have.
@@ -44,7 +45,7 @@ impl Release {
         Ok(notes)
     }
 
-    /// The versions that the release has of a package.
+    /// Returns the versions of `package` that the release offers: the current one, and the former one if there is any.
     pub(super) fn versions_of(&self, package: &str) -> Vec<&str> {
         let Some(recipe) = self.packages.get(package) else { return Vec::new() };
         let former = recipe.former.iter().map(|former| former.version.as_str());
@@ -73,11 +74,12 @@ impl Release {
 /// the current and the former version is equally strong, the former version is used.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Evidence {
-    /// `--source` gives a file, which may be of any version.
+    /// The operator passed a file with `--source`, but its name does not show which version it is.
     Given,
-    /// The lock file or the output directory already has the version.
+    /// The lock file records a source of this version, or the output directory contains a build of it.
     InUse,
-    /// `--source` specifies a file with the version in its name, or a directory that contains that version's file.
+    /// The path passed with `--source` identifies this version. Either the file name contains the version, or the path
+    /// is a directory that contains this version's source file.
     Named,
     /// `--package-version` specifies the version.
     Chosen,
@@ -105,8 +107,8 @@ fn claim(
     claims.into_iter().find_map(|(claim, holds)| holds.then_some(claim))
 }
 
-/// Returns the versions of a package that were built in a release's directory. All distributions count, because one
-/// cluster can use several.
+/// Returns the versions of `package` that have been built in `directory`, the output directory of one release. Builds
+/// for all distributions count, because one cluster can use several distributions.
 fn built_versions(directory: &Utf8Path, package: &str) -> Vec<String> {
     let distros = directory.read_dir_utf8().into_iter().flatten().flatten();
     let sets =

@@ -65,12 +65,13 @@ impl Watch {
         Self { expected: (whole && compiled > 0).then_some(compiled), ..Self::default() }
     }
 
-    /// The current step of the log.
+    /// The spec section, such as `%build`, that the build is currently in.
     pub(super) fn step(&self) -> Option<Step> {
         self.step
     }
 
-    /// Parses one line; returns the progress if it changed visibly.
+    /// Parses one line of the build log. Returns the new progress if the step, the file count or the percentage
+    /// changed.
     pub(super) fn line(&mut self, line: &str) -> Option<Progress> {
         if let Some(step) = step_begun(line) {
             self.step = Some(step);
@@ -91,7 +92,8 @@ impl Watch {
     }
 }
 
-/// The step that a line starts: `Executing(%build): /bin/sh -e …`, or the message before packages are written.
+/// Returns the spec section that a log line starts, if any. rpmbuild prints `Executing(%build): /bin/sh -e …` for most
+/// sections, and `Processing files: …` before it writes the packages.
 fn step_begun(line: &str) -> Option<Step> {
     if line.starts_with("Processing files: ") {
         return Some(Step::Files);
@@ -105,7 +107,8 @@ fn step_begun(line: &str) -> Option<Step> {
     }
 }
 
-/// The build's own counter: cmake's `[ 45%] Building …`, or that of ninja and meson, `[12/345] …`.
+/// Parses a build system's own progress counter into (done, total). cmake prints `[ 45%] Building …`, and ninja and
+/// meson print `[12/345] …`.
 fn own_counter(line: &str) -> Option<(u64, u64)> {
     let inside = line.strip_prefix('[')?.split_once(']')?.0.trim();
     if let Some(percent) = inside.strip_suffix('%') {
@@ -116,8 +119,8 @@ fn own_counter(line: &str) -> Option<(u64, u64)> {
     (done <= total && total > 0).then_some((done, total))
 }
 
-/// Whether `make` reports the compilation of one file: a compiler call with `-c`, libtool's message for one, or
-/// automake's `CXX file.lo`.
+/// Whether a line of `make` output reports the compilation of one file. Such a line is a compiler call with `-c`,
+/// libtool's echo of such a call, or automake's `CXX file.lo`.
 fn compiles(line: &str) -> bool {
     let line = line.strip_prefix("libtool: compile: ").unwrap_or(line).trim_start();
     let Some(first) = line.split_whitespace().next() else { return false };

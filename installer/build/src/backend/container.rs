@@ -85,9 +85,9 @@ pub(crate) fn container_of(distro: &Distro) -> Result<&Container, BuildError> {
 /// The path of the build directory inside the container.
 const TOPDIR: &str = "/builddir";
 
-/// Stops tar from restoring the file owners recorded in an archive, which it does by default when run as root. A
-/// rootless container has only 65,536 user IDs, and the calling user could not delete files that belong to the other
-/// IDs.
+/// Stops tar from restoring the file owners recorded in an archive, which tar does by default when run as root.
+/// Restoring owners causes two problems. A rootless container has only 65,536 user IDs, so an owner may be out of
+/// range. And the user who runs the build could not delete files owned by the container's other user IDs.
 const OWN_FILES: &str = "TAR_OPTIONS=--no-same-owner";
 
 /// Limits the number of open files. Docker's default limit can be a billion file descriptors, and rpm on Enterprise

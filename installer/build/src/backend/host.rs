@@ -3,21 +3,21 @@
 use super::{BuildTask, CommandLine, defines, macros_at};
 use local::program;
 
-/// The isolation of a build from the network and from other processes.
+/// How a build on this machine is isolated from the network and from other processes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Isolation {
     /// Namespaces created by root.
     Root,
     /// Namespaces created by an unprivileged user.
     User,
-    /// None: the kernel, or an enclosing container, does not allow namespaces.
+    /// No isolation, because the kernel or an enclosing container does not allow namespaces.
     None,
 }
 
 impl Isolation {
     const ALL: [Self; 2] = [Self::Root, Self::User];
 
-    /// The first isolation that works on this machine.
+    /// Returns the first kind of isolation that works on this machine, trying `Root` before `User`.
     pub(crate) fn find() -> Self {
         let works = |isolation: &Self| {
             let Some((program, arguments)) = isolation.words().split_first() else { return false };

@@ -1,8 +1,8 @@
-//! Builds in mock: a chroot for each build, isolated from the network by mock itself.
+//! The mock back end. mock creates a chroot for each build, and isolates it from the network.
 
 use super::{BuildTask, CommandLine, path_macros};
 
-/// The directory inside the chroot where the package's dependencies are unpacked.
+/// The directory inside the chroot that holds the unpacked RPMs that the package being built depends on.
 const NEEDS: &str = "/needs";
 
 /// The build directory inside the chroot.

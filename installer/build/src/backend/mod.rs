@@ -17,32 +17,32 @@ use local::program;
 use model::Digest;
 use model::diagnostic::Explanation;
 
-/// The back end that the operator chooses.
+/// The build back end that the operator chooses: where rpmbuild runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Backend {
-    /// With rpmbuild on this machine.
+    /// Build with rpmbuild directly on this machine.
     #[default]
     Host,
-    /// In a mock chroot.
+    /// Build in a mock chroot.
     Mock,
-    /// In a container.
+    /// Build in a container.
     Container,
 }
 
 /// A back end that is ready to build.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Builder {
-    /// This machine.
+    /// Builds directly on this machine, with the given isolation.
     Host(Isolation),
     /// mock, with the name of the mock configuration for the target distribution and architecture.
     Mock(String),
-    /// A container.
+    /// Builds in a container.
     Container {
-        /// The engine.
+        /// The container engine, such as podman or docker.
         engine: Engine,
         /// The image with the build requirements.
         image: String,
-        /// The user and group IDs that own the results.
+        /// The user and group IDs that own the files that the build writes.
         user: (u32, u32),
     },
 }
@@ -50,23 +50,23 @@ pub(super) enum Builder {
 /// The input of one build, common to all back ends.
 #[derive(Debug)]
 pub(super) struct BuildTask<'a> {
-    /// The package.
+    /// The name of the package to build.
     pub(super) package: &'a str,
     /// rpmbuild's `_topdir` on this machine.
     pub(super) topdir: &'a Utf8Path,
     /// The source RPM.
     pub(super) source_rpm: &'a Utf8Path,
-    /// The macros that do not depend on the back end.
+    /// The rpm macros that are the same for every back end, as name and value.
     pub(super) macros: &'a [(String, String)],
     /// The timestamp of all files in the package.
     pub(super) epoch: u64,
-    /// ccache, if it is used.
+    /// The ccache settings; `None` if the build does not use ccache.
     pub(super) ccache: Option<&'a Ccache>,
     /// The distribution packages that the build requires.
     pub(super) packages: &'a [String],
 }
 
-/// ccache on this machine.
+/// The directories of ccache, the compiler cache, on this machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Ccache {
     /// The directory of compiler symlinks that point to ccache.
@@ -126,8 +126,9 @@ impl Builder {
         match self {
             Self::Host(_) => None,
             Self::Mock(config) => Some(format!("mock {config}")),
-            // Use the base image, not the image prepared from it. The prepared image's name changes with the user and
-            // with the other packages that are built in the same run.
+            // Identify the container by its base image, not by the derived image that has the build requirements
+            // installed. The derived image's name is not stable: it depends on the user, and on which other packages
+            // are built in the same run.
             Self::Container { .. } => distro.container.as_ref().map(|container| {
                 format!("container {} {}", container.image, Digest::of(container.prepare.join("\n")).short())
             }),
@@ -142,7 +143,8 @@ impl Builder {
         }
     }
 
-    /// Stops the build in `topdir`. This is needed because a container outlives the command that started it.
+    /// Removes the container that builds in `topdir`, because a container outlives the command that started it. Does
+    /// nothing for the other back ends.
     pub(super) fn stop(&self, topdir: &Utf8Path) {
         if let Self::Container { engine, .. } = self {
             // This fails harmlessly if the container has already exited.
@@ -150,8 +152,8 @@ impl Builder {
         }
     }
 
-    /// Cleans up leftovers of an earlier build in `topdir` that the caller cannot delete directly: the container of a
-    /// killed run, and files owned by other users of a container.
+    /// Cleans up what an earlier container build left in `topdir` and the caller cannot delete directly. That is the
+    /// container of a killed run, and any files owned by the container's other user IDs.
     pub(super) fn clean(&self, topdir: &Utf8Path) {
         self.stop(topdir);
         if let Self::Container { engine, image, .. } = self {
@@ -163,7 +165,7 @@ impl Builder {
         }
     }
 
-    /// The back end's name.
+    /// The back end's name: `host`, `mock`, or the name of the container engine.
     pub(super) fn name(&self) -> &str {
         match self {
             Self::Host(_) => "host",
@@ -200,14 +202,14 @@ fn macros_at(task: &BuildTask<'_>, topdir: &str) -> Vec<(String, String)> {
     macros
 }
 
-/// The macros that define paths.
+/// Returns the rpm macros whose values contain the build directory `topdir`.
 pub(super) fn path_macros(topdir: &str) -> Vec<(String, String)> {
     [
         ("_topdir", topdir.to_owned()),
         ("_tmppath", format!("{topdir}/tmp")),
         // The directory of unpacked dependencies, which specs use as in `%{needs_root}/usr/include`.
         ("needs_root", format!("{topdir}/root")),
-        // The output must not depend on the build directory.
+        // Replace the build directory in compiler output with a fixed path, so that the build is reproducible.
         ("reproducible_flags", format!("-ffile-prefix-map={topdir}=/usr/src")),
     ]
     .map(|(name, value)| (name.to_owned(), value))

@@ -1,6 +1,6 @@
-//! Debian packages as sources, downloaded and verified by apt.
+//! Debian packages used as build sources. apt downloads and verifies them.
 //!
-//! They are cached by name and version and unpacked inside a build, never installed.
+//! The packages are cached by name and version. They are unpacked inside a build, never installed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,11 +13,11 @@ use model::diagnostic::Explanation;
 /// A downloaded package.
 #[derive(Debug, Clone)]
 pub(super) struct Deb {
-    /// Its name.
+    /// The Debian package's name.
     pub(super) package: String,
-    /// Its version, with epoch and Debian revision.
+    /// The package's full version, with epoch and Debian revision.
     pub(super) version: String,
-    /// Its path in the cache.
+    /// The path of the `.deb` file in the download cache.
     pub(super) path: Utf8PathBuf,
 }
 
@@ -29,7 +29,8 @@ impl Deb {
         deb
     }
 
-    /// `name_version.deb`, without characters that are special in a spec.
+    /// Returns the file name `name_version.deb`. The epoch's `:` is replaced by `_`, because it is special in an RPM
+    /// spec.
     pub(super) fn file_name(&self) -> String {
         format!("{}_{}.deb", self.package, self.version.replace(':', "_"))
     }
@@ -83,7 +84,7 @@ pub(super) fn obtain(
     Ok(Ok(debs))
 }
 
-/// Whether the candidate versions of all `packages` are cached.
+/// Whether the cache already has each of `packages`, in the version that apt would install.
 pub(super) fn is_here(packages: &BTreeSet<String>, cache: &Utf8Path) -> bool {
     let directory = cache.join("debs");
     candidates(packages, cache).is_ok_and(|found| {
@@ -94,7 +95,7 @@ pub(super) fn is_here(packages: &BTreeSet<String>, cache: &Utf8Path) -> bool {
     })
 }
 
-/// The candidate version of each package; packages unknown to apt are left out.
+/// Returns the version that apt would install for each package. Packages that apt does not know are left out.
 fn candidates(
     packages: &BTreeSet<String>,
     cache: &Utf8Path,

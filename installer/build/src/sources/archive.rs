@@ -10,14 +10,14 @@ pub(super) enum Entry<R> {
     File {
         /// Whether the file is executable.
         executable: bool,
-        /// Its length in bytes.
+        /// The file's length in bytes.
         size: u64,
-        /// Its content.
+        /// A reader for the file's content.
         content: R,
     },
     /// A symbolic link.
     Link {
-        /// Its target.
+        /// The path that the link points to.
         target: String,
     },
 }
@@ -39,7 +39,7 @@ impl<W: Write> Archive<W> {
     /// # Errors
     /// The path is absolute or contains `..`, or writing failed.
     pub(super) fn add<R: Read>(&mut self, path: &Utf8Path, entry: Entry<R>) -> io::Result<()> {
-        // The `tar` crate does not validate long paths.
+        // Check the path here, because the `tar` crate does not validate long paths.
         if path.components().any(|part| !matches!(part, Utf8Component::Normal(_))) {
             let why = format!("{path} points outside the archive");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, why));

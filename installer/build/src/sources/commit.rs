@@ -14,7 +14,7 @@ use local::program;
 use model::Digest;
 use model::diagnostic::Explanation;
 
-/// The extensions of archives that may replace a repository.
+/// The file extensions of the archives that the operator may pass with `--source` instead of a git repository.
 const ENDINGS: [&str; 6] = [".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar.zst"];
 
 /// Obtains the files of `commit` as an archive.
@@ -31,7 +31,8 @@ pub(super) fn obtain(
     }
 }
 
-/// The path of the cached archive. Its name contains everything that determines its content.
+/// Returns the path of the cached archive of `commit`. The file name encodes everything that determines the archive's
+/// content: the source's name and version, the commit and the excluded paths.
 pub(super) fn archive_path(
     wanted: &super::SourceRequest<'_>,
     commit: &str,
@@ -56,7 +57,8 @@ struct WantedCommit<'a> {
 }
 
 impl WantedCommit<'_> {
-    /// Uses the operator's override: a git repository, a directory or an archive.
+    /// Obtains the source from `path`, which the operator passed with `--source`. The path is a git repository, a
+    /// directory or an archive.
     fn given(&self, path: &Utf8Path) -> Result<Obtained, SourceError> {
         if let Some(repository) = open(path)? {
             return self.archive(&repository, SourceLocation::Local);
@@ -125,7 +127,7 @@ impl WantedCommit<'_> {
         })
     }
 
-    /// The commit from the repository `file` in a local mirror.
+    /// Obtains the commit from the git repository named `file` in the local mirror `directory`.
     fn mirrored(&self, directory: &Utf8Path, file: &str) -> Result<Obtained, SourceError> {
         let path = directory.join(file);
         let problem = match open(&path)? {
@@ -178,7 +180,8 @@ impl WantedCommit<'_> {
         ))
     }
 
-    /// Returns the digest of a cached archive after checking it against the recorded digest.
+    /// Returns the digest of a cached archive, after checking it against the `.sha256` file beside the archive. If that
+    /// file does not exist yet, it is written.
     fn intact(&self, path: &Utf8Path) -> Result<Digest, SourceError> {
         let (digest, note) = (digest_of(path)?, path.with_extension("sha256"));
         match fs_err::read_to_string(&note) {

@@ -1,4 +1,4 @@
-//! The common input and result of obtaining any kind of source.
+//! The options, context and result types that all kinds of sources share.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,13 @@ use super::{Lock, Origin, SourceError, SourceEvent, SourceFile, SourceRequest, t
 use model::Digest;
 use model::diagnostic::Explanation;
 
-/// The operator's options for sources, common to a run.
+/// The operator's options for obtaining sources. They apply to every source of a run.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// The directory for downloaded sources.
     pub store: Utf8PathBuf,
-    /// Local overrides by source name: an archive, a directory or a git repository.
+    /// The paths passed with `--source`, by source name. Each is an archive, a directory or a git repository to use
+    /// instead of a download.
     pub overrides: BTreeMap<String, Utf8PathBuf>,
     /// The version that the operator chose for each package, among the versions that the release offers.
     pub versions: BTreeMap<String, String>,
@@ -23,9 +24,9 @@ pub struct Options {
     pub mirrors: Vec<Mirror>,
     /// Whether network access is forbidden.
     pub offline: bool,
-    /// The recorded digests of files without published checksum.
+    /// The contents of the lock file: the recorded digests of source files that have no published checksum.
     pub lock: Lock,
-    /// The file in which the operator records digests.
+    /// The path of the lock file, in which source digests are recorded.
     pub lock_file: Utf8PathBuf,
 }
 
@@ -33,20 +34,20 @@ pub struct Options {
 /// where `SOURCE` is the source's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mirror {
-    /// A local directory.
+    /// A mirror in a local directory.
     Directory(Utf8PathBuf),
-    /// A URL without trailing `/`.
+    /// A mirror on a server. The base URL has no trailing `/`.
     Url(String),
 }
 
-/// An available source.
+/// A source that has been obtained and is available on this machine.
 #[derive(Debug, Clone)]
 pub struct Obtained {
-    /// Its location.
+    /// Where the source was found: the download cache, a local path, a mirror or upstream.
     pub how: SourceLocation,
-    /// Its files.
+    /// The files that make up the source.
     pub files: Vec<SourceFile>,
-    /// The digest of the manifest, for an image from a registry.
+    /// The digest of the image manifest, if the source is a container image from a registry.
     pub manifest: Option<Digest>,
 }
 
@@ -60,7 +61,7 @@ impl Obtained {
 pub(super) struct Context<'a> {
     pub(super) wanted: &'a SourceRequest<'a>,
     pub(super) options: &'a Options,
-    /// Whether to reject a file that has neither a checksum nor a lock entry.
+    /// Whether to reject a file that has no checksum in the release and no entry in the lock file.
     pub(super) strict: bool,
     pub(super) observe: &'a (dyn Fn(SourceEvent) + Sync),
 }

@@ -23,7 +23,7 @@ pub(super) enum DownloadError {
     /// The server responded with an error status.
     #[error("the server responded with {0}")]
     Status(StatusCode),
-    /// The file is longer than expected.
+    /// The file is longer than the size limit, which is given in bytes.
     #[error("the file is larger than {0} bytes")]
     TooLong(u64),
     /// A local I/O error.
@@ -68,8 +68,9 @@ fn with_exceptions(address: &str) -> Result<Proxy, ureq::Error> {
     proxy.build()
 }
 
-/// Downloads `url` to `partial`, resuming any earlier download, even one from another process. `progress` receives the
-/// bytes so far and the total. `timeout` applies to the first attempt.
+/// Downloads `url` to the file `partial`, resuming any earlier download, even one from another process. `progress`
+/// receives the number of bytes received so far and the total size. `timeout` applies to the first attempt; retries may
+/// get a longer one.
 ///
 /// # Errors
 /// The download is incomplete, in which case the received part is kept. Or the file is longer than `limit`, in which
@@ -107,7 +108,7 @@ pub(super) fn download(
     }
 }
 
-/// The number of received bytes.
+/// The number of bytes already downloaded to the file `partial`.
 fn length(partial: &Utf8Path) -> u64 {
     fs_err::metadata(partial).map_or(0, |about| about.len())
 }
@@ -142,7 +143,8 @@ fn attempt(
             (0, fs_err::File::create(partial)?)
         }
         StatusCode::PARTIAL_CONTENT | StatusCode::RANGE_NOT_SATISFIABLE => {
-            // The server sent another range; the next attempt starts from the beginning.
+            // The server did not send the requested byte range. Delete the tag file, so that the next attempt starts
+            // from the beginning.
             fs_err::remove_file(&tag_file)?;
             return Err(DownloadError::Unreachable(
                 "the server did not resume the download at the requested offset".to_owned(),
@@ -179,7 +181,8 @@ fn starts_at<B>(answer: &Response<B>, offset: u64) -> bool {
     range.is_some_and(|range| range.starts_with(&format!("bytes {offset}-")))
 }
 
-/// The version tag of a response: a strong `ETag`, otherwise `Last-Modified`.
+/// Returns the value that identifies the version of the downloaded file: the response's strong `ETag`, or otherwise its
+/// `Last-Modified` header.
 fn validator<B>(answer: &Response<B>) -> Option<String> {
     let header = |name| answer.headers().get(name).and_then(|value| value.to_str().ok());
     let strong = header(header::ETAG).filter(|tag| !tag.starts_with("W/"));

@@ -10,33 +10,33 @@ use model::diagnostic::Explanation;
 /// Why a source is unavailable. The message includes help.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
-    /// The source is missing, wrong or not pinned.
+    /// The source is missing, does not match the release, or has no known checksum.
     #[error("source `{name}` of package `{package}`: {problem}")]
     Unavailable {
-        /// The package.
+        /// The package that needs the source.
         package: PackageName,
         /// The source's name in the release.
         name: String,
-        /// The error, with its help.
+        /// Why the source is unavailable, with help.
         problem: Explanation,
     },
-    /// No location of the source is reachable.
+    /// The source could not be downloaded from any mirror or from upstream.
     #[error("source `{name}` of package `{package}`: {problem}")]
     Unreachable {
-        /// The package.
+        /// The package that needs the source.
         package: PackageName,
         /// The source's name in the release.
         name: String,
-        /// The locations with their errors, in one line.
+        /// Each location that was tried and its error, joined into one line.
         problem: Explanation,
     },
     /// A file differs from its record in the lock file.
     #[error(transparent)]
     Changed(#[from] Changed),
-    /// A data file is missing or not text.
+    /// A data file below `specs/` is missing or is not text.
     #[error(transparent)]
     Data(#[from] DataError),
-    /// A program failed.
+    /// An external program, such as git or apt, failed.
     #[error(transparent)]
     Process(#[from] ProgramError),
     /// An I/O error on this machine.

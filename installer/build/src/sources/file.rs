@@ -11,16 +11,16 @@ use model::Digest;
 /// A file for rpmbuild's `SOURCES` directory.
 #[derive(Debug, Clone)]
 pub struct SourceFile {
-    /// Its file name in the spec.
+    /// The file name by which the spec refers to this source.
     pub name: String,
-    /// The digest of its content.
+    /// The digest of the file's content.
     pub digest: Digest,
-    /// Its origin, for bills of materials.
+    /// Where the file came from, for the software bill of materials.
     pub origin: Origin,
     pub(super) content: Content,
 }
 
-/// The origin of a source, independent of this machine.
+/// Where a source came from, in a form that contains no path specific to this machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Origin {
     /// `git+URL@COMMIT`, a URL, `deb:NAME=VERSION`, `specs/PATH`, or `file:NAME` for the operator's own files.
@@ -43,14 +43,14 @@ pub(super) enum Content {
 /// A file in a directory tree.
 #[derive(Debug, Clone)]
 pub(super) struct TreeFile {
-    /// Its path relative to the top-level directory.
+    /// The file's path, relative to the archive's top-level directory.
     pub(super) path: Utf8PathBuf,
-    /// Its content.
+    /// The file's bytes, or its target if it is a symbolic link.
     pub(super) content: TreeContent,
 }
 
 impl TreeFile {
-    /// Its length in bytes.
+    /// The file's length in bytes; 0 for a symbolic link.
     fn size(&self) -> u64 {
         match &self.content {
             TreeContent::Bytes { bytes, .. } => bytes.len() as u64,
@@ -66,7 +66,7 @@ pub(super) enum TreeContent {
     Bytes {
         /// Whether the file is executable.
         executable: bool,
-        /// Its bytes.
+        /// The file's content.
         bytes: Vec<u8>,
     },
     /// A symbolic link with its target.

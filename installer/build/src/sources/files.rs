@@ -15,7 +15,7 @@ use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile};
 use model::Digest;
 use model::diagnostic::Explanation;
 
-/// Obtains the file of `url`.
+/// Obtains the file at `url` from `--source`, the download cache, a mirror or the URL itself.
 pub(super) fn obtain(
     context: &Context<'_>,
     url: &str,
@@ -64,13 +64,13 @@ pub(super) fn verify(
     )))
 }
 
-/// A file that is pinned by its digest.
+/// A file to obtain, with the digest that it must have if one is known.
 pub(super) struct WantedFile<'a> {
     context: &'a Context<'a>,
     url: &'a str,
     name: &'a str,
     expected: Option<Digest>,
-    /// The maximum length of a download.
+    /// The maximum size of the download, in bytes.
     limit: u64,
     store: Store,
 }
@@ -82,13 +82,13 @@ impl<'a> WantedFile<'a> {
         let locked =
             options.lock.get(url).filter(|locked| sha256.is_none_or(|sha256| sha256 == locked.sha256));
         let expected = sha256.or(locked.map(|locked| locked.sha256));
-        // Allow more than the size in the lock file. If upstream replaced the file with a larger one, the download then
-        // completes, and the error can report the new digest.
+        // Let the download exceed the size that the lock file records. If upstream has replaced the file with a larger
+        // one, the download then still completes, and the checksum error can report the new digest.
         let limit = locked.map_or(LARGEST, |locked| locked.size.saturating_mul(2).saturating_add(1 << 20));
         Self { context, url, name, expected, limit, store: Store::new(&options.store) }
     }
 
-    /// In strict mode (builds), rejects a file that has no known digest.
+    /// Fails if the file has no known digest and `Context::strict` is set, as it is during a build.
     pub(super) fn require_pin(&self) -> Result<(), SourceError> {
         if self.expected.is_some() || !self.context.strict {
             return Ok(());
@@ -117,7 +117,8 @@ impl<'a> WantedFile<'a> {
         self.given(&self.store.keep(file).map_err(|error| self.io(error))?.path)
     }
 
-    /// Uses the operator's override: the file itself, or a directory that contains it.
+    /// Obtains the file from `path`, which the operator passed with `--source`. The path is either the file itself or a
+    /// directory that contains it.
     pub(super) fn given(&self, path: &Utf8Path) -> Result<Obtained, SourceError> {
         let inside = path.join(self.name);
         let path = if path.is_dir() { &inside } else { path };
@@ -136,7 +137,7 @@ impl<'a> WantedFile<'a> {
         Ok(obtained)
     }
 
-    /// The file from an earlier download.
+    /// Returns the file from the download cache, if an earlier download put it there.
     fn stored(&self) -> io::Result<Option<StoredFile>> {
         match self.expected.or_else(|| self.store.seen(self.url)) {
             Some(digest) => self.store.find(digest),
@@ -198,7 +199,8 @@ impl<'a> WantedFile<'a> {
                 wanted.unreachable(format!("{from}: {error}"))
             }
         })?;
-        // Delete the resume tag, so that the next download of this URL starts from the beginning.
+        // The download is complete. Delete the `.tag` file that allows resuming it, so that the next download of this
+        // URL starts from the beginning.
         let _ = fs_err::remove_file(partial.with_extension("tag"));
         let file = describe(&partial).map_err(|error| self.io(error))?;
         self.kept(file, from, how)

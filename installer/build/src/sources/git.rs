@@ -6,8 +6,8 @@
 //! A supplied repository's configuration can specify programs to run, and the build may run as root. git therefore runs
 //! in a separate empty repository and uses the supplied one only as an object store.
 //!
-//! git does not verify the SHA-1 of the objects that it reads. This module does, from the commit down to each file, so
-//! a tampered copy cannot substitute any of them.
+//! git does not verify the SHA-1 of the objects that it reads. This module verifies every object, from the commit down
+//! to each file, so a tampered repository cannot substitute other content.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Write as _};
@@ -25,7 +25,7 @@ use model::diagnostic::Explanation;
 /// A local repository, bare or with a work tree; it is never changed.
 pub(super) struct Repository<'a> {
     path: &'a Utf8Path,
-    /// The empty repository that git runs in.
+    /// An empty temporary repository in which git runs, so that the supplied repository's configuration has no effect.
     own: TempDir,
     /// The object directory of the supplied repository.
     objects: Utf8PathBuf,
@@ -33,7 +33,7 @@ pub(super) struct Repository<'a> {
 
 /// A file of a commit.
 struct File {
-    /// `100644`, `100755` or `120000`.
+    /// The git file mode: `100644` (regular), `100755` (executable) or `120000` (symbolic link).
     mode: String,
     object: String,
     path: Utf8PathBuf,
@@ -46,7 +46,7 @@ pub(super) enum GitError {
     Problem(Explanation),
     /// git did not run, or failed unexpectedly.
     Process(ProgramError),
-    /// An I/O error of the objects or the archive.
+    /// An I/O error while reading git objects or writing the archive.
     Io(io::Error),
 }
 
@@ -138,7 +138,8 @@ impl<'a> Repository<'a> {
         Ok(fs_err::rename(&partial, file)?)
     }
 
-    /// The tree of a commit, and its timestamp in seconds since 1970, from the line `committer NAME <EMAIL> SECONDS ZONE`.
+    /// Returns a commit's tree ID and its timestamp in seconds since 1970. The timestamp comes from the line
+    /// `committer NAME <EMAIL> SECONDS ZONE`.
     fn commit(&self, commit: &str) -> Result<(String, u64), GitError> {
         let mut objects = Objects::open(self, [commit])?;
         let content = objects.read("commit", commit, "the commit")?;
@@ -169,7 +170,7 @@ impl<'a> Repository<'a> {
                     let path = directory.join(name);
                     match mode.as_str() {
                         "40000" => below.push((path, object)),
-                        // A submodule.
+                        // Skip submodules, which have this mode.
                         "160000" => {}
                         _ => files.push(File { mode, object, path }),
                     }
@@ -305,7 +306,7 @@ struct Objects<'r> {
 }
 
 impl<'r> Objects<'r> {
-    /// Requests the contents of all objects, in order.
+    /// Starts `git cat-file` and requests the objects `names`. Their contents arrive in the same order.
     fn open(
         repository: &Repository<'r>,
         names: impl IntoIterator<Item = impl AsRef<str>>,

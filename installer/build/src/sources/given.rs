@@ -49,7 +49,7 @@ pub(super) fn given_path(wanted: &SourceRequest<'_>, file: &str, options: &Optio
     path.filter(|path| path.is_file())
 }
 
-/// The path of a file in a local mirror.
+/// Returns the path of `file` in the first local mirror directory that contains it.
 pub(super) fn in_a_directory(file: &str, options: &Options) -> Option<Utf8PathBuf> {
     options.mirrors.iter().find_map(|mirror| match mirror {
         Mirror::Directory(directory) => Some(directory.join(file)).filter(|path| path.is_file()),

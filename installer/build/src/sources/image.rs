@@ -18,9 +18,11 @@ use super::{Obtained, Options, SourceError, SourceRequest, registry};
 use model::Digest;
 
 impl Image<'_> {
-    /// Returns the operator's own archive of the whole image, if it should be used instead of the image from the
-    /// registry. If the lock file pins the image, an archive that merely happens to be in a mirror directory is not
-    /// used.
+    /// Returns the path of an image archive that the operator supplied, if it should be used instead of the image from
+    /// the registry.
+    ///
+    /// If the lock file pins the registry's image, it is not enough that an archive exists in a mirror directory. The
+    /// archive must then be passed with `--source`, or have its own record in the lock file.
     pub(super) fn given(&self, wanted: &SourceRequest<'_>, options: &Options) -> Option<Utf8PathBuf> {
         let path = given_path(wanted, &self.file, options).filter(|_| self.path.is_none())?;
         let Some(locked) = options.lock.get(&self.key) else { return Some(path) };
@@ -31,8 +33,8 @@ impl Image<'_> {
         (digest != Some(locked.sha256) && (is_chosen || is_recorded)).then_some(path)
     }
 
-    /// Returns the digests under which the download cache may hold the file: the digest in the lock file, and the
-    /// digest of the archive that this machine's skopeo wrote.
+    /// Returns the digests under which the download cache may hold this source. One is the digest in the lock file. The
+    /// other is the digest of the archive that this machine's skopeo wrote for the same image manifest.
     pub(super) fn stored(&self, options: &Options) -> impl Iterator<Item = Digest> {
         let locked = options.lock.get(&self.key);
         let own = locked.and_then(|locked| Store::new(&options.store).seen(&self.uri(locked.manifest?)));
@@ -96,8 +98,9 @@ impl Image<'_> {
                 Some(inner) => inner,
                 None => describe(&archive).map_err(|error| file.io(error))?,
             };
-            // Skip the checksum for a whole image whose manifest is pinned, because different skopeo versions write
-            // different archives for the same manifest.
+            // Verify the checksum, unless this is a whole image and the lock file pins its manifest. In that case the
+            // checksum may differ legitimately, because different skopeo versions write different archives for the same
+            // manifest.
             if pinned.is_none() || self.path.is_some() {
                 file.check(&result, self.name, SourceLocation::Upstream)?;
             }

@@ -5,9 +5,9 @@ use model::Digest;
 /// A source of the kind `image`.
 pub(super) struct Image<'a> {
     pub(super) name: &'a str,
-    /// The wanted file inside the image.
+    /// The path of the one file to extract from the image; `None` if the whole image is wanted.
     pub(super) path: Option<&'a str>,
-    /// The local file name.
+    /// The name under which the image archive or the extracted file is saved.
     pub(super) file: String,
     /// The image's key in the lock file.
     pub(super) key: String,

@@ -1,4 +1,4 @@
-//! Reads one file from an image's archive, as a container of the image would see it.
+//! Reads one file from a container image archive, applying the image's layers as a container runtime would.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Seek as _, SeekFrom};
@@ -12,10 +12,10 @@ use tar::EntryType;
 use super::limits::LARGEST;
 use local::program;
 
-/// The maximum number of symbolic links in a path, as in Linux.
+/// The maximum number of symbolic links to follow when resolving a path, as in Linux.
 const LINKS: usize = 40;
 
-/// An archive of an image: its layers, and their list in `manifest.json`.
+/// A container image archive. It contains the image's layers, and a `manifest.json` that lists them.
 pub(super) struct ImageArchive<'a> {
     path: &'a Utf8Path,
     /// The offset and length of each layer in the archive, the lowest first.
@@ -29,7 +29,7 @@ struct Listed {
     layers: Vec<PathBuf>,
 }
 
-/// The type of a path in the tree. `T` locates a file's content.
+/// An entry in an in-memory file tree. For a regular file, `T` identifies where its content is in the archive.
 #[derive(Clone)]
 enum Node<T> {
     File(T),
@@ -40,7 +40,7 @@ enum Node<T> {
 type Tree<T> = BTreeMap<PathBuf, Node<T>>;
 
 impl<'a> ImageArchive<'a> {
-    /// Opens an archive; `None` if the file is something else.
+    /// Opens the image archive at `path`. Returns `None` if the file is not an image archive.
     pub(super) fn open(path: &'a Utf8Path) -> io::Result<Option<Self>> {
         let mut archive = tar::Archive::new(fs_err::File::open(path)?);
         let (mut members, mut listed) = (Tree::new(), None);
@@ -113,7 +113,8 @@ impl<'a> ImageArchive<'a> {
         gzip.arg("-dc").stdin(file.into_parts().0).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut gzip = gzip.spawn()?;
         let done = gzip.stdout.take().map_or(Ok(()), |mut output| with(&mut output));
-        // Ignore gzip's exit status: it fails on the closed pipe, or on the archive data that follows the layer.
+        // Ignore gzip's exit status. gzip fails harmlessly when its output pipe is closed early, or when it reads past
+        // the layer into the rest of the archive.
         gzip.wait()?;
         done
     }
@@ -167,7 +168,7 @@ fn empty<T>(tree: &mut Tree<T>, directory: &Path) {
     }
 }
 
-/// The file at `path`. Links are followed inside the tree, never on this machine.
+/// Looks up the regular file at `path` in `tree`. Symbolic links are resolved inside the tree, never on this machine.
 fn find<T: Copy>(tree: &Tree<T>, path: &Path) -> Option<T> {
     let mut path = path.to_owned();
     'links: for _ in 0..LINKS {

@@ -42,7 +42,7 @@ pub enum LockError {
     Later(String, LaterFormat),
 }
 
-/// The recorded files by URL.
+/// The contents of a lock file: the digest and size of each source file, by URL.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Lock {
     files: BTreeMap<String, Locked>,
@@ -89,7 +89,7 @@ impl Locked {
      ({is_size} bytes)"
 )]
 pub struct Changed {
-    /// The URL.
+    /// The URL of the changed file.
     pub url: String,
     was: Digest,
     was_size: u64,
@@ -111,15 +111,15 @@ impl Lock {
         Ok(Self { files })
     }
 
-    /// The record of a URL.
+    /// Returns the lock file's record for `url`, if there is one.
     pub fn get(&self, url: &str) -> Option<Locked> {
         self.files.get(url).copied()
     }
 
-    /// Adds a record.
+    /// Records the digest and size of the file at `url`.
     ///
     /// # Errors
-    /// The URL has a different record; the error contains both.
+    /// The URL already has a different record. The error contains the old and the new values.
     pub fn add(&mut self, url: &str, seen: Locked) -> Result<(), Changed> {
         match self.files.get(url) {
             Some(before) if !before.is_same_file(&seen) => Err(Changed {
@@ -139,7 +139,7 @@ impl Lock {
     /// Adds all records of `other`.
     ///
     /// # Errors
-    /// The first URL with different records.
+    /// The two lock files have different records for a URL. Only the first such URL is reported.
     pub fn join(&mut self, other: &Self) -> Result<(), Changed> {
         other.files.iter().try_for_each(|(url, seen)| self.add(url, *seen))
     }

@@ -32,7 +32,7 @@ pub fn obtain(
     Ok(context.obtain(data)?.files)
 }
 
-/// Whether a source is available without network access, judged without reading it.
+/// Whether a source is available without network access. The source's content is not verified.
 pub fn is_here(wanted: &SourceRequest<'_>, options: &Options) -> bool {
     if let Some(path) = options.overrides.get(wanted.name) {
         return path.exists();
@@ -73,14 +73,16 @@ pub(crate) fn programs(wanted: &SourceRequest<'_>, options: &Options) -> Vec<&'s
     }
 }
 
-/// Returns the digest that the release requires for a download.
+/// Returns the checksum that the release file requires for a download: `sha256`, or otherwise `default_sha256`. A lock
+/// file record or a `--source` option overrides `default_sha256`, in which case the result is `None`.
 pub fn checksum(wanted: &SourceRequest<'_>, options: &Options) -> Option<Digest> {
     let Source::Download { sha256, default_sha256, .. } = wanted.source else { return None };
     let is_replaced = is_pinned(wanted.source, options) || options.overrides.contains_key(wanted.name);
     sha256.or(default_sha256.filter(|_| !is_replaced))
 }
 
-/// Returns a note if the locked or supplied file does not match `default_sha256`.
+/// Returns a note if the source's file is not the known upstream file, which `default_sha256` identifies. The file
+/// checked is the one passed with `--source`, or otherwise the one that the lock file records.
 pub(crate) fn replacement(wanted: &SourceRequest<'_>, options: &Options) -> Option<String> {
     let Source::Download { url, sha256: None, default_sha256: Some(known), .. } = wanted.source else {
         return None;
@@ -127,10 +129,10 @@ pub fn given_file(
     )))
 }
 
-/// Verifies a local source against its pinned digest, without network access.
+/// Verifies a source that is already on this machine against its expected digest, without network access.
 ///
 /// # Errors
-/// The source is missing, has another digest or no known one.
+/// The source is missing, its digest differs from the expected one, or no expected digest is known.
 pub fn verify(data: &Data, wanted: &SourceRequest<'_>, options: &Options) -> Result<(), SourceError> {
     let options = Options { offline: true, ..options.clone() };
     if let Source::Download { url, .. } = wanted.source {

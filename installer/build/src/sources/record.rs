@@ -1,4 +1,4 @@
-//! Records the digests of files without a published checksum in a lock file.
+//! Records in the lock file the digests of source files that have no published checksum.
 
 use super::fetch::fetch;
 use super::files::is_secure_url;
@@ -9,11 +9,12 @@ use model::Digest;
 /// The result of [`record`].
 #[derive(Debug, Default)]
 pub struct Recorded {
-    /// The number of sources without a published checksum.
+    /// The number of sources that need a lock file record, because they have no published checksum.
     pub sources: usize,
-    /// The number of sources without a published checksum that could not be obtained, or whose origin is not trusted.
+    /// How many of the sources counted in `sources` could not be recorded. A source fails if it cannot be obtained, or
+    /// if it would have to be downloaded from another machine without TLS.
     pub failed: usize,
-    /// The new records.
+    /// The records that were added to the lock file.
     pub new: Vec<NewRecord>,
 }
 
@@ -22,21 +23,21 @@ pub struct Recorded {
 pub struct NewRecord {
     /// The source's name in the release.
     pub source: String,
-    /// The URL.
+    /// The URL under which the lock file records the source.
     pub url: String,
     /// The digest of the file.
     pub digest: Digest,
-    /// The digest of the manifest, for an image.
+    /// The digest of the image manifest, if the source is a container image.
     pub manifest: Option<Digest>,
-    /// The origin of the file.
+    /// Whether the file was downloaded from upstream or supplied by the operator.
     pub from: LockOrigin,
 }
 
-/// Fetches the files in `wanted` that have no published checksum, at most `workers` at a time, and adds their digests
-/// to `lock` unless `options.lock` already has them.
+/// Fetches the sources in `wanted` that have no published checksum, at most `workers` at a time. Adds each digest to
+/// `lock`, unless `options.lock` already has it.
 ///
-/// The first download determines the expected digest of all later ones. It must therefore come from the operator
-/// (`--source`) or from a URL that is protected against tampering. Other sources count as failed.
+/// All later downloads must match the digest of this first one. The file must therefore come from the operator
+/// (`--source`) or from a URL that is protected against tampering. Any other source counts as failed.
 ///
 /// # Errors
 /// A file differs from its existing record, or no threads are available.

@@ -15,8 +15,8 @@ use model::diagnostic::Explanation;
 /// The environment variables that skopeo needs to find the user's credentials, certificates and temporary directory.
 const KEPT: [&str; 5] = ["HOME", "REGISTRY_AUTH_FILE", "SSL_CERT_FILE", "TMPDIR", "XDG_RUNTIME_DIR"];
 
-/// Writes `image` to the file `archive`, and returns the digest of its manifest. If `pinned` is set, that manifest is
-/// pulled regardless of where the tag points.
+/// Pulls `image` into the file `archive`, and returns the digest of the image manifest. If `pinned` holds a manifest
+/// digest, that manifest is pulled, even if the image's tag now points to another one.
 pub(super) fn pull(
     wanted: &SourceRequest<'_>,
     image: &str,
@@ -64,8 +64,8 @@ pub(super) fn pull(
     Ok(manifest)
 }
 
-/// Returns a skopeo command with a timeout and a file size limit. It runs in `directory`, because skopeo does not
-/// accept a path with a colon.
+/// Returns a skopeo command with a timeout and a file size limit. The command runs in `directory` so that plain file
+/// names can be used: skopeo does not accept a path that contains a colon.
 fn skopeo(directory: &Utf8Path) -> Command {
     let mut command = program::command("sh");
     let limited = r#"trap '' XFSZ; ulimit -f "$0"; exec skopeo --command-timeout 2h "$@""#;

@@ -89,13 +89,14 @@ impl Source {
         matches!(self, Self::Git { .. } | Self::Download { .. } | Self::Image { .. } | Self::Given { .. })
     }
 
-    /// Returns the image's names if this source is an image.
+    /// Returns the image's registry name, local file name and lock file key; `None` if this source is not an image.
     pub(super) fn image(&self) -> Option<Image<'_>> {
         let Self::Image { image, path, file } = self else { return None };
         Some(Image::new(image, path.as_deref(), file.as_deref()))
     }
 
-    /// Returns the source's lock file key, if it is pinned by the lock file.
+    /// Returns the key under which the lock file records this source. Only images, and downloads without `sha256`, have
+    /// such a key.
     pub fn lock_key(&self) -> Option<String> {
         match self {
             Self::Download { url, sha256: None, .. } => Some(url.clone()),
@@ -103,7 +104,7 @@ impl Source {
         }
     }
 
-    /// The name of its file in a mirror, if it is one file.
+    /// Returns the name of this source's file in a mirror; `None` if the source is not a single file.
     pub fn file(&self) -> Option<String> {
         match self {
             Self::Download { url, file, .. } => Some(file_name(url, file.as_deref()).to_owned()),
@@ -112,8 +113,9 @@ impl Source {
         }
     }
 
-    /// Moves the paths in `exclude_with` to `exclude`, for each build requirement that the distribution packages.
-    /// `lacks` lists the build requirements that the distribution does not package.
+    /// Decides which of a git source's conditional exclusions apply. `exclude_with` maps build requirements to paths,
+    /// and `lacks` lists the build requirements that the distribution does not package. The paths of every requirement
+    /// that is not in `lacks` are moved to `exclude`.
     pub fn resolve_exclusions(&mut self, lacks: &BTreeSet<String>) {
         if let Self::Git { exclude, exclude_with, .. } = self {
             for (name, paths) in std::mem::take(exclude_with) {
@@ -124,7 +126,7 @@ impl Source {
         }
     }
 
-    /// Reports invalid values to `wrong`: key, message and help.
+    /// Validates the source. Calls `wrong` for each invalid value, with its key, a message and help text.
     pub fn check(&self, mut wrong: impl FnMut(&'static str, String, &str)) {
         match self {
             Self::Deb { packages, .. } if packages.iter().any(|name| !is_file_name(name)) => {
@@ -223,25 +225,25 @@ fn is_inside(path: &Utf8PathBuf) -> bool {
         && path.components().all(|part| matches!(part, camino::Utf8Component::Normal(_)))
 }
 
-/// A source of one package.
+/// A source to obtain, with the package and release that need it.
 #[derive(Debug, Clone)]
 pub struct SourceRequest<'a> {
     /// The release's name.
     pub release: &'a str,
-    /// The package that is built from it.
+    /// The package that is built from this source.
     pub package: &'a PackageName,
     /// The package's version.
     pub version: &'a str,
     /// The source's name in the release, as `--source NAME=PATH` takes it.
     pub name: &'a str,
-    /// The pinned source.
+    /// The source as the release file defines it.
     pub source: &'a Source,
 }
 
 impl SourceRequest<'_> {
     /// Returns a help line, preceded by a newline, that explains how to supply the source instead of downloading it.
-    /// The result is empty if the source cannot be overridden, or if the source's error message already includes this
-    /// advice.
+    /// Returns an empty string for sources that cannot be overridden, and for those whose own error message already
+    /// gives this advice.
     pub fn remedy(&self) -> String {
         let name = self.name;
         match (self.source, self.source.file()) {
@@ -258,7 +260,7 @@ impl SourceRequest<'_> {
         }
     }
 
-    /// The top-level directory of a generated archive.
+    /// The name of the top-level directory in an archive created for this source: `NAME-VERSION`.
     pub(super) fn top(&self) -> String {
         format!("{}-{}", self.name, self.version)
     }

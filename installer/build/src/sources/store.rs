@@ -1,9 +1,9 @@
-//! The store of downloaded sources, addressed by content.
+//! The download cache for sources, called the store. Downloaded files are named by the digest of their content.
 //!
 //! ```text
 //! STORE/sha256/<digest>       a file
-//! STORE/seen/<digest>         for a URL, by its digest: the last known digest of the file
-//! STORE/partial/<digest>      for a URL: the received part of a download; in `.tag` the version of the file
+//! STORE/seen/<digest>         named by a URL's digest; holds the digest of the file last downloaded from that URL
+//! STORE/partial/<digest>      named by a URL's digest; an unfinished download, with the file's version in `.tag`
 //! STORE/git/NAME.git          a repository with the fetched commits
 //! STORE/git/NAME-…-COMMIT….tar  the archive of a commit
 //! ```
@@ -14,13 +14,13 @@ use camino::{Utf8Path, Utf8PathBuf};
 
 use model::Digest;
 
-/// The store.
+/// The download cache for sources.
 #[derive(Debug, Clone)]
 pub(super) struct Store {
     directory: Utf8PathBuf,
 }
 
-/// A file in the store.
+/// A file in the download cache, with its digest and size.
 #[derive(Debug, Clone)]
 pub(super) struct StoredFile {
     pub(super) path: Utf8PathBuf,
@@ -57,12 +57,12 @@ impl Store {
         Ok(StoredFile { path, ..file })
     }
 
-    /// The last known digest of a URL.
+    /// Returns the digest of the file that was last downloaded from `url`.
     pub(super) fn seen(&self, url: &str) -> Option<Digest> {
         fs_err::read_to_string(self.of_url("seen", url)).ok()?.trim().parse().ok()
     }
 
-    /// Records the digest of a URL.
+    /// Records `digest` as the digest of the file that was last downloaded from `url`.
     pub(super) fn remember(&self, url: &str, digest: Digest) -> io::Result<()> {
         fs_err::create_dir_all(self.directory.join("seen"))?;
         fs_err::write(self.of_url("seen", url), format!("{digest}\n"))

@@ -22,7 +22,7 @@ pub(super) fn of_data_below(data: &Data, directory: &str) -> Result<Vec<TreeFile
 
 fn of_data_file(data: &Data, path: &Utf8Path, relative: &Utf8Path) -> Result<TreeFile, DataError> {
     let bytes = data.bytes(path)?.to_vec();
-    // Embedded files have no mode; those with a `#!` line are executable.
+    // Data files embedded in this binary have no file mode, so treat those that start with `#!` as executable.
     let executable = bytes.starts_with(b"#!");
     Ok(TreeFile { path: relative.to_owned(), content: TreeContent::Bytes { executable, bytes } })
 }
