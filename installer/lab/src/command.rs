@@ -20,8 +20,8 @@ use super::{Error, control_group, network, process};
 ///
 /// [`Error::Locked`], or the lock file cannot be created.
 pub(super) fn lock(layout: &Layout) -> Result<Lock, Error> {
-    // Retry briefly. A child process of a killed run inherits the lock, and holds it until it calls exec. Once the
-    // child has called exec, it can be found by its command line.
+    // Retry briefly, because a child process of a killed run may still hold the lock: it inherits the lock and keeps it
+    // until it calls exec. After exec, this run can find that child by its command line.
     let taken = wait::until("", "", Duration::from_millis(20), Duration::from_secs(1), || {
         let lock = Lock::try_take(&layout.lock()).map_err(Error::io("locking the lab"))?;
         Ok(lock.map_or(Seen::NotYet(String::new()), Seen::Done))
@@ -51,7 +51,7 @@ fn open(dir: &Utf8Path) -> Result<Lab, Error> {
 pub struct Down {
     /// The names of the removed hosts.
     pub hosts: Vec<String>,
-    /// The new path of an inventory that was edited by hand.
+    /// The path to which the inventory was renamed, if the user had edited it. An unedited inventory is deleted.
     pub kept_inventory: Option<Utf8PathBuf>,
 }
 
@@ -65,13 +65,14 @@ pub fn down(dir: &Utf8Path) -> Result<Down, Error> {
     tools::check(Work::Boot)?;
     let layout = Layout::of(dir)?;
     let held = if layout.dir().is_dir() { Some(lock(&layout)?) } else { None };
-    // Take the lab's ID, which names its resources, from the lab's state file, because the directory may have been
-    // moved. If there is no state file, for example because the directory was deleted, derive the ID from the path.
+    // The lab's resources on this machine are named after the lab's ID. Prefer the ID in the state file, because the
+    // lab directory may have been moved. If there is no state file, for example because the directory was deleted,
+    // derive the ID from the directory's path.
     let record = Record::load(&layout.record())?;
     let id = record.as_ref().map_or_else(|| LabId::of(layout.dir()), |record| record.id.clone());
 
     process::kill(|| process::of_lab(&id))?;
-    // This also waits until the resources of killed processes are released.
+    // Removing the cgroups also waits until the kernel has released the resources of the killed processes.
     control_group::remove(&id)?;
     network::tear_down(&id)?;
 
@@ -92,15 +93,15 @@ pub fn down(dir: &Utf8Path) -> Result<Down, Error> {
 /// The status of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostStatus {
-    /// Its name.
+    /// The host's name.
     pub name: String,
-    /// Its address.
+    /// The host's IP address.
     pub address: Ipv4Addr,
-    /// Its role.
+    /// Whether the host is a master or an agent.
     pub role: Role,
-    /// The state of its systemd; `None` if the host is not running.
+    /// The state of the host's systemd; `None` if the host is not running.
     pub systemd: Option<Systemd>,
-    /// Whether its network is connected.
+    /// Whether the host is connected to the lab's network.
     pub connected: bool,
 }
 
@@ -153,7 +154,8 @@ pub fn power_off(dir: &Utf8Path, name: Option<&str>) -> Result<Vec<(String, bool
     let _lock = lock(&layout)?;
     let state = |host: &&Host| Ok((host.name.to_string(), machine::is_running(&record, host)?));
     let before = hosts.iter().map(state).collect::<Result<_, Error>>()?;
-    // Disconnect the networks first, so that peers do not see the connections close.
+    // Disconnect the hosts from the network before killing their processes. As in a real power loss, other hosts then
+    // do not see the TCP connections close.
     for host in &hosts {
         network::unplug(&record, host)?;
     }
@@ -190,7 +192,7 @@ fn set_connected(dir: &Utf8Path, name: &str, connected: bool) -> Result<bool, Er
     let host = record.host(name, dir)?;
     let _lock = lock(&layout)?;
     let changed = network::set_connected(&record, host, connected)?;
-    // The kernel needs a moment until packets pass again.
+    // After the link comes up, the kernel needs a moment before it forwards packets again, so wait for that.
     if connected && machine::is_running(&record, host)? {
         machine::wait_until_reachable(host)?;
     }

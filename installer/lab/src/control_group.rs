@@ -22,7 +22,7 @@ use super::wait::{self, Seen};
 struct Hierarchy {
     mount: Utf8PathBuf,
     own: Utf8PathBuf,
-    /// Whether it is a cgroup v1 hierarchy.
+    /// Whether this is a cgroup v1 hierarchy, as opposed to the unified (v2) one.
     is_v1: bool,
 }
 
@@ -44,8 +44,8 @@ pub(super) fn make(id: &LabId, host: &str) -> Result<Vec<Utf8PathBuf>, Error> {
     Ok(groups)
 }
 
-/// Copies the CPUs and memory nodes of the cgroup `from` to its descendants down to `to`. A new v1 `cpuset` cgroup has
-/// none, and accepts no process until they are set.
+/// Copies the `cpuset` CPUs and memory nodes of the cgroup `from` to each of its descendants down to `to`. In cgroup
+/// v1, a new `cpuset` cgroup has no CPUs or memory nodes, and accepts no process until both are set.
 fn inherit_cpuset(from: &Utf8Path, to: &Utf8Path) -> Result<(), Error> {
     let all: Vec<&Utf8Path> = to.ancestors().take_while(|group| *group != from).collect();
     for group in all.into_iter().rev() {

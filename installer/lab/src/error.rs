@@ -16,7 +16,7 @@ pub enum Error {
     /// Required programs or root privileges are missing on this machine.
     #[error("{0}")]
     Missing(Missing),
-    /// Another run works on the same lab.
+    /// Another run of this tool holds the lab's lock.
     #[error("the lab in {dir} is locked by another run\nwait for that run to finish, then try again")]
     Locked {
         /// The lab directory.
@@ -25,7 +25,7 @@ pub enum Error {
     /// There is no lab in this directory.
     #[error("there is no lab in {dir}\ncreate one with `lab up --dir {dir}`")]
     NoLab {
-        /// The directory.
+        /// The directory in which a lab was expected.
         dir: Utf8PathBuf,
     },
     /// The directory contains files that the lab would overwrite.
@@ -34,7 +34,7 @@ pub enum Error {
          a dedicated directory"
     )]
     NotEmpty {
-        /// The directory.
+        /// The directory that was chosen for the lab.
         dir: Utf8PathBuf,
         /// The name of the conflicting file.
         found: &'static str,
@@ -44,20 +44,20 @@ pub enum Error {
     UnknownHost {
         /// The lab directory.
         dir: Utf8PathBuf,
-        /// The requested name.
+        /// The host name that was not found.
         name: String,
-        /// The suggested name, or all known names.
+        /// Help text that suggests a similar host name, or lists all host names.
         help: String,
     },
     /// The command needs a running host.
     #[error("{name} is not running\nboot it with `lab up --dir {dir}`")]
     NotRunning {
-        /// The host.
+        /// The name of the host that is not running.
         name: String,
         /// The lab directory.
         dir: Utf8PathBuf,
     },
-    /// The existing lab has another subnet.
+    /// The existing lab uses a different subnet from the requested one.
     #[error(
         "the lab in {dir} already uses the subnet {is}, not {asked}\nremove the lab with `lab down --dir \
          {dir}` first, or pass another --dir"
@@ -65,7 +65,7 @@ pub enum Error {
     OtherSubnet {
         /// The lab directory.
         dir: Utf8PathBuf,
-        /// The existing subnet.
+        /// The subnet that the lab already uses.
         is: Ipv4Net,
         /// The requested subnet.
         asked: Ipv4Net,
@@ -78,11 +78,11 @@ pub enum Error {
     Overlap {
         /// The requested subnet.
         subnet: Ipv4Net,
-        /// The existing route.
+        /// The destination of the existing route that overlaps the requested subnet.
         other: Ipv4Net,
-        /// The network device.
+        /// The network device that the overlapping route uses.
         device: String,
-        /// A free subnet.
+        /// An unused subnet to suggest instead.
         example: Ipv4Net,
     },
     /// The subnet is too small for the hosts.
@@ -91,9 +91,9 @@ pub enum Error {
          with --subnet"
     )]
     SubnetTooSmall {
-        /// The subnet.
+        /// The lab's subnet.
         subnet: Ipv4Net,
-        /// How many hosts there would be.
+        /// The number of hosts that the lab would have.
         hosts: usize,
         /// The first host's address.
         first: Ipv4Addr,
@@ -105,13 +105,13 @@ pub enum Error {
          remove another lab first"
     )]
     Inotify {
-        /// The number of hosts to boot.
+        /// The number of additional hosts that would be booted.
         hosts: usize,
-        /// The number of existing instances.
+        /// The number of inotify instances that root's processes already use on this machine.
         used: usize,
-        /// The limit.
+        /// The maximum number of inotify instances per user: `fs.inotify.max_user_instances`.
         limit: usize,
-        /// The recommended limit.
+        /// The value to which the error message suggests raising `fs.inotify.max_user_instances`.
         enough: usize,
     },
     /// The number of masters is even.
@@ -132,7 +132,7 @@ pub enum Error {
          and `lab up --dir {dir}`."
     )]
     ImageGone {
-        /// The host.
+        /// The name of the host whose base image is missing.
         name: String,
         /// The expected path of the image.
         image: Utf8PathBuf,
@@ -145,7 +145,7 @@ pub enum Error {
          reachable (--mirror selects another), and that 1 GB of disk space is free"
     )]
     Image {
-        /// The log of the build.
+        /// The path of the image build's log.
         log: Utf8PathBuf,
         /// The last lines of the log.
         tail: String,
@@ -155,26 +155,26 @@ pub enum Error {
         "{name} exited during boot; last lines of {log}:\n{tail}\nfix the cause, then run `lab up` again"
     )]
     Ended {
-        /// The host.
+        /// The name of the host that terminated.
         name: String,
-        /// The log of its console.
+        /// The path of the host's console log.
         log: Utf8PathBuf,
         /// The last lines of the log.
         tail: String,
     },
-    /// A condition was not met in time.
+    /// A wait for a condition, such as a host finishing its boot, timed out.
     #[error("timed out after {}s waiting for {what}; last state: {last}\n{remedy}", limit.as_secs())]
     TimedOut {
-        /// The condition.
+        /// What was waited for, as a phrase that completes "waiting for …".
         what: String,
-        /// The last observed state.
+        /// The state that the last check before the timeout observed.
         last: String,
         /// The timeout.
         limit: Duration,
         /// The help text.
         remedy: String,
     },
-    /// Some hosts failed.
+    /// An operation failed on several hosts. Holds one error for each host.
     #[error("{}", join(.0))]
     Hosts(Vec<Error>),
     /// A program failed.
@@ -186,7 +186,7 @@ pub enum Error {
          lab with that version"
     )]
     Record {
-        /// The file.
+        /// The path of the state file.
         path: Utf8PathBuf,
         /// The parse error.
         #[source]
@@ -195,9 +195,9 @@ pub enum Error {
     /// The lab was created by a newer version of the tool.
     #[error("{path} {later}")]
     LaterRecord {
-        /// The file.
+        /// The path of the lab's state file.
         path: Utf8PathBuf,
-        /// Its format.
+        /// The file's format version, which is newer than this tool supports.
         later: model::LaterFormat,
     },
     /// A path is not UTF-8.
@@ -206,7 +206,7 @@ pub enum Error {
     /// An I/O error.
     #[error("{doing}")]
     Io {
-        /// The operation.
+        /// A description of the operation that failed.
         doing: String,
         /// The cause.
         #[source]
@@ -214,7 +214,7 @@ pub enum Error {
     },
 }
 
-/// The missing tools and privileges, with the commands that provide them.
+/// What this machine is missing to run a lab: programs, root privileges, or both.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Missing {
     /// Whether root privileges are missing.
@@ -249,9 +249,9 @@ impl fmt::Display for Missing {
 /// The kind of an error, which determines the exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// The request cannot be fulfilled, or a requirement is missing.
+    /// The command's arguments cannot be satisfied, or this machine is missing a prerequisite.
     Usage,
-    /// Another run holds the lock.
+    /// Another run of this tool holds the lab's lock.
     Locked,
     /// An operation failed.
     Failed,
@@ -295,7 +295,8 @@ impl Error {
         }
     }
 
-    /// Adds the operation to an I/O error; for [`Result::map_err`].
+    /// Returns a closure for [`Result::map_err`] that wraps an I/O error with `doing`, a description of the failed
+    /// operation.
     pub(super) fn io(doing: impl Into<String>) -> impl FnOnce(std::io::Error) -> Error {
         let doing = doing.into();
         |source| Error::Io { doing, source }

@@ -10,8 +10,8 @@ use super::inventory::{Contents, host_table, inventory, relative};
 use super::record::{Host, Record, random_id};
 use model::{Digest, HostName};
 
-/// The files that a lab creates, except for its state file (`lab.json`) and lock file. If one of them exists in a
-/// directory that has no state file, it was not created by a lab.
+/// The names of the files that a lab creates in its directory, apart from its state file (`lab.json`) and lock file. In
+/// a directory without a state file, a file with one of these names was not created by a lab.
 const OWN: &[&str] =
     &["hosts", "id_ed25519", "id_ed25519.pub", "inventory.toml", "known_hosts", "operator.password"];
 
@@ -20,8 +20,8 @@ const OWN: &[&str] =
 pub(super) struct Layout(Utf8PathBuf);
 
 impl Layout {
-    /// The layout of the lab in `dir`. The path is made absolute and links are resolved, so that a lab has a unique
-    /// name.
+    /// Returns the file layout of the lab in `dir`. The path is made absolute and symbolic links are resolved, so that
+    /// all paths to one directory identify the same lab.
     ///
     /// # Errors
     ///
@@ -73,7 +73,7 @@ impl Layout {
         self.host(name).join("console.log")
     }
 
-    /// Rejects a directory that contains conflicting files.
+    /// Fails if the directory already contains a file that a new lab would overwrite.
     ///
     /// # Errors
     ///
@@ -85,7 +85,8 @@ impl Layout {
         }
     }
 
-    /// Deletes the lab's files. An edited inventory is renamed instead, and its new path is returned.
+    /// Deletes the lab's files. If the user has edited the inventory, it is renamed instead of deleted, and its new
+    /// path is returned.
     ///
     /// # Errors
     ///
@@ -139,7 +140,8 @@ impl Layout {
         Ok(text.trim().to_owned())
     }
 
-    /// Creates the password of the hosts' user `operator` unless it exists.
+    /// Generates the password file for `operator`, a user account on the lab hosts, unless the file already has a
+    /// password.
     ///
     /// # Errors
     ///
@@ -164,7 +166,8 @@ impl Layout {
         write(&self.known_hosts(), lines.collect::<String>().as_bytes(), 0o644)
     }
 
-    /// Writes the inventory, or appends `new` hosts to an existing one, which may have been edited.
+    /// Writes the lab's inventory file. If the file already exists, only the `new` hosts are appended, which preserves
+    /// the user's edits.
     ///
     /// # Errors
     ///

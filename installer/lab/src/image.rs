@@ -18,7 +18,7 @@ const PACKAGES: &str = include_str!("packages.txt");
 const BUILD: &str = include_str!("scripts/build-image.sh");
 const CUSTOMISE: &str = include_str!("scripts/customise.sh");
 
-/// The name prefix of an unfinished image.
+/// The name prefix of the directory in which a base image is still being built.
 const PARTIAL: &str = "partial-";
 
 /// What a base image is made from, and where it is kept.
@@ -26,9 +26,9 @@ const PARTIAL: &str = "partial-";
 pub struct ImageOptions {
     /// The cache directory for base images.
     pub cache: Utf8PathBuf,
-    /// The code name of Debian's release.
+    /// The code name of the Debian release, such as `bookworm`.
     pub release: &'static str,
-    /// The Debian mirror.
+    /// The Debian mirror to download packages from; `None` uses the default.
     pub mirror: Option<String>,
 }
 
@@ -68,7 +68,8 @@ pub(super) fn ensure(options: &ImageOptions, progress: &dyn Progress) -> Result<
     if image.is_dir() {
         return Ok(image);
     }
-    // The image contains set-user-ID programs and gets no security updates, so other users must not reach it.
+    // Make the cache directory inaccessible to other users, because the image contains set-user-ID programs and gets no
+    // security updates.
     files::private_directory(cache)?;
     let (file, failed) = (cache.join("lock"), Error::io("locking the image cache"));
     let _lock = match Lock::try_take(&file) {
@@ -80,7 +81,7 @@ pub(super) fn ensure(options: &ImageOptions, progress: &dyn Progress) -> Result<
         Err(error) => Err(error),
     }
     .map_err(failed)?;
-    // Another run may have built it while this one waited for the lock.
+    // Check again: another run may have built the image while this run waited for the lock.
     if !image.is_dir() {
         let start = Instant::now();
         progress.event(LabEvent::BuildingImage { image: image.clone() });
@@ -91,7 +92,8 @@ pub(super) fn ensure(options: &ImageOptions, progress: &dyn Progress) -> Result<
     Ok(image)
 }
 
-/// The package list in the format of the image builder, separated by commas.
+/// Returns the packages from `packages.txt` that apply to the Debian `release`, separated by commas as the image
+/// builder expects.
 fn packages(release: &str) -> String {
     let lines = PACKAGES.lines().filter(|line| !line.starts_with('#'));
     let names = lines.filter_map(|line| match line.split_once(' ') {
@@ -101,7 +103,7 @@ fn packages(release: &str) -> String {
     names.collect::<Vec<_>>().join(",")
 }
 
-/// Deletes the unfinished images of interrupted runs; the caller holds the lock.
+/// Deletes the unfinished images of interrupted runs. The caller must hold the lock on the image cache.
 fn remove_partial(cache: &Utf8Path) -> Result<(), Error> {
     for entry in cache.read_dir_utf8().map_err(Error::io(format!("reading {cache}")))? {
         let entry = entry.map_err(Error::io(format!("reading {cache}")))?;

@@ -12,19 +12,20 @@ use super::record::{Host, Record, Role};
 /// The settings of a lab's inventory besides its hosts.
 #[derive(Debug, Clone)]
 pub struct Contents {
-    /// The release.
+    /// The name of the release to install on the lab's hosts.
     pub release: String,
-    /// The package repository.
+    /// The directory of the package repository.
     pub packages: Utf8PathBuf,
     /// The containerizers of the agents.
     pub containerizers: Vec<ContainerizerName>,
-    /// Further tables, as TOML.
+    /// Additional TOML tables to copy into the inventory unchanged.
     pub tables: String,
-    /// The variables of all hosts. A value is a string unless it is valid TOML.
+    /// The inventory's `[vars]`, which apply to all hosts. Each value is parsed as a TOML value if possible, and is
+    /// otherwise written as a string.
     pub vars: BTreeMap<String, String>,
-    /// The roles of masters.
+    /// The inventory roles to assign to each master host.
     pub masters: Vec<RoleName>,
-    /// The roles of agents.
+    /// The inventory roles to assign to each agent host.
     pub agents: Vec<RoleName>,
 }
 
@@ -106,7 +107,7 @@ known_hosts = "known_hosts"
     )
 }
 
-/// The table `[[hosts]]` of a host.
+/// Renders the inventory's `[[hosts]]` entry for one host.
 pub(super) fn host_table(host: &Host, contents: &Contents) -> String {
     let Host { name, address, .. } = host;
     let roles = match host.role {
@@ -125,7 +126,7 @@ fn variable(name: &str, value: &str) -> String {
     format!("{name} = {}\n", value.parse::<toml::Value>().unwrap_or_else(|_| value.into()))
 }
 
-/// A TOML string.
+/// Formats `text` as a quoted TOML string.
 fn quote(text: &str) -> String {
     toml::Value::String(text.to_owned()).to_string()
 }

@@ -1,9 +1,11 @@
 //! Local hosts for development and tests: containers with systemd, sshd, rpm and dnf, and their own addresses.
 //!
-//! A host is a systemd-nspawn container with a root directory overlaid on a shared base image (`image`), a network
-//! namespace connected to the lab's bridge (`network`), and its own cgroups. The names of all its resources on this
-//! machine are derived from the lab directory (`names`), so [`down`] finds them without any record. This crate does not
-//! depend on what is installed on the hosts. Start with [`up()`].
+//! Each host is a systemd-nspawn container. Its root directory is an overlay on a shared base image (module `image`).
+//! It has its own cgroups, and a network namespace connected to the lab's bridge (module `network`).
+//!
+//! The names of all these resources are derived from the path of the lab directory (module `names`), so [`down`] finds
+//! them even without the lab's state file. This crate does not depend on what is installed on the hosts. Start with
+//! [`up()`].
 
 mod command;
 mod control_group;
@@ -41,30 +43,30 @@ pub enum LabEvent {
     WaitingForImage,
     /// The base image is being built.
     BuildingImage {
-        /// Its path.
+        /// The path that the finished image will have.
         image: Utf8PathBuf,
     },
     /// The base image was built.
     BuiltImage {
-        /// The duration.
+        /// How long the image took to build.
         took: Duration,
     },
-    /// A host is up: its systemd has booted, and its sshd responds unless the network is disconnected.
+    /// A host has finished booting. Its sshd also responds, unless the host is disconnected from the network.
     Up {
-        /// The host.
+        /// The host's name.
         name: String,
-        /// Its address.
+        /// The host's IP address.
         address: Ipv4Addr,
         /// Whether the host was already running.
         was_running: bool,
-        /// The duration.
+        /// How long it took until the host was up.
         took: Duration,
-        /// The state of its systemd.
+        /// The state of the host's systemd.
         systemd: Systemd,
     },
 }
 
-/// The receiver of events, called from several threads.
+/// Receives progress events from a lab command. It may be called from several threads.
 pub trait Progress: Sync {
     /// Receives an event.
     fn event(&self, event: LabEvent);

@@ -35,7 +35,8 @@ fn compare(hosts: usize, used: usize, limit: usize) -> Result<(), Error> {
     Err(Error::Inotify { hosts, used, limit, enough: (2 * needed).next_multiple_of(512) })
 }
 
-/// The number of root's inotify instances. Limits apply to each user separately.
+/// Counts the inotify instances that root's processes have open. Other users' instances are ignored, because the limit
+/// applies to each user separately.
 fn used() -> usize {
     let files = WalkDir::new("/proc").min_depth(3).max_depth(3).into_iter().filter_entry(|entry| {
         let name = entry.file_name().to_string_lossy();

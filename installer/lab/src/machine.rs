@@ -19,8 +19,9 @@ const PREPARE: &str = include_str!("scripts/prepare-host.sh");
 const BOOT: &str = concat!(include_str!("scripts/mount-root.sh"), include_str!("scripts/boot-host.sh"));
 const ENTER: &str = concat!(include_str!("scripts/mount-root.sh"), include_str!("scripts/enter-host.sh"));
 
-/// System calls that affect the whole machine. They are blocked with a system call filter rather than by dropping
-/// capabilities, because a privileged container needs the capabilities that allow these calls.
+/// System calls that would affect the whole machine, and so are forbidden in lab hosts. A system call filter blocks
+/// them. Dropping the capabilities that allow them is not an option, because privileged containers need those
+/// capabilities.
 const FORBIDDEN_CALLS: &str =
     "adjtimex clock_adjtime clock_settime settimeofday init_module finit_module delete_module kexec_load";
 
@@ -46,7 +47,8 @@ impl Systemd {
     }
 }
 
-/// Creates a host's directories and identity, and returns its public SSH host key. This is idempotent.
+/// Creates a host's directories and its identity, such as its machine ID and SSH host key. Returns the public SSH host
+/// key. This is idempotent.
 ///
 /// # Errors
 ///
@@ -61,12 +63,13 @@ pub(super) fn prepare(
     // A killed run may have left processes of this host behind.
     process::kill(|| process::of_machine(machine))?;
     let directory = layout.host(&host.name);
-    // Like the image, the host's files must not be accessible to other users of this machine.
+    // As with the base image, other users of this machine must not have access to the host's files.
     files::private_directory(&directory)?;
     for part in ["upper", "work", "root"] {
         fs_err::create_dir_all(directory.join(part)).map_err(Error::io("creating a host's directories"))?;
     }
-    // The host's `/` must be accessible to its users, independent of this process's umask.
+    // The overlay's `upper` directory determines the mode of the host's `/`. Set the mode explicitly, so that the
+    // host's users can access `/` whatever this process's umask is.
     fs_err::set_permissions(directory.join("upper"), std::fs::Permissions::from_mode(0o755))
         .map_err(Error::io("creating a host's directories"))?;
     let link = directory.join("image");
@@ -97,7 +100,8 @@ pub(super) fn is_running(record: &Record, host: &Host) -> Result<bool, Error> {
     Ok(!process::of_machine(&record.id.machine(host.name.as_str()))?.is_empty())
 }
 
-/// Boots the host unless it is running, and waits until it is reachable; returns whether it was running.
+/// Boots the host unless it is already running, and waits until it is reachable. Returns the state of its systemd, and
+/// whether it was already running.
 ///
 /// # Errors
 ///
@@ -165,9 +169,11 @@ pub(super) fn reboot(layout: &Layout, record: &Record, host: &Host) -> Result<Sy
     wait_until_up(layout, record, host, Some(leader), None)
 }
 
-/// Waits until systemd has booted and, unless the network is disconnected, sshd responds.
+/// Waits until the host's systemd has finished booting. If the host is connected to the network, also waits until its
+/// sshd responds.
 ///
-/// `old` is the PID of the host's init process before a reboot. `child` is watched for an early exit.
+/// `old` is the PID of the host's init process before a reboot. `child` is the process that runs the host, if this run
+/// started it; the wait fails if that process exits.
 fn wait_until_up(
     layout: &Layout,
     record: &Record,
@@ -229,9 +235,10 @@ fn parse(text: &str) -> Systemd {
     Systemd { state: state.to_owned(), failed_units }
 }
 
-/// Returns a command that runs inside the host without using its network. The command has a timeout, because it could
-/// otherwise hang: a host that is powering off suspends its processes before killing them, and `nsenter` suspends
-/// itself when its child is suspended.
+/// Returns a command that runs inside the host through `nsenter`, so it works without a network connection.
+///
+/// The command has a timeout because it could otherwise hang. A host that is powering off suspends its processes before
+/// killing them, and `nsenter` suspends itself when its child is suspended.
 fn inside(leader: i32) -> Command {
     let mut command = program::command("timeout");
     command

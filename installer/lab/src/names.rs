@@ -22,7 +22,7 @@ impl LabId {
         Self(format!("cml{}", digest.get(..6).unwrap_or(&digest)))
     }
 
-    /// The bridge.
+    /// The name of the lab's network bridge.
     pub(super) fn bridge(&self) -> &str {
         &self.0
     }
@@ -48,7 +48,8 @@ impl LabId {
         format!("{}-{name}", self.0)
     }
 
-    /// The name of the host's network device on this machine, within the kernel's limit of 15 characters.
+    /// The name of this machine's end of the veth pair for the host at `address`. The name fits the kernel's limit of
+    /// 15 characters.
     pub(super) fn cable(&self, subnet: Ipv4Net, address: Ipv4Addr) -> String {
         let number = u32::from(address).wrapping_sub(u32::from(subnet.network()));
         format!("{}-{number}", self.0)

@@ -14,14 +14,14 @@ use super::record::{Host, Record};
 /// The directory where `ip` keeps named network namespaces.
 const NAMESPACES: &str = "/run/netns";
 
-/// The kernel's list of network devices. It is used instead of `ip`, which reads the list in chunks and so can return
-/// inconsistent results.
+/// The sysfs directory that lists the network devices. It is read instead of running `ip`, because `ip` fetches the
+/// device list in chunks and so can return inconsistent results.
 const DEVICES: &str = "/sys/class/net";
 
-/// The flag of an enabled device.
+/// The bit in a network device's flags that is set when the device is up.
 const IFF_UP: u32 = 1;
 
-/// The used fields of a route in `ip -j route`.
+/// The fields that this module needs from a route in the output of `ip -j route`.
 #[derive(Debug, Deserialize)]
 struct Route {
     dst: String,
@@ -51,7 +51,8 @@ pub(super) fn load_modules() {
     drop(program::run(modprobe.args(["-q", "-a", "ip_tables", "ip6_tables"]), "loading kernel modules"));
 }
 
-/// The number of attempts to read consistent routes.
+/// The maximum number of times to run `ip route`. The command is repeated when it reports an inconsistent list of
+/// routes.
 const ATTEMPTS: usize = 10;
 
 /// The routes of this machine.
@@ -96,7 +97,7 @@ fn free(routes: &[Route], prefix: u8) -> Ipv4Net {
         .unwrap_or_else(|| Ipv4Net::new_assert(Ipv4Addr::new(10, 0, 0, 0), 24))
 }
 
-/// Creates the bridge with the subnet's first address unless it exists.
+/// Creates the lab's bridge if it does not exist, and assigns it the first address of the subnet.
 ///
 /// # Errors
 ///
@@ -132,7 +133,8 @@ pub(super) fn plug(record: &Record, host: &Host) -> Result<(), Error> {
         }
         ip(["link", "delete", &cable])?;
     }
-    // Use the same MAC address after every power-off, because neighbours cache it.
+    // Derive the MAC address from the IP address, so that it stays the same after a power-off. Other hosts keep the MAC
+    // address in their ARP caches.
     let mac = host.address.octets().iter().fold("02:00".to_owned(), |mac, byte| format!("{mac}:{byte:02x}"));
     ip([
         "link", "add", &cable, "type", "veth", "peer", "name", "eth0", "address", &mac, "netns", &namespace,
@@ -162,7 +164,7 @@ pub(super) fn unplug(record: &Record, host: &Host) -> Result<(), Error> {
     Ok(())
 }
 
-/// Whether the device inside the namespace is configured.
+/// Whether `eth0` in the network namespace is up, which means that the host's network setup is complete.
 fn configured(namespace: &str) -> Result<bool, Error> {
     // The flags appear in angle brackets: `2: eth0@if7: <BROADCAST,MULTICAST,UP,LOWER_UP> …`.
     let text = ip(["-n", namespace, "-oneline", "link", "show"])?;

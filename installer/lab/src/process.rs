@@ -10,17 +10,18 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use super::wait::{self, Seen};
 use super::{Error, names::LabId};
 
-/// The programs that prepare and run lab hosts; see `machine`. A process belongs to a lab only if it runs one of these
-/// programs. This excludes others that have the same `--machine=` argument, such as a `grep` for it.
+/// The programs that prepare and run lab hosts; see the `machine` module. A process belongs to a lab only if it runs
+/// one of these programs. This excludes unrelated processes that have the same `--machine=` argument, such as a `grep`
+/// for that argument.
 const PROGRAMS: &[&str] = &["setsid", "unshare", "chroot", "sh", "setpriv", "systemd-nspawn"];
 
 /// A process of the lab.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Process {
     pub(super) pid: i32,
-    /// The machine name of its host.
+    /// The systemd-nspawn machine name of the lab host that this process belongs to.
     pub(super) machine: String,
-    /// Whether it is systemd-nspawn itself, not a wrapper.
+    /// Whether this process is systemd-nspawn itself, rather than a wrapper such as `unshare`.
     pub(super) is_nspawn: bool,
 }
 
@@ -35,7 +36,7 @@ pub(super) fn of_lab(id: &LabId) -> Result<Vec<Process>, Error> {
     Ok(found.collect())
 }
 
-/// All processes that run the machine.
+/// Returns all processes that run the lab host with the systemd-nspawn machine name `machine`.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! The record of a lab's hosts, and the assignment of addresses.
+//! The lab's state file, `lab.json`, which lists the hosts. This module also assigns their IP addresses.
 
 use std::net::Ipv4Addr;
 
@@ -11,10 +11,10 @@ use super::names::LabId;
 use model::diagnostic::suggestion;
 use model::{Digest, Format, HostName};
 
-/// The format of `lab.json`.
+/// The format version of the state file `lab.json`.
 const FORMAT: Format = Format(1);
 
-/// The first host's position in the subnet; the bridge has position 1.
+/// The offset of the first host's IP address within the subnet. The bridge has offset 1.
 const FIRST_HOST: u32 = 101;
 
 /// The role of a lab host.
@@ -44,13 +44,13 @@ pub(super) struct Host {
     pub(super) name: HostName,
     pub(super) role: Role,
     pub(super) address: Ipv4Addr,
-    /// Its `/etc/machine-id`.
+    /// The content of the host's `/etc/machine-id`.
     pub(super) machine_id: String,
     /// The host's public SSH host key; `None` until the host is prepared.
     pub(super) host_key: Option<String>,
 }
 
-/// The record of a lab, stored in its directory as `lab.json`.
+/// The state of a lab, stored in its directory as `lab.json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Record {
@@ -69,7 +69,7 @@ impl Record {
         Self { format: FORMAT.0, id, subnet: subnet.trunc(), hosts: Vec::new(), inventory: None }
     }
 
-    /// Loads the record; `None` if there is none.
+    /// Loads the lab's state file; `None` if the file does not exist.
     ///
     /// # Errors
     ///
@@ -89,7 +89,7 @@ impl Record {
         }
     }
 
-    /// Writes the record atomically.
+    /// Writes the lab's state file atomically.
     ///
     /// # Errors
     ///
@@ -105,9 +105,9 @@ impl Record {
         Ipv4Addr::from(u32::from(self.subnet.network()).saturating_add(1))
     }
 
-    /// Adds hosts until each role has at least the given number.
+    /// Adds hosts until the lab has at least `masters` masters and `agents` agents.
     ///
-    /// Existing hosts keep their names and addresses. In a new lab the masters come first.
+    /// Existing hosts keep their names and addresses. In a new lab the masters get the lowest addresses.
     ///
     /// # Errors
     ///
@@ -156,7 +156,7 @@ impl Record {
         Ipv4Addr::from(u32::from(self.subnet.network()).saturating_add(place))
     }
 
-    /// The next free address; `None` at the end of the subnet.
+    /// The IP address for the next new host; `None` if the subnet has no addresses left.
     fn next_address(&self) -> Option<Ipv4Addr> {
         let last = self.hosts.iter().map(|host| host.address).max();
         let next = last

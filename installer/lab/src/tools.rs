@@ -5,7 +5,7 @@ use local::program;
 use super::Error;
 use super::error::Missing;
 
-/// A program with the packages that provide it.
+/// A required program, with the names of the Debian and Fedora packages that provide it.
 struct Tool {
     program: &'static str,
     debian: &'static str,
@@ -16,7 +16,7 @@ const fn tool(program: &'static str, debian: &'static str, fedora: &'static str)
     Tool { program, debian, fedora }
 }
 
-/// Required for booting hosts.
+/// The programs required for booting hosts.
 const TO_BOOT: &[Tool] = &[
     tool("systemd-nspawn", "systemd-container", "systemd-container"),
     tool("ip", "iproute2", "iproute"),
@@ -29,23 +29,23 @@ const TO_BOOT: &[Tool] = &[
     tool("setpriv", "util-linux", "util-linux"),
 ];
 
-/// Required for building the base image, besides [`TO_BOOT`].
+/// The programs required for building the base image, in addition to [`TO_BOOT`].
 const TO_BUILD: &[Tool] = &[tool("debootstrap", "debootstrap", "debootstrap")];
 
 /// Debian's keyring, which verifies the packages of the image.
 const KEYRING: &str = "/usr/share/keyrings/debian-archive-keyring.gpg";
 
-/// Required for logging in.
+/// The programs required for logging in to a host.
 const TO_LOG_IN: &[Tool] = &[tool("ssh", "openssh-client", "openssh-clients")];
 
-/// The kind of work, which determines the required tools.
+/// What a lab command is about to do, which determines the programs that it requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Work {
     /// Building the base image and booting hosts.
     BuildAndBoot,
     /// Booting, rebooting, inspecting or stopping hosts.
     Boot,
-    /// Logging in.
+    /// Logging in to a host with `ssh`.
     LogIn,
 }
 

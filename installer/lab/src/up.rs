@@ -21,7 +21,7 @@ pub const DEFAULT_SUBNET: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(172, 24, 1
 /// The default numbers of masters and agents in a new lab.
 const DEFAULT_SIZE: (usize, usize) = (1, 2);
 
-/// The number of hosts booted concurrently, limited by memory.
+/// The maximum number of hosts to boot concurrently. The limit bounds memory use.
 const AT_ONCE: usize = 16;
 
 /// The options of `lab up`. `None` keeps the value of an existing lab, or uses the default for a new one.
@@ -33,11 +33,11 @@ pub struct UpOptions {
     pub masters: Option<usize>,
     /// The minimum number of agents.
     pub agents: Option<usize>,
-    /// The hosts' network.
+    /// The subnet from which the hosts get their IP addresses.
     pub subnet: Option<Ipv4Net>,
     /// The base image of new hosts.
     pub image: ImageOptions,
-    /// The settings of the inventory.
+    /// The settings to write to the lab's inventory, apart from its hosts.
     pub contents: Contents,
 }
 
@@ -60,7 +60,8 @@ pub struct UpReport {
 /// working on the lab. Later: the image cannot be built, or some hosts do not boot, in which case the others keep
 /// running.
 pub fn up(options: &UpOptions, progress: &dyn Progress) -> Result<UpReport, Error> {
-    // Validate the request before creating anything. `recorded` checks it again under the lock.
+    // Validate the request before creating anything. The `recorded` call below repeats its own checks once the lab is
+    // locked.
     dry_run(options)?;
     let layout = Layout::of(&options.dir)?;
     let contents = absolute_contents(options)?;
@@ -148,7 +149,7 @@ fn recorded(layout: &Layout, options: &UpOptions) -> Result<(Record, Vec<Host>),
     Ok((record, new))
 }
 
-/// Creates the identity of every new host.
+/// Prepares each new host, and saves its public SSH host key in `record`.
 fn prepare(layout: &Layout, image: &camino::Utf8Path, record: &mut Record) -> Result<(), Error> {
     let key = layout.ensure_key()?;
     layout.ensure_password()?;
