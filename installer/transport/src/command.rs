@@ -51,14 +51,15 @@ impl Command {
         self
     }
 
-    /// Sets the timeout, overriding the session's.
+    /// Sets a timeout for this command, which overrides the session's default timeout.
     #[must_use]
     pub fn limit(mut self, limit: Duration) -> Self {
         self.limit = Some(limit);
         self
     }
 
-    /// Raises the output size limit, for example for file contents or the state of a whole cluster.
+    /// Marks the command as one with long output, such as file contents or the state of a whole cluster. A higher
+    /// output size limit then applies.
     #[must_use]
     pub fn long_answer(mut self) -> Self {
         self.long_answer = true;
@@ -75,12 +76,12 @@ impl Command {
         &self.stdin
     }
 
-    /// The command's own timeout.
+    /// The timeout set for this command; `None` if the session's default applies.
     pub fn time_limit(&self) -> Option<Duration> {
         self.limit
     }
 
-    /// Whether the raised output size limit applies.
+    /// Whether the command is marked as having long output, and so gets the higher output size limit.
     pub fn has_long_answer(&self) -> bool {
         self.long_answer
     }

@@ -49,8 +49,8 @@ pub trait Session: Send {
     /// Starts `command` and leaves it running alongside other commands until the session is closed. This is for
     /// commands that hold a resource such as a lock.
     ///
-    /// The command's output up to the first NUL byte is returned as its response, and later output is discarded. Its
-    /// standard input stays open.
+    /// The command must print a NUL byte to end its response. The output before that byte is returned, and later output
+    /// is discarded. The command's standard input stays open.
     ///
     /// # Errors
     /// The transport failed.
@@ -62,7 +62,7 @@ pub trait Session: Send {
 pub struct Upload<'a> {
     /// The open local file.
     pub source: &'a fs_err::File,
-    /// The length of the existing remote file, where the upload resumes.
+    /// The byte offset at which the upload resumes: the length of the existing remote file, or 0 to start over.
     pub offset: u64,
     /// The remote file; created with mode 0600 if `offset` is 0.
     pub target: &'a HostPath,
@@ -77,7 +77,7 @@ pub enum Held {
     Ended(Output),
 }
 
-/// Opens sessions.
+/// Opens sessions on remote hosts.
 pub trait Connector: Sync {
     /// Connects to a host, verifies its host key, logs in and obtains root privileges.
     ///
@@ -85,7 +85,8 @@ pub trait Connector: Sync {
     /// The host cannot be reached or used.
     fn connect(&self, host: &HostName) -> Result<Box<dyn Session>, TransportError>;
 
-    /// Connects to a host whose connection was lost. Its SSH server or a network may need a moment to come back.
+    /// Connects again to a host whose connection was lost. The host's SSH server or the network may need a moment to
+    /// come back.
     ///
     /// # Errors
     /// See [`Connector::connect`].
@@ -122,29 +123,30 @@ impl From<local::NoThread> for TransportError {
 }
 
 impl TransportError {
-    /// The host could not be reached or logged in to, and was not changed.
+    /// Creates the error for a host that could not be reached or logged in to. Nothing was changed on the host.
     pub fn unreachable(explanation: impl Into<Explanation>) -> Self {
         Self { explanation: explanation.into(), kind: Kind::Unreachable, source: None }
     }
 
-    /// The connection was lost during an operation; a new one may help.
+    /// Creates the error for a connection that was lost during an operation. Reconnecting may help.
     pub fn lost(explanation: impl Into<Explanation>) -> Self {
         Self { explanation: explanation.into(), kind: Kind::Lost, source: None }
     }
 
-    /// An operation failed or exceeded a limit.
+    /// Creates the error for an operation that failed on an established connection, or that exceeded a timeout or size
+    /// limit.
     pub fn broken(explanation: impl Into<Explanation>) -> Self {
         Self { explanation: explanation.into(), kind: Kind::Broken, source: None }
     }
 
-    /// Adds the cause.
+    /// Attaches the underlying error as this error's source.
     #[must_use]
     pub fn caused_by(mut self, source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
         self.source = Some(source.into());
         self
     }
 
-    /// The cause and the help, as separate fields.
+    /// The error's message and its help text, as separate fields.
     pub fn explanation(&self) -> &Explanation {
         &self.explanation
     }

@@ -1,8 +1,8 @@
 //! The optional log of remote commands, on standard error.
 //!
-//! Only the program and its arguments are logged. They contain no secrets, because every user of the host can see them
-//! (see [`Command`]). Input, output and the contents of uploads are never logged, and the sudo password is added only
-//! inside the wrapped session.
+//! Only the program and its arguments are logged. Arguments never contain secrets, because every user of the host can
+//! see them (see [`Command`]). Input, output and the contents of uploads are never logged. The logger never sees the
+//! sudo password, because the session that it wraps adds the password later.
 
 use std::io::Write as _;
 use std::time::Instant;
@@ -36,7 +36,7 @@ struct Logged {
 impl Logged {
     fn log(&self, started: Instant, outcome: Result<String, &TransportError>, operation: &str) {
         let seconds = started.elapsed().as_secs_f64();
-        // The error's message can quote the host's output, so it is left out.
+        // Do not log the error's message, because it can quote the host's output, which may contain secrets.
         let outcome = outcome
             .unwrap_or_else(|error| if error.is_lost() { "connection lost" } else { "failed" }.to_owned());
         let operation = shortened(escaped(operation), MAX_COMMAND);

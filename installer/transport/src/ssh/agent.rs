@@ -18,7 +18,7 @@ pub(super) const IDENTITIES: u8 = 12;
 pub(super) const SIGN_REQUEST: u8 = 13;
 pub(super) const SIGNATURE: u8 = 14;
 
-/// A key or certificate that an agent holds.
+/// A public key or certificate that an SSH agent holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct AgentKey {
     pub(super) public: Vec<u8>,
@@ -62,14 +62,14 @@ fn ask(socket: &Utf8Path, request: &[u8]) -> std::io::Result<Vec<u8>> {
     receive(&stream)
 }
 
-/// Sends a message.
+/// Sends one length-prefixed message of the SSH agent protocol.
 pub(super) fn send(mut stream: &UnixStream, message: &[u8]) -> std::io::Result<()> {
     let mut bytes = Vec::with_capacity(message.len() + 4);
     put(&mut bytes, message);
     stream.write_all(&bytes)
 }
 
-/// Receives a message.
+/// Receives one length-prefixed message of the SSH agent protocol.
 pub(super) fn receive(mut stream: &UnixStream) -> std::io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;

@@ -1,4 +1,4 @@
-//! `Ciphers`, `MACs` and `KexAlgorithms` of `ssh_config`.
+//! Applies the `Ciphers`, `MACs` and `KexAlgorithms` settings of `ssh_config` to a session.
 
 use ssh2::MethodType;
 
@@ -8,10 +8,10 @@ use super::pattern::PatternList;
 use crate::TransportError;
 use model::diagnostic::Explanation;
 
-/// Restricts the algorithms of a session to those that the endpoint allows.
+/// Restricts a session to the algorithms that `ssh_config` allows for `endpoint`.
 ///
 /// # Errors
-/// None of them is supported.
+/// libssh2 supports none of the allowed algorithms.
 pub(super) fn prefer(session: &ssh2::Session, endpoint: &Endpoint) -> Result<(), TransportError> {
     for (kind, list) in &endpoint.algorithms {
         let (name, types) = match kind {
@@ -49,8 +49,8 @@ pub(super) fn prefer(session: &ssh2::Session, endpoint: &Endpoint) -> Result<(),
     Ok(())
 }
 
-/// The supported algorithms that `list` allows, in its order. A list can also modify the defaults: `+` appends, `-`
-/// removes and `^` prepends.
+/// Returns the algorithms in `supported` that the `ssh_config` value `list` allows, in the order of `list`. A prefix
+/// makes `list` modify the default algorithms instead: `+` appends, `-` removes and `^` prepends.
 fn choose<'a>(list: &str, supported: &[&'a str]) -> Vec<&'a str> {
     let named = |list: &str| -> Vec<&'a str> {
         let patterns = list.split(',').map(|pattern| PatternList::new([pattern]));

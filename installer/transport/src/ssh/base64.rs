@@ -6,7 +6,8 @@ use base64::engine::DecodePaddingMode;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
 
-/// As lenient as OpenSSH: padding is optional and the unused bits of the last character are ignored.
+/// A base64 decoder that is as lenient as OpenSSH's: padding is optional, and the unused bits of the last character are
+/// ignored.
 const READER: GeneralPurpose = GeneralPurpose::new(
     &STANDARD,
     GeneralPurposeConfig::new()

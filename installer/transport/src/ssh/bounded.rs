@@ -1,4 +1,4 @@
-//! Timeouts for blocking calls that have none of their own.
+//! Adds a timeout to blocking calls that do not support one.
 
 use std::sync::mpsc;
 use std::time::Instant;

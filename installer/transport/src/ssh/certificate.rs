@@ -28,7 +28,7 @@ pub(super) struct Certificate {
     signature: Vec<u8>,
 }
 
-/// Whether `key` is a certificate by its type.
+/// Whether the key type at the start of `key` is a certificate type.
 pub(super) fn is_certificate(key: &[u8]) -> bool {
     key_type(key).ends_with(SUFFIX)
 }

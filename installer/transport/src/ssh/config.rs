@@ -27,13 +27,13 @@ pub(super) use keywords::{AddressFamily, Algorithms, Proxy, Strictness};
 pub(super) use lookup::{HostQuery, HostSettings};
 pub(super) use tokens::{Tokens, expand_home};
 
-/// Parsed files with everything that they include.
+/// The parsed `ssh_config` files, together with all files that they include.
 #[derive(Debug, Default)]
 pub(super) struct SshConfig {
-    /// The user's file, then the system's.
+    /// The lines of each top-level file: the user's `ssh_config` first, then the system's.
     files: Vec<Vec<Item>>,
     home: Option<Utf8PathBuf>,
-    /// Whether a `Match final` requires a second evaluation.
+    /// Whether any file has a `Match final` line, which requires evaluating the files a second time.
     has_final: bool,
     commands: Commands,
 }
@@ -62,7 +62,7 @@ impl std::fmt::Display for Place {
     }
 }
 
-/// A line, or an included group of files.
+/// One parsed line of `ssh_config`. An `Include` line holds the parsed lines of the included files.
 #[derive(Debug)]
 enum Item {
     Host(PatternList),
@@ -71,29 +71,29 @@ enum Item {
     Set(keywords::Setting, Place),
 }
 
-/// A part of a `Match` line; all parts must hold.
+/// One criterion of a `Match` line. The block applies only if all of the line's criteria match.
 #[derive(Debug)]
 struct Criterion {
     kind: Kind,
     negated: bool,
 }
 
-/// The criteria of `Match`. `all` is a line without criteria.
+/// The kinds of `Match` criteria. There is no variant for `Match all`, which is stored as a line without criteria.
 #[derive(Debug)]
 enum Kind {
     Host(PatternList),
     OriginalHost(PatternList),
     User(PatternList),
     LocalUser(PatternList),
-    /// `None` matches hosts without a tag.
+    /// `Match tagged`, with the tag patterns. `None` matches hosts that have no tag.
     Tagged(Option<PatternList>),
     /// `Match sessiontype`. This tool only runs remote commands, so its session type is always `exec`.
     SessionType(PatternList),
     Exec(String, Place),
-    /// `final` and `canonical`.
+    /// `Match final` or `Match canonical`. Both match only in the second pass over the files.
     Final,
     Never,
-    /// A criterion from another OpenSSH version. It never matches.
+    /// A criterion that some OpenSSH versions have but this tool does not support. It never matches.
     Unsupported(String, Place),
 }
 

@@ -4,8 +4,8 @@
 use crate::TransportError;
 use model::diagnostic::Explanation;
 
-/// Adds an explanation and help to `error`, a failure to open something, if the process has run out of file
-/// descriptors.
+/// Checks whether `error`, a failure to open a file or socket, occurred because the process has run out of file
+/// descriptors. If so, wraps it in an error that explains this; otherwise returns it unchanged.
 pub(super) fn explain(error: TransportError) -> TransportError {
     if !local::is_out_of_descriptors() {
         return error;

@@ -24,15 +24,16 @@ use super::proxy::ProxyCommand;
 use crate::TransportError;
 use model::diagnostic::{Explanation, write_duration};
 
-/// The maximum number of connection attempts. A server that closes a connection before sending its banner is probably
-/// busy (sshd's `MaxStartups`), and then drops a third or more of new connections at random. The limit is high because,
-/// among thousands of hosts, one is likely to fail even eight times in a row.
+/// The maximum number of connection attempts when the server closes the connection before sending its banner. Such a
+/// server is probably busy: above sshd's `MaxStartups`, it drops a third or more of new connections at random. The
+/// limit is high because, among thousands of hosts, one is likely to be dropped even eight times in a row.
 const MAX_TRIES: u32 = 16;
 
 /// The shortest pause between two attempts.
 const FIRST_PAUSE: Duration = Duration::from_millis(60);
 
-/// The time without TCP acknowledgements after which a host counts as gone, even during a silent command.
+/// How long a host may send no TCP acknowledgements before its connection is treated as lost. TCP keepalives make this
+/// work even while a command prints nothing.
 const DEAD_AFTER: Duration = Duration::from_secs(30);
 
 /// Connects a socket, from the local address `from` if one is given.
@@ -68,7 +69,8 @@ pub(super) struct Dialer {
 }
 
 impl Dialer {
-    /// Connects to `endpoint` through `jumps` (outermost first), with the deadline `until`.
+    /// Connects and logs in to `endpoint` before the deadline `until`. `jumps` lists the jump hosts to go through,
+    /// starting with the one nearest to this machine.
     ///
     /// # Errors
     /// The connection failed.
@@ -287,7 +289,8 @@ fn tune(stream: &TcpStream) {
     let _ = sockopt::set_tcp_user_timeout(stream, u32::try_from(DEAD_AFTER.as_millis()).unwrap_or(0));
 }
 
-/// Pauses before the next attempt, exponentially and with jitter between threads; `false` when no time is left.
+/// Sleeps before the next connection attempt, with exponential backoff and random jitter. Returns `false` without
+/// sleeping if the pause would pass the deadline `until`.
 #[expect(clippy::disallowed_methods, reason = "a busy server gives no sign of when it is less busy")]
 fn pause(tries: u32, until: Instant) -> bool {
     let longest = FIRST_PAUSE * 2_u32.saturating_pow(tries).min(16);

@@ -10,14 +10,16 @@ use super::options::{SshOptions, Target, local_user};
 use crate::TransportError;
 use model::diagnostic::Explanation;
 
-/// OpenSSH's default key files, newest type first. Keys of hardware tokens need an agent.
+/// OpenSSH's default private key files, newest key type first. The `_sk` keys are on hardware tokens, and can be used
+/// only through an SSH agent.
 const DEFAULT_KEYS: [&str; 5] =
     [".ssh/id_ed25519", ".ssh/id_ecdsa", ".ssh/id_rsa", ".ssh/id_ed25519_sk", ".ssh/id_ecdsa_sk"];
 
 /// OpenSSH's default `known_hosts` files. New keys are recorded in the first.
 const KNOWN_HOSTS: [&str; 2] = [".ssh/known_hosts", ".ssh/known_hosts2"];
 
-/// The machine-wide `known_hosts` files. They are read unless the operator specifies files, and are never written.
+/// The machine-wide `known_hosts` files. They are read unless the operator specifies other `known_hosts` files. New
+/// host keys are never written to them.
 const GLOBAL_KNOWN_HOSTS: [&str; 2] = ["/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2"];
 
 /// The supported authentication methods.
@@ -34,11 +36,12 @@ pub(super) struct Endpoint {
     pub(super) bind_address: Option<IpAddr>,
     pub(super) port: u16,
     pub(super) user: String,
-    /// The command whose standard input and output are the connection.
+    /// The `ProxyCommand` from `ssh_config`, if any. The SSH connection then runs over that command's standard input
+    /// and output.
     pub(super) proxy_command: Option<String>,
     /// The `ConnectTimeout` from the operator's `ssh_config`, which can extend the tool's own connect timeout.
     pub(super) connect_timeout: Option<Duration>,
-    /// Lists of algorithms, as OpenSSH writes them.
+    /// The `Ciphers`, `MACs` and `KexAlgorithms` settings from `ssh_config`, each as an unparsed list.
     pub(super) algorithms: Vec<(Algorithms, String)>,
     /// The authentication methods among [`METHODS`] that the configuration allows.
     pub(super) methods: Vec<&'static str>,
@@ -46,32 +49,34 @@ pub(super) struct Endpoint {
     pub(super) explicit_key: Option<Utf8PathBuf>,
     /// The private key files that `ssh_config` specifies.
     pub(super) configured_keys: Vec<Utf8PathBuf>,
-    /// The default keys, tried last.
+    /// OpenSSH's default private key files, such as `~/.ssh/id_ed25519`. They are tried after all other keys.
     pub(super) default_keys: Vec<Utf8PathBuf>,
-    /// Certificates for the keys; if empty, those beside the key files.
+    /// The certificate files that `ssh_config` specifies. If there are none, the `-cert.pub` file beside each private
+    /// key is used.
     pub(super) certificates: Vec<Utf8PathBuf>,
     /// Whether to offer only the keys from the configured or default key files, and not the SSH agent's other keys.
     pub(super) identities_only: bool,
-    /// The agent's socket.
+    /// The socket of the operator's SSH agent.
     pub(super) agent: Option<Utf8PathBuf>,
     pub(super) known_hosts: Vec<Utf8PathBuf>,
     /// The `known_hosts` file in which the SSH host keys of unknown hosts are recorded. The machine-wide file is used
     /// only if the operator explicitly specifies it.
     pub(super) new_keys: Option<Utf8PathBuf>,
-    /// Whether keys of unknown hosts are recorded.
+    /// Whether the SSH host key of a host that is not in `known_hosts` is accepted and recorded.
     pub(super) accepts_new_key: bool,
-    /// Whether to retry after "connection refused", because the server was up a moment ago.
+    /// Whether this connection replaces one that was just lost. If so, failures such as "connection refused" are
+    /// retried, because the server was up a moment ago.
     pub(super) is_reconnect: bool,
     /// Whether this is a jump host rather than the final target.
     pub(super) is_jump_host: bool,
-    /// The name and port in `known_hosts`.
+    /// The host name and port under which the SSH host key is looked up in `known_hosts`.
     pub(super) key_name: (String, u16),
     /// The host's name in the inventory, under which `known_hosts` may also list it.
     pub(super) other_name: Option<String>,
 }
 
 impl Endpoint {
-    /// Name, address and port, for messages. [`address_and_port`] reads this format.
+    /// Formats the host's name, address and port for messages. [`address_and_port`] parses this format.
     pub(super) fn place(&self) -> String {
         if self.label == self.address {
             format!("{} (port {})", self.label, self.port)
@@ -88,7 +93,8 @@ pub fn address_and_port<'t>(message: &'t str, host: &str) -> Option<(&'t str, &'
     message.split_once(&format!("{host} ("))?.1.split_once(')')?.0.split_once(" port ")
 }
 
-/// The endpoint for `target`, which is called `name`; `label` is its name in messages.
+/// Combines the inventory's `target` and the `ssh_config` `settings` into the connection settings for one host. `name`
+/// is the host's name, and `label` is how messages refer to the host.
 ///
 /// # Errors
 /// The configuration denies connections to the host or uses an unset variable, or no user is known.
@@ -158,7 +164,7 @@ pub(super) fn endpoint(
     let configured_keys = paths(&settings.identity_files)?;
     Ok(Endpoint {
         explicit_key: target.identity_file.as_ref().map(|file| expand_home(file.as_str(), home)),
-        // As in OpenSSH, configured keys replace the default ones.
+        // As in OpenSSH, the default key files are used only if `ssh_config` specifies no `IdentityFile`.
         default_keys: match (&settings.identity_files[..], home) {
             ([], Some(home)) => DEFAULT_KEYS.map(|key| home.join(key)).to_vec(),
             _ => Vec::new(),

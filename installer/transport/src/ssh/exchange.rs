@@ -13,10 +13,12 @@ const CHUNK: usize = 256 * 1024;
 /// The maximum number of packets to transfer in one direction before switching to the other direction.
 const BURST: usize = 8;
 
-/// The minimum number of trailing bytes of standard error to keep. It is only needed for messages.
+/// How many bytes at the end of a command's standard error are always kept. Earlier output may be discarded, because
+/// standard error is needed only for messages.
 const STDERR_TAIL: usize = 64 * 1024;
 
-/// The time that the login shell gets to start a command whose standard input stays open.
+/// The inactivity timeout that applies until the login shell has started the command. It is used only for commands
+/// whose standard input stays open.
 const START: Duration = Duration::from_secs(45);
 
 /// A finished command. Its standard output is in the caller's buffer.
@@ -41,7 +43,7 @@ pub(super) enum ExchangeError {
     TooMuch,
     /// The connection was lost.
     Lost(Box<dyn std::error::Error + Send + Sync>),
-    /// The server allows no second channel.
+    /// The server does not allow a second concurrent channel on this connection.
     Full,
     /// The server denies command execution.
     Refused(ssh2::Error),
@@ -76,20 +78,22 @@ pub(super) fn run(
     })
 }
 
-/// Runs `work`, and reports `TooMuch` if it failed because the server flooded the connection.
+/// Runs `work`. If it fails after the server has sent more data than the connection allows, the error is replaced by
+/// `ExchangeError::TooMuch`.
 fn bounded<T>(link: &Link, work: impl FnOnce() -> Result<T, ExchangeError>) -> Result<T, ExchangeError> {
     work().map_err(|error| if link.valve().is_flooded() { ExchangeError::TooMuch } else { error })
 }
 
 /// The state of a command started by [`hold`].
 pub(super) enum Held {
-    /// The command printed its response, and runs for as long as its channel is kept.
+    /// The command printed its response and is still running. It keeps running until this channel is dropped.
     Holding(ssh2::Channel),
     /// The command exited.
     Ended(Finished),
 }
 
-/// Runs `line` until it prints a NUL byte after its response, and leaves it running with its standard input open.
+/// Starts the shell command `line` and reads its output up to the first NUL byte, which ends its response. The command
+/// is then left running, with its standard input open.
 ///
 /// # Errors
 /// See [`ExchangeError`].
@@ -114,7 +118,8 @@ pub(super) fn hold(
             if exchange.step()? {
                 return exchange.finish().map(Held::Ended);
             }
-            // Search only the new bytes, since a login shell may print endlessly.
+            // Search only the newly received bytes for the NUL byte. Rescanning all output would be slow if a login
+            // shell prints endlessly.
             if exchange.has_begun && answer.is_none() {
                 let end = exchange.stdout.iter().skip(before).position(|byte| *byte == 0);
                 answer = end.map(|end| before + end);
@@ -139,7 +144,7 @@ fn start<'a>(
     let until = clock.next();
     let start = |interrupted| match interrupted {
         Interrupted::TimedOut => clock.which(),
-        // LIBSSH2_ERROR_CHANNEL_FAILURE, …_REQUEST_DENIED
+        // The codes are `LIBSSH2_ERROR_CHANNEL_FAILURE` and `LIBSSH2_ERROR_CHANNEL_REQUEST_DENIED`.
         Interrupted::Failed(error) if [-21, -22].map(ssh2::ErrorCode::Session).contains(&error.code()) => {
             ExchangeError::Refused(error)
         }
@@ -148,8 +153,9 @@ fn start<'a>(
     let last = link.last.take();
     let open = || link.wait(Call::Session, until, || link.session().channel_session()).map_err(start);
     let again = |error| if matches!(error, ExchangeError::Refused(_)) { open() } else { Err(error) };
-    // Retry if the server denies the new channel. sshd counts a just-closed channel against its session limit until it
-    // has handled the requests that arrived together with the close message.
+    // Retry twice if the server denies the new channel, because the denial may be temporary. sshd frees a closed
+    // channel only after handling the requests that arrived together with the close message. Until then, that channel
+    // counts against its session limit.
     let mut channel = open().or_else(again).or_else(again).map_err(|error| match error {
         ExchangeError::Refused(_) if last.is_some() || link.holds.get() => ExchangeError::Full,
         error => error,
@@ -178,7 +184,7 @@ impl Clock<'_> {
         self.end().min(after(self.heard, self.timeout.silence))
     }
 
-    /// The error for the timeout that expired.
+    /// Returns the error for whichever timeout expired: the overall timeout or the inactivity timeout.
     fn which(&self) -> ExchangeError {
         if Instant::now() >= self.end() {
             ExchangeError::Limit
@@ -235,10 +241,10 @@ struct Exchange<'a> {
     stdout: &'a mut Vec<u8>,
     buffer: Vec<u8>,
     closed: bool,
-    /// Whether the marker that precedes the command's output has arrived. The marker and everything before it are
-    /// removed from the output.
+    /// Whether the start marker has arrived. The remote shell prints this marker just before it runs the command. The
+    /// marker and everything before it are removed from the output.
     has_begun: bool,
-    /// Whether the previous step left data queued in the channel without making any progress.
+    /// Whether the previous call to `step` made no progress although libssh2 had data buffered for the channel.
     is_queued: bool,
 }
 
@@ -276,7 +282,8 @@ impl<'a> Exchange<'a> {
         if received || sent {
             self.clock.heard = Instant::now();
         }
-        // Check for the close message last, because any of the calls above may have received it.
+        // Check whether the server has closed the channel only after receiving and sending, because either may have
+        // read the close message.
         let was_closed = self.closed;
         self.closed = was_closed || self.is_closed()?;
         let half_sent = self.link.half_sent().is_some();
@@ -400,8 +407,8 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    /// Reads the command's exit status. The local end of the channel is closed either now or when the next channel has
-    /// been opened.
+    /// Reads the command's exit status. If a long-running command occupies another channel, this command's channel is
+    /// closed now. Otherwise it stays open until the next command's channel has been opened.
     fn finish(mut self) -> Result<Finished, ExchangeError> {
         let lost = |error: ssh2::Error| ExchangeError::Lost(error.into());
         let signal = self.channel.exit_signal().map_err(lost)?.exit_signal;
@@ -418,8 +425,9 @@ impl<'a> Exchange<'a> {
                 },
             )?;
         } else {
-            // Keep the channel open until the next one starts. A run that locks the host needs two concurrent channels,
-            // and this way a read-only run also checks that the server allows two.
+            // Keep this channel open until the next one has been opened, which tests that the server allows two
+            // concurrent channels. A run that locks the host needs two, and this way even a read-only run detects a
+            // server that allows only one.
             link.last.set(Some(self.channel));
         }
         shell::drop_from_mark(self.stdout);
@@ -429,7 +437,7 @@ impl<'a> Exchange<'a> {
     }
 }
 
-/// Linux signal numbers of the names in RFC 4254, section 6.10.
+/// Returns the Linux signal number for a signal name from RFC 4254, section 6.10.
 fn signal_number(name: &str) -> i32 {
     match name {
         "HUP" => 1,

@@ -1,4 +1,4 @@
-//! Verification of host keys, after the key exchange and before any credentials are sent.
+//! Verifies SSH host keys, after the key exchange and before any credentials are sent.
 
 use std::time::Instant;
 
@@ -37,8 +37,8 @@ pub(super) fn preferred_algorithms(known: &KnownHost) -> String {
     certified.chain(plain.iter().map(|name| (*name).to_owned())).collect::<Vec<_>>().join(",")
 }
 
-/// Verifies the server's host key, or its certificate. The key of an unknown host is recorded if the endpoint accepts
-/// it.
+/// Verifies the server's SSH host key or host certificate against `known_hosts`. If the host is unknown and
+/// `endpoint.accepts_new_key` is set, its key is recorded instead.
 ///
 /// # Errors
 /// The key is unknown, changed or revoked. The error contains the commands that fix this.
@@ -85,13 +85,13 @@ struct PresentedKey<'a> {
 }
 
 impl PresentedKey<'_> {
-    /// Type and fingerprint in OpenSSH's format.
+    /// Returns the host key's type and SHA-256 fingerprint, in OpenSSH's format.
     fn fingerprint(&self) -> String {
         use sha2::Digest;
         format!("{} SHA256:{}", key_type(self.key), base64::encode_unpadded(&sha2::Sha256::digest(self.key)))
     }
 
-    /// The file where new keys are recorded.
+    /// The `known_hosts` file in which new host keys are recorded.
     fn file(&self) -> Option<&Utf8Path> {
         self.endpoint.new_keys.as_deref()
     }
@@ -165,7 +165,8 @@ impl PresentedKey<'_> {
         ))
     }
 
-    /// Records the key, unless another process recorded a different one meanwhile.
+    /// Adds the host key to `known_hosts`. Fails if another process has meanwhile recorded a different key for the
+    /// host.
     fn accept(&self, until: Instant) -> Result<(), TransportError> {
         let Some(file) = self.file().map(Utf8Path::to_owned) else {
             return Err(TransportError::unreachable(Explanation::new(

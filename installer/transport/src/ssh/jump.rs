@@ -22,7 +22,8 @@ const STUCK_AFTER: Duration = Duration::from_secs(1);
 
 /// Connects to jump hosts.
 pub(super) trait Dial {
-    /// Connects to `jump` through `before` (outermost first), with the deadline `until`.
+    /// Connects to the jump host `jump` before the deadline `until`. `before` lists the earlier jump hosts to go
+    /// through, starting with the one nearest to this machine.
     ///
     /// # Errors
     /// The connection failed.
@@ -38,10 +39,10 @@ pub(super) trait Dial {
     fn timed_out(&self, endpoint: &Endpoint, what: &str) -> TransportError;
 }
 
-/// The pool of connections to jump hosts. A connection is closed with its last session.
+/// The pool of connections to jump hosts. A connection is closed when the last session that uses it is closed.
 #[derive(Debug)]
 pub(super) struct JumpHosts {
-    /// Connections by their route.
+    /// The connections to each jump host, keyed by the chain of jump hosts that ends with it.
     pools: Mutex<BTreeMap<Vec<Endpoint>, Pool>>,
     changed: Condvar,
     most: usize,
@@ -51,17 +52,18 @@ pub(super) struct JumpHosts {
 #[derive(Debug, Default)]
 struct Pool {
     pumps: Vec<Pump>,
-    /// The number of connections being established.
+    /// The number of further connections to this jump host that are still being established.
     coming: usize,
 }
 
 impl JumpHosts {
-    /// A pool with at most `most` connections to each jump host, and at least one.
+    /// Creates a pool that opens at most `most` connections to each jump host. A `most` of 0 is treated as 1.
     pub(super) fn new(most: usize) -> Self {
         Self { pools: Mutex::default(), changed: Condvar::new(), most: most.max(1) }
     }
 
-    /// Opens a socket to `target` through `jumps` (outermost first, not empty).
+    /// Opens a tunnel to `target` and returns its local socket. `jumps` lists the jump hosts to go through, starting
+    /// with the one nearest to this machine, and must not be empty.
     ///
     /// # Errors
     /// The jump host cannot be used, or cannot reach the target.
@@ -91,11 +93,13 @@ impl JumpHosts {
             self.changed.notify_all();
             match opened {
                 Ok(socket) => return Ok(socket),
-                // The connection was lost earlier; another is chosen.
+                // This connection to the jump host was already lost. Remove it from the pool, and retry with another
+                // one.
                 Err(OpenError::Dead) => self.forget(jumps, &pump),
                 Err(OpenError::TimedOut) => {
-                    // Stop using this connection for new tunnels: it cannot open another one until the jump host's own
-                    // connection attempt times out. Its existing tunnels keep working.
+                    // Stop using this connection for new tunnels. The jump host is still trying to reach the target,
+                    // and the connection cannot open another tunnel until that attempt times out. Its existing tunnels
+                    // keep working.
                     self.forget(jumps, &pump);
                     return Err(dialer.timed_out(target, &format!("the connection from {}", jump.label)));
                 }
@@ -188,7 +192,7 @@ impl JumpHosts {
 
 enum Choice {
     Existing(Pump),
-    /// The caller establishes the connection.
+    /// The caller must open a new connection to the jump host.
     New,
     TimedOut,
 }

@@ -1,4 +1,4 @@
-//! Key files, and what can be read from them without a passphrase.
+//! Reads SSH key files, as far as that is possible without a passphrase.
 
 use std::io::ErrorKind;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -14,13 +14,13 @@ use model::text::decode;
 
 /// A file given as `IdentityFile`: a private key, or the public half of a key that an agent holds.
 pub(super) struct KeyFile {
-    /// The private key, unless only an agent can use it.
+    /// The private key; `None` if this tool cannot use it directly, for example because it needs a passphrase.
     pub(super) private: Option<PrivateKey>,
     /// Why this tool cannot use the key without an SSH agent, for example because the key needs a passphrase.
     pub(super) locked: Option<&'static str>,
-    /// The public key, if the file or the `.pub` file beside it contains it.
+    /// The public key, taken from the key file itself or from the `.pub` file beside it.
     pub(super) public: Option<Vec<u8>>,
-    /// The certificate in the `-cert.pub` file beside it.
+    /// The certificate from the `-cert.pub` file beside the key file, if there is one.
     pub(super) certificate: Option<Vec<u8>>,
     /// The file mode, if the file is a private key that other users can read.
     open_mode: Option<u32>,
@@ -33,10 +33,10 @@ pub fn key_defect(file: &Utf8Path) -> Option<(String, String)> {
 }
 
 impl KeyFile {
-    /// Reads `file`, or the public key beside it if there is no such file.
+    /// Reads the key file `file`. If it does not exist, reads the public key from `file` with `.pub` appended.
     ///
     /// # Errors
-    /// Neither can be read.
+    /// Neither file can be read.
     pub(super) fn read(file: &Utf8Path) -> std::io::Result<Self> {
         let beside = |suffix: &str| read_public(Utf8Path::new(&format!("{file}{suffix}")));
         let certificate = beside("-cert.pub");
@@ -71,7 +71,8 @@ impl KeyFile {
         })
     }
 
-    /// Why neither this program nor an agent can use the key in `file`, with help.
+    /// Returns why the key in `file` is unusable even through an SSH agent, and help text. Returns `None` if the key is
+    /// usable.
     pub(super) fn defect(&self, file: &Utf8Path) -> Option<(String, String)> {
         if let Some(mode) = self.open_mode {
             let remedy = Command::new("chmod").args(["600", file.as_str()]).to_shell();
@@ -125,7 +126,7 @@ fn inspect(text: &str) -> (Option<&'static str>, Option<Vec<u8>>, Option<Private
     }
     let is_encrypted =
         text.contains("Proc-Type: 4,ENCRYPTED") || text.contains("BEGIN ENCRYPTED PRIVATE KEY");
-    // Skip OpenSSL for OpenSSH's own format: it would try many formats, and none would match.
+    // Do not pass a key in OpenSSH's own format to OpenSSL. OpenSSL would try many formats, and none would match.
     let is_pem = text.contains("PRIVATE KEY-----") && !text.contains(BEGIN);
     match is_encrypted {
         true => (ENCRYPTED, None, None),

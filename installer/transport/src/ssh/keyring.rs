@@ -1,4 +1,5 @@
-//! The keys of a run. Each file is decoded once and each agent is queried once, for all hosts.
+//! Caches the SSH keys that a run logs in with. Each key file is decoded once and each SSH agent is queried once,
+//! however many hosts there are.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +17,7 @@ use super::relay::Signer;
 pub(super) struct Identity {
     /// The key or certificate in SSH's format.
     pub(super) public: Vec<u8>,
-    /// Its name in messages.
+    /// How messages refer to this key or certificate.
     pub(super) label: String,
     pub(super) signer: Signer,
 }

@@ -38,7 +38,8 @@ impl PrivateKey {
 
     /// Parses a key from the unencrypted private section of a key file in OpenSSH's format.
     pub(super) fn from_openssh(mut part: &[u8]) -> Option<Self> {
-        // The two check integers are equal unless the passphrase was wrong.
+        // The private section starts with two check integers, which are equal unless it was decrypted with the wrong
+        // passphrase.
         (number(&mut part)? == number(&mut part)?).then_some(())?;
         let kind = field(&mut part)?;
         let mut next = || field(&mut part);
@@ -57,7 +58,8 @@ impl PrivateKey {
         Some(Self { public: public(&key)?, key })
     }
 
-    /// The signature of `data` as SSH sends it. `algorithm` matters for RSA alone.
+    /// Signs `data` and returns the signature in SSH wire format. `algorithm` selects the signature algorithm for an
+    /// RSA key, and is ignored for other key types.
     pub(super) fn sign(&self, algorithm: &str, data: &[u8]) -> Option<Vec<u8>> {
         let kind = key_type(&self.public);
         let name = if kind == "ssh-rsa" { algorithm } else { kind };
@@ -108,7 +110,8 @@ pub(super) fn verify(key: &[u8], signature: &[u8], data: &[u8]) -> bool {
     verified().unwrap_or(false)
 }
 
-/// The digest of a signature algorithm: `Some(None)` if it hashes internally, and `None` if the algorithm is unknown.
+/// Returns the hash function of a signature algorithm. Returns `Some(None)` if the algorithm does its own hashing, as
+/// Ed25519 does, and `None` if the algorithm is unknown.
 fn digest(algorithm: &str) -> Option<Option<MessageDigest>> {
     match algorithm {
         "ssh-ed25519" => Some(None),

@@ -18,7 +18,7 @@ use file::KnownHostsFile;
 
 use model::diagnostic::Explanation;
 
-/// The location of an entry.
+/// The file and line number of a `known_hosts` entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EntryPlace {
     pub(super) file: Utf8PathBuf,
@@ -32,17 +32,17 @@ impl std::fmt::Display for EntryPlace {
     }
 }
 
-/// A line with a key.
+/// A `known_hosts` line that holds a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Entry {
     place: EntryPlace,
     kind: Kind,
     key_type: String,
-    /// The key in base64, as written.
+    /// The key in base64, exactly as it appears in the file.
     key: String,
 }
 
-/// The marker of a line.
+/// The kind of a `known_hosts` line, as given by its optional `@` marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Key,
@@ -52,7 +52,7 @@ enum Kind {
     Authority,
 }
 
-/// The result of checking a host key against the files.
+/// The result of checking an SSH host key against the `known_hosts` files.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// The key is known and matches.
@@ -66,15 +66,15 @@ pub(super) enum Verdict {
     Revoked { place: EntryPlace },
 }
 
-/// The known entries of one host.
+/// The `known_hosts` entries that apply to one host.
 #[derive(Debug)]
 pub(super) struct KnownHost {
     /// The names that a certificate for this host may be issued for.
     names: Vec<String>,
     entries: Vec<Entry>,
-    /// Entries for the host's alternative names, used if `known_hosts` has no key under its primary name. A matching
-    /// key here is trusted. A different key does not count as a changed key, because the entry may belong to another
-    /// server.
+    /// The `known_hosts` entries for the host's alternative names. They are used only if there is no key under the
+    /// host's primary name. A presented key that matches one of these entries is trusted. A mismatch is not reported as
+    /// a changed key, because the entry may belong to another server.
     fallback: Vec<Entry>,
 }
 
@@ -91,7 +91,8 @@ pub(super) struct KnownHosts {
 }
 
 impl KnownHosts {
-    /// The entries in `files` for `host` at `port`, which may also be known as `other`. A missing file counts as empty.
+    /// Returns the entries in `files` for `host` at `port`. `other` is an alternative name of the host. A missing file
+    /// counts as empty.
     ///
     /// # Errors
     /// A file cannot be read.
@@ -115,7 +116,8 @@ impl KnownHosts {
             |name: &str| files.iter().flat_map(|file| file.find(name)).cloned().collect::<Vec<Entry>>();
         let entries = find(&entry_name(host, port));
         let mut others = Vec::new();
-        // Look up other names only if necessary, since matching hashed entries costs one hash per line.
+        // Look up the host's alternative names only if its primary name has no key. Each lookup is costly, because it
+        // computes one hash for every hashed line.
         if entries.iter().all(|entry| entry.kind != Kind::Key) {
             if port != 22 {
                 others.push(entry_name(host, 22));
@@ -145,7 +147,7 @@ impl KnownHost {
         self.entries.iter().chain(&self.fallback)
     }
 
-    /// The types of the known keys, for the choice of host key algorithms.
+    /// Returns the types of the host's known keys. They determine which host key algorithms are requested first.
     pub(super) fn key_types(&self) -> Vec<&str> {
         let mut types = Vec::new();
         for entry in self.all().filter(|entry| entry.kind == Kind::Key) {
@@ -187,7 +189,7 @@ impl KnownHost {
         Err(problem)
     }
 
-    /// The verdict on `key`, in its wire format.
+    /// Checks the presented host key `key`, given in SSH wire format, against the host's `known_hosts` entries.
     pub(super) fn check(&self, key: &[u8]) -> Verdict {
         let same = |entry: &&Entry| entry.is_of(key);
         if let Some(entry) = self.all().filter(same).find(|entry| entry.kind == Kind::Revoked) {

@@ -1,10 +1,10 @@
 //! A libssh2 session on a socket, driven without blocking.
 //!
-//! libssh2 has one lock for a whole session, so a blocking call on one channel would stall all others. Here every call
-//! is non-blocking: it reports that it would block, and the socket is polled with a timeout.
+//! libssh2 has one lock for a whole session, so a blocking call on one channel would stall all other channels. Every
+//! call here is therefore non-blocking. When a call reports that it would block, the socket is polled with a timeout.
 //!
-//! A full socket buffer leaves a packet half sent. libssh2 then cannot send anything else until the same call is
-//! repeated, so [`Link::attempt`] remembers that call and holds back all others.
+//! A full socket buffer can leave a packet half sent. libssh2 then cannot send anything else until the same call is
+//! repeated. [`Link::attempt`] therefore remembers that call, and postpones all other calls until the packet is sent.
 
 use std::cell::Cell;
 use std::os::fd::OwnedFd;
@@ -20,7 +20,7 @@ use super::valve::Valve;
 /// libssh2's code for "would block".
 const AGAIN: ssh2::ErrorCode = ssh2::ErrorCode::Session(-37);
 
-/// Why a call did not succeed.
+/// Why a libssh2 call did not succeed.
 #[derive(Debug)]
 pub(super) enum Interrupted {
     /// The deadline passed.
@@ -29,7 +29,8 @@ pub(super) enum Interrupted {
     Failed(ssh2::Error),
 }
 
-/// The kinds of calls that send packets.
+/// The kinds of libssh2 calls that can send packets. They identify which call must be repeated when a packet is half
+/// sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Call {
     /// Opening a channel, and all calls on the session itself.
@@ -38,23 +39,23 @@ pub(super) enum Call {
     /// adjustments.
     Read(u64),
     Write(u64),
-    /// Sending the end of the input, or closing.
+    /// Sending EOF on a channel, or closing the channel.
     Close(u64),
 }
 
-/// A session with its connection, which is polled and closed here.
+/// A libssh2 session together with its connection. This type polls the connection, and closes it on drop.
 pub(super) struct Link {
     session: ssh2::Session,
     valve: Arc<Valve>,
     half_sent: Cell<Option<Call>>,
-    /// Whether another thread still holds the session's lock.
+    /// Whether a thread that timed out may still be inside a libssh2 call, holding the session's lock.
     abandoned: Cell<bool>,
     /// The `ProxyCommand` at the other end of the socket. It is killed when the link is dropped.
     proxy: Option<ProxyCommand>,
     /// The channel of the last finished command, kept open until the next one starts.
     pub(super) last: Cell<Option<ssh2::Channel>>,
-    /// Whether a long-running command, such as one that holds a lock, occupies a channel in addition to those of other
-    /// commands.
+    /// Whether a long-running command, such as one that holds a lock, is occupying a channel. Every other command then
+    /// needs a second channel.
     pub(super) holds: Cell<bool>,
 }
 
@@ -72,7 +73,7 @@ impl Link {
         Ok(Self { session, valve, half_sent, abandoned, proxy: None, last, holds })
     }
 
-    /// Keeps the program at the other end of the socket running.
+    /// Takes ownership of the `ProxyCommand` process, if there is one, so that it runs for as long as this link exists.
     pub(super) fn keep(&mut self, proxy: Option<ProxyCommand>) {
         self.proxy = proxy;
     }
@@ -82,7 +83,7 @@ impl Link {
         &self.session
     }
 
-    /// The underlying connection, for use in other threads and for its byte limits.
+    /// The underlying connection. Callers use it from other threads, and to manage its limit on received bytes.
     pub(super) fn valve(&self) -> &Arc<Valve> {
         &self.valve
     }
@@ -97,15 +98,15 @@ impl Link {
         self.abandoned.set(true);
     }
 
-    /// The kind of the call whose packet is half sent.
+    /// The kind of libssh2 call that left a packet half sent and must be repeated; `None` if there is no such packet.
     pub(super) fn half_sent(&self) -> Option<Call> {
         self.half_sent.get()
     }
 
-    /// Tries a call once: its result, or `None` if it must be repeated after [`Link::poll`].
+    /// Tries a libssh2 call once. Returns its result, or `None` if the call must be repeated after [`Link::poll`].
     ///
     /// # Errors
-    /// The error of libssh2.
+    /// libssh2 reported an error other than "would block".
     pub(super) fn attempt<T>(
         &self,
         call: Call,
@@ -201,7 +202,8 @@ fn interest(session: &ssh2::Session) -> PollFlags {
     }
 }
 
-/// Repeats `action` on a session without a [`Link`], for use in other threads.
+/// Repeats the libssh2 call `action` until it succeeds, fails or `until` has passed. This is for other threads, which
+/// have the session but not its [`Link`].
 ///
 /// # Errors
 /// See [`Interrupted`].

@@ -22,7 +22,7 @@ use identities::Wanted;
 
 use model::diagnostic::Explanation;
 
-/// Credentials besides the endpoint's keys.
+/// The login credentials that all hosts share: the cache of SSH keys, and the optional password.
 #[derive(Debug, Default)]
 pub(super) struct Credentials {
     pub(super) keyring: Keyring,
@@ -56,12 +56,12 @@ struct Attempts<'a> {
     endpoint: &'a Endpoint,
     credentials: &'a Credentials,
     until: Instant,
-    /// The attempts with their results, one per line.
+    /// A description of each login attempt so far and its result, for the error message.
     tried: Vec<String>,
-    /// Key files that only an agent can use.
+    /// The key files that can be used only through an SSH agent, for example because they need a passphrase.
     locked: Vec<Utf8PathBuf>,
     wanted: Vec<Wanted>,
-    /// Keys and certificates that the server has seen.
+    /// The keys and certificates already offered to the server, so that none is offered twice.
     offered: BTreeSet<Vec<u8>>,
 }
 
@@ -96,7 +96,8 @@ impl Attempts<'_> {
         Err(LoginError::Failed(self.refused(&methods)))
     }
 
-    /// The server's authentication methods; `None` if it requires none.
+    /// Queries which authentication methods the server accepts. Returns `None` if the server lets the user in without
+    /// authentication.
     fn methods(&mut self) -> Result<Option<Vec<String>>, LoginError> {
         let session = self.link.session();
         let list = self
@@ -109,8 +110,8 @@ impl Attempts<'_> {
         }
     }
 
-    /// Tries the configured keys, then the agent's, then the default ones. The order matters, because the server limits
-    /// the number of attempts.
+    /// Tries the keys from `ssh_config`, then the SSH agent's keys, then the default key files. The order matters,
+    /// because the server limits the number of attempts.
     fn keys(&mut self) -> Result<bool, LoginError> {
         let (configured, default) = (&self.endpoint.configured_keys, &self.endpoint.default_keys);
         let configured = self.of_files(configured, true)?;
@@ -215,7 +216,8 @@ impl Attempts<'_> {
         self.outcome(result, &what)
     }
 
-    /// Whether the attempt succeeded. A denial is recorded; a lost connection is an error.
+    /// Returns whether the login attempt succeeded. If the server denied it, the reason is recorded for the error
+    /// message. A lost connection is returned as an error.
     fn outcome(&mut self, result: Result<(), Interrupted>, what: &str) -> Result<bool, LoginError> {
         match result {
             Ok(()) if self.link.session().authenticated() => Ok(true),
@@ -315,7 +317,8 @@ fn is_for_password(prompt: &str) -> bool {
 
 /// Whether the server denied the attempt or the key was unusable, as opposed to a lost connection.
 fn is_refusal(error: &ssh2::Error) -> bool {
-    // libssh2 reports a connection that closes during the exchange as an authentication failure.
+    // libssh2 uses an authentication error code when the connection closes in the middle of an attempt. Recognise that
+    // case by its message.
     if error.message().starts_with("Waiting for") {
         return false;
     }

@@ -109,7 +109,8 @@ impl SshConnector {
         notices::notices(&self.options, &self.config, hosts)
     }
 
-    /// Probes how the endpoint's user can become root.
+    /// Determines how the login user gets root privileges on the host: without sudo, with passwordless sudo, or with
+    /// sudo and a password.
     fn elevation(
         &self,
         link: &Link,

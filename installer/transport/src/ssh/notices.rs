@@ -9,19 +9,19 @@ use super::route::asked;
 use crate::TransportError;
 use model::HostName;
 
-/// The maximum number of hosts that a notice lists.
+/// The maximum number of hosts that one warning lists by name.
 const NAMED: usize = 3;
 
-/// A reason for a notice.
+/// Why an `ssh_config` line causes a warning.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
-    /// A keyword without an effect.
+    /// The line has a keyword that this tool does not support.
     Unsupported(String),
-    /// A `HostName` in place of the inventory's address.
+    /// The line is a `HostName` that overrides the host's address from the inventory.
     Elsewhere,
 }
 
-/// The notices about `hosts`.
+/// Returns the warnings about the `ssh_config` lines that apply to `hosts`.
 pub(super) fn notices<'a>(
     options: &SshOptions,
     config: &SshConfig,

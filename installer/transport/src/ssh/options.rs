@@ -16,38 +16,41 @@ use model::HostName;
 pub struct SshOptions {
     /// The hosts that may be connected to.
     pub targets: BTreeMap<HostName, Target>,
-    /// `known_hosts` files; new keys are appended to the first. If empty: the files of `ssh_config`, by default
-    /// `~/.ssh/known_hosts`, and the machine's `/etc/ssh/ssh_known_hosts`.
+    /// The `known_hosts` files to use. New host keys are appended to the first. If this list is empty, the files from
+    /// `ssh_config` are used, which default to `~/.ssh/known_hosts` and `/etc/ssh/ssh_known_hosts`.
     pub known_hosts: Vec<Utf8PathBuf>,
-    /// Whether the keys of unknown hosts are recorded. Changed keys are always rejected.
+    /// Whether to accept and record the SSH host key of a host that is not in `known_hosts`. A changed host key is
+    /// always rejected.
     pub accept_new_host_keys: bool,
     /// The user's `ssh_config`; a missing file counts as empty.
     pub config: Option<Utf8PathBuf>,
     /// The system's `ssh_config`, which is read after the user's.
     pub system_config: Option<Utf8PathBuf>,
-    /// The home directory, for `~`.
+    /// The local user's home directory, used to expand `~` in paths.
     pub home: Option<Utf8PathBuf>,
-    /// The agent's socket.
+    /// The socket of the operator's SSH agent.
     pub agent: Option<Utf8PathBuf>,
-    /// The login password, used where no key is accepted.
+    /// The SSH login password, which is tried if a host accepts none of the keys.
     pub password: Option<SecretString>,
     /// How commands get root privileges.
     pub elevation: Become,
     /// Timeouts and size limits.
     pub limits: Limits,
-    /// Whether a longer `ConnectTimeout` of `ssh_config` extends [`Limits::connect`].
+    /// Whether a `ConnectTimeout` from `ssh_config` is used instead of [`Limits::connect`] when it is longer.
     pub waits_as_configured: bool,
-    /// The maximum number of connections to one jump host; further hosts share them.
+    /// The maximum number of connections to one jump host. When the limit is reached, further hosts share the existing
+    /// connections.
     pub connections_per_jump_host: usize,
 }
 
-/// A host. Missing settings are taken from `ssh_config`, then from OpenSSH's defaults.
+/// The SSH settings of one host. Settings that are not given here are taken from `ssh_config`, then from OpenSSH's
+/// defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Target {
     /// An IP address, or a name that resolves on this machine (or on the last jump host).
     pub address: String,
-    /// Whether `address` was set explicitly as the SSH address. If not, a `HostName` that `ssh_config` sets for the
-    /// host's name overrides it.
+    /// Whether the operator set `address` explicitly as the SSH address. If not, `ssh_config` can override `address`
+    /// with a `HostName` line in a block that matches the host's name.
     pub is_fixed: bool,
     /// TCP port, 22 by default.
     pub port: Option<u16>,
@@ -55,12 +58,12 @@ pub struct Target {
     pub user: Option<String>,
     /// The private key to be tried first.
     pub identity_file: Option<Utf8PathBuf>,
-    /// The jump hosts, outermost first; an empty list connects directly. If a jump host has the same name as another
-    /// target host, it uses that host's settings.
+    /// The jump hosts, starting with the one nearest to this machine. An empty list means a direct connection. If a
+    /// jump host has the same name as another target host, it uses that host's settings.
     pub jump: Option<Vec<Target>>,
 }
 
-/// The text is not a jump host.
+/// The error for text that is not a valid jump host in the notation `[USER@]HOST[:PORT]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid jump host: expected [USER@]HOST[:PORT]")]
 pub struct NotAJumpHost;
@@ -104,24 +107,25 @@ pub enum Become {
     /// Commands run as the login user.
     #[default]
     None,
-    /// Through `sudo`.
+    /// Commands run as root through `sudo`.
     Sudo {
         /// The user's password, if sudo asks for one.
         password: Option<SecretString>,
     },
 }
 
-/// Timeouts and size limits. Exceeding one is an error for that host only.
+/// Timeouts and size limits for SSH sessions. When a host exceeds one, only that host fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// The time from the first packet to a usable session, including jump hosts and retries.
+    /// The connect timeout. It covers everything from the first packet to a usable session, including jump hosts and
+    /// retries.
     pub connect: Duration,
     /// The timeout for a command that sets none of its own.
     pub command: Duration,
-    /// The base timeout for an upload. The full timeout adds the time that the file would take at the lowest accepted
-    /// transfer rate. That rate depends on the speed of the other uploads.
+    /// The base timeout for an upload. The time that the file would take at the lowest accepted transfer rate is added
+    /// to it. That rate is derived from the speed of the run's other uploads.
     pub upload: Duration,
-    /// The longest time without a byte in either direction.
+    /// The inactivity timeout: the longest time that a command may go without sending or receiving a byte.
     pub silence: Duration,
     /// The maximum size of standard output in bytes. Only the tail of standard error is kept.
     pub answer: u64,
@@ -155,7 +159,8 @@ impl Default for Limits {
 }
 
 impl SshOptions {
-    /// Options for `targets` that match this user's `ssh`: its configuration files and the agent of `SSH_AUTH_SOCK`.
+    /// Returns options for `targets` that behave like the current user's `ssh` command. They use the same configuration
+    /// files, and the SSH agent at `SSH_AUTH_SOCK`.
     pub fn of_this_user(targets: BTreeMap<HostName, Target>) -> Self {
         let home = std::env::home_dir().and_then(|home| Utf8PathBuf::from_path_buf(home).ok());
         Self {

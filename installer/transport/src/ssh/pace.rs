@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// The lowest accepted upload rate in bytes per second, used until enough other uploads have finished.
+/// The lowest accepted upload rate, in bytes per second. Once enough uploads have finished, their median rate can raise
+/// this minimum.
 const SLOWEST: u64 = 8 << 10;
 
 /// How many times slower than the median upload rate an upload may be.
@@ -14,17 +15,19 @@ const SLOWER: u64 = 10;
 /// The expected duration of a remote command. Only a few commands take longer, such as pulling a container image.
 pub(super) const USUAL: Duration = Duration::from_secs(60);
 
-/// The total time by which a host's commands and uploads may exceed their expected durations. The first value is a
-/// minimum, and the second is a multiple of the command timeout. The larger result applies.
+/// Determines each host's overrun budget: the total time by which its commands and uploads may exceed their expected
+/// durations. The budget is the larger of two values: this fixed duration, and the command timeout multiplied by this
+/// factor.
 const OVERRUN_BUDGET: (Duration, u32) = (Duration::from_secs(2 * 3600), 4);
 
-/// The upload rates and time overruns of all hosts that one connector serves.
+/// Tracks the upload rates of all hosts, and how far each host has exceeded the expected durations of its commands and
+/// uploads.
 #[derive(Debug, Default)]
 pub(super) struct Pace(Mutex<Paces>);
 
 #[derive(Debug, Default)]
 struct Paces {
-    /// The number of uploads that began.
+    /// The number of uploads that have started, including those that have finished.
     begun: usize,
     /// The rates of the completed uploads in bytes per second, ascending.
     rates: Vec<u64>,
@@ -33,12 +36,12 @@ struct Paces {
 }
 
 impl Pace {
-    /// Counts an upload that begins.
+    /// Records that an upload has started.
     pub(super) fn begin(&self) {
         self.with(|paces| paces.begun += 1);
     }
 
-    /// Records the time of a completed upload.
+    /// Records the transfer rate of a completed upload, which sent `bytes` in `time`.
     pub(super) fn complete(&self, bytes: u64, time: Duration) {
         let rate = (bytes as f64 / time.as_secs_f64().max(0.001)) as u64;
         self.with(|paces| {
@@ -47,8 +50,8 @@ impl Pace {
         });
     }
 
-    /// The time that an upload of `bytes` may take. Once half of the uploads have finished, this is based on their
-    /// median rate.
+    /// Returns the time that an upload of `bytes` may take. At first this assumes the rate `SLOWEST`. Once half of the
+    /// started uploads have finished, it is based on their median rate.
     pub(super) fn time_for(&self, bytes: u64) -> Duration {
         let rate = self.with(|paces| {
             let median =
@@ -58,14 +61,16 @@ impl Pace {
         Duration::from_secs(bytes / rate)
     }
 
-    /// Records the time that a command or upload of a host took.
+    /// Records that a command or upload on `host` took `time`. Any time beyond the expected duration `usual` is charged
+    /// to the host's overrun budget.
     pub(super) fn took(&self, host: &str, time: Duration, usual: Duration) {
         if let Some(late) = time.checked_sub(usual).filter(|late| !late.is_zero()) {
             self.with(|paces| *paces.late.entry(host.to_owned()).or_default() += late);
         }
     }
 
-    /// The host's remaining budget for exceeding expected durations. `command` is the timeout of a single command.
+    /// Returns how much longer, in total, the host's commands and uploads may still run beyond their expected
+    /// durations. `command` is the timeout of a single command.
     pub(super) fn remaining_budget(&self, host: &str, command: Duration) -> Duration {
         let late = self.with(|paces| paces.late.get(host).copied().unwrap_or_default());
         OVERRUN_BUDGET.0.max(command.saturating_mul(OVERRUN_BUDGET.1)).saturating_sub(late)

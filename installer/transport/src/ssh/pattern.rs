@@ -15,7 +15,8 @@ impl PatternList {
         Self(patterns.into_iter().map(read).collect())
     }
 
-    /// Whether one of `names` matches a pattern and none matches an excluding one.
+    /// Whether at least one of `names` matches a plain pattern, and none of `names` matches a pattern with a leading
+    /// `!`.
     pub(super) fn matches(&self, names: &[&str]) -> bool {
         let any = |wanted: bool| {
             let mut patterns = self.0.iter().filter(|(includes, _)| *includes == wanted);

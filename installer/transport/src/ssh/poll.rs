@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, Timespec};
 
-/// poll(2) until `until`, or without a limit; `false` on timeout. Interrupted calls are repeated.
+/// Waits in poll(2) until one of `fds` is ready, and returns `false` if the deadline `until` passes first. `None` waits
+/// forever. A call that a signal interrupts is repeated.
 pub(super) fn poll(fds: &mut [PollFd<'_>], until: Option<Instant>) -> bool {
     loop {
         let timeout = match until {

@@ -13,16 +13,17 @@ use model::diagnostic::Explanation;
 /// The maximum number of characters of the program's standard error that messages quote.
 const MAX_QUOTED: usize = 500;
 
-/// A running program, killed on drop.
+/// A running `ProxyCommand` process, which is killed on drop.
 #[derive(Debug)]
 pub(super) struct ProxyCommand {
     child: Child,
-    /// Its standard error.
+    /// A temporary file that collects the process's standard error.
     said: std::fs::File,
 }
 
 impl ProxyCommand {
-    /// Starts `command` and returns its socket.
+    /// Starts the `ProxyCommand` `command`. Returns the process, and a socket connected to its standard input and
+    /// output.
     ///
     /// # Errors
     /// The shell cannot be started.

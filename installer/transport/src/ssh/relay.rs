@@ -23,21 +23,21 @@ use super::certificate::SUFFIX;
 use super::key_file::KeyFile;
 use super::wire::{field, fields, key_type};
 
-/// Flags of a request for a signature by an RSA key.
+/// The SSH agent protocol's flag for each RSA signature algorithm, for use in a signature request.
 const RSA_SHA2: [(&str, u32); 2] = [("rsa-sha2-256", 2), ("rsa-sha2-512", 4)];
 
-/// Who signs for a key or certificate.
+/// What creates the signatures for a key or certificate: a key file, or the operator's SSH agent.
 #[derive(Clone)]
 pub(super) enum Signer {
     /// An unencrypted key file.
     File(Arc<KeyFile>),
-    /// The agent at `socket`, with the key or certificate that it holds.
+    /// The operator's SSH agent at `socket`. `public` is the key or certificate that the agent is to sign with.
     Agent { socket: Utf8PathBuf, public: Vec<u8> },
 }
 
 type Signers = Mutex<BTreeMap<Vec<u8>, Signer>>;
 
-/// The process's agent, once it is started.
+/// The single in-process SSH agent; `None` until it is first needed.
 static RELAY: Mutex<Option<Arc<Relay>>> = Mutex::new(None);
 
 /// The in-process agent. It runs until the process exits.
@@ -49,14 +49,14 @@ pub(super) struct Relay {
     /// lists more than one key, because libssh2 rejects long key lists.
     listed: Mutex<Vec<u8>>,
     turn: Mutex<()>,
-    /// Whether a connection was closed because no file descriptor was available.
+    /// Whether the agent has had to close a client connection because the process had no free file descriptor.
     is_exhausted: AtomicBool,
-    /// Why no thread could be started for a connection.
+    /// The error, if the agent could not start a thread to serve a client connection.
     no_thread: OnceLock<local::NoThread>,
 }
 
 impl Relay {
-    /// The agent, started if necessary.
+    /// Returns the in-process SSH agent, starting it if necessary.
     ///
     /// # Errors
     /// No thread, file descriptor or temporary directory is available.
@@ -87,19 +87,20 @@ impl Relay {
         format!("/proc/self/fd/{}", self.socket.as_raw_fd())
     }
 
-    /// Makes the agent sign for `public`, a key or a certificate.
+    /// Registers `signer` as the source of signatures for `public`, a key or a certificate.
     pub(super) fn add(&self, public: &[u8], signer: &Signer) {
         self.signers().insert(public.to_vec(), signer.clone());
     }
 
-    /// Runs `list`, which queries the agent's keys, while the agent lists only `public`.
+    /// Makes the agent list `public` as its only key, and calls `list`, which is expected to query the agent's keys.
+    /// Other threads cannot change the listed key until `list` returns.
     pub(super) fn listing<T>(&self, public: &[u8], list: impl FnOnce() -> T) -> T {
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
         *self.listed.lock().unwrap_or_else(PoisonError::into_inner) = public.to_vec();
         list()
     }
 
-    /// The error if a connection was closed because the process had no thread or no file descriptor for it.
+    /// Returns an error if the agent has had to close a client connection for lack of a thread or a file descriptor.
     pub(super) fn shortage(&self) -> Option<crate::TransportError> {
         let no_thread = self.no_thread.get().map(|denied| denied.clone().into());
         no_thread
@@ -137,16 +138,18 @@ impl Relay {
     }
 
     fn listen(self: Arc<Self>, listener: &UnixListener) {
-        // Reserve a spare file descriptor. If the process runs out of descriptors, the spare is used to accept a
-        // connection and close it. Otherwise the connection would stay queued and its login would hang.
+        // Reserve a spare file descriptor. If the process runs out of descriptors, the spare is released so that the
+        // pending connection can be accepted and closed. Otherwise that connection would stay queued, and the SSH login
+        // that made it would hang.
         let mut spare = listener.try_clone().ok();
         loop {
             match listener.accept() {
                 Ok((stream, _)) => {
                     let relay = Arc::clone(&self);
-                    // Serve each connection in its own thread, because a request that waits for a hardware token must
-                    // not delay others. If no thread can be started, the stream is closed and the login fails. The
-                    // second handle keeps the stream open until the cause has been recorded.
+                    // Serve each connection in its own thread, so that a request that waits for a hardware token does
+                    // not delay other requests. If no thread can be started, the stream is closed and the login fails.
+                    // This loop keeps its own `Arc` of the stream, so that the error is recorded before the stream
+                    // closes.
                     let stream = Arc::new(stream);
                     let served = Arc::clone(&stream);
                     if let Err(denied) = local::spawn("signer", move || relay.serve(&served)) {
@@ -186,8 +189,9 @@ fn sign(signer: &Signer, data: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// Packs the parts of a hardware token's signature (signature, flags and counter) into one field. libssh2 sends only
-/// the first field after the type, and omits that field's length prefix.
+/// Repacks a hardware token's signature so that libssh2 sends all of it. After the signature type, libssh2 sends only
+/// one field, without that field's length prefix. The three parts (signature, flags and counter) are therefore wrapped
+/// in a single field.
 fn for_libssh2(signature: &[u8]) -> Option<Vec<u8>> {
     let mut rest = signature;
     let kind = field(&mut rest)?;

@@ -11,7 +11,7 @@ use crate::TransportError;
 use model::HostName;
 use model::diagnostic::Explanation;
 
-/// The jump hosts, outermost first, and the target.
+/// The path to a host: the jump hosts, starting with the one nearest to this machine, and then the host itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Route {
     pub(super) jumps: Vec<Endpoint>,
@@ -36,7 +36,8 @@ pub(super) fn route(
     let settings = config.lookup(&asked(host.as_str(), target))?;
     let mut end = endpoint(options, (host.as_str(), host.to_string()), target, &settings)?;
     let hops = match (&target.jump, &settings.proxy) {
-        // Offer the target's private key to its jump hosts too, since they usually accept it.
+        // Jump hosts from the inventory override the proxy settings in `ssh_config`. Offer them the target's private
+        // key too, since they usually accept it.
         (Some(hops), _) => {
             end.proxy_command = None;
             hops.iter().map(|hop| known(options, hop, target.identity_file.as_ref())).collect()
@@ -63,7 +64,8 @@ struct Hop {
     target: Target,
 }
 
-/// The settings of a jump host, which may be a host of the inventory.
+/// Returns the settings of the jump host `hop`. If `hop` names a host of the inventory, that host's settings fill in
+/// what `hop` omits. `key` is the private key to use if the jump host has none of its own.
 fn known(options: &SshOptions, hop: &Target, key: Option<&Utf8PathBuf>) -> Hop {
     let host = options.targets.get(hop.address.as_str()).cloned().unwrap_or_else(|| hop.clone());
     let target = Target {
@@ -75,7 +77,7 @@ fn known(options: &SshOptions, hop: &Target, key: Option<&Utf8PathBuf>) -> Hop {
     Hop { name: hop.address.clone(), target }
 }
 
-/// The hops of `ProxyJump` for `host`.
+/// Returns the jump hosts that the `ProxyJump` setting lists for `host`.
 fn proxy_jump(settings: &HostSettings, host: &str) -> Result<Vec<Hop>, TransportError> {
     let hop = |hop: &String| match hop.parse::<Target>() {
         Ok(target) => Ok(Hop { name: target.address.clone(), target }),

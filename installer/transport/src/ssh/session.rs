@@ -16,9 +16,9 @@ use crate::{Command, Held, Output, Session, TransportError, Upload};
 use model::HostPath;
 use model::diagnostic::{Explanation, write_duration};
 
-/// A script that appends standard input to the file `$1`, which must already have exactly `$2` bytes. A new file is
-/// readable by root only. The script locks the file, because an earlier upload over a lost connection may still be
-/// writing to it.
+/// A script that appends standard input to the file `$1`. The file must already have exactly `$2` bytes; if `$2` is 0,
+/// it is created or emptied. A new file is readable by root only. The script locks the file, because an earlier upload
+/// over a lost connection may still be writing to it.
 const APPEND: &str = r#"umask 077
 if [ "$2" = 0 ] && [ -f "$1" ]; then chmod 600 -- "$1" || exit; fi
 exec >> "$1" || exit
@@ -34,13 +34,14 @@ else
 fi
 exec cat"#;
 
-/// Identifies the message of [`APPEND`] about a file of the wrong size, which has no exit status of its own.
+/// Part of the message that [`APPEND`] prints when the remote file has the wrong size. That failure is recognised by
+/// this text, because it has no distinct exit status.
 const SIZE_MISMATCH: &str = "bytes, not";
 
 /// The inactivity timeout for uploads. A new connection resumes the upload, so timing out early costs little.
 const STALLED: Duration = Duration::from_secs(2 * 60);
 
-/// The number of output lines of a failed upload that its message repeats.
+/// How many lines from the end of a failed upload's standard error are quoted in the error message.
 const LAST_LINES: usize = 5;
 
 /// A logged-in connection to one host.
@@ -48,7 +49,7 @@ pub(super) struct SshSession {
     /// The channels of long-running commands started by `hold`. This field is declared first, so that the channels are
     /// dropped before the connection.
     held: Vec<ssh2::Channel>,
-    /// `None` after an error made the connection unusable.
+    /// The SSH connection; `None` after an error made it unusable.
     link: Option<Link>,
     endpoint: Endpoint,
     elevation: Elevation,
@@ -67,7 +68,7 @@ impl SshSession {
         Self { link: Some(link), endpoint, elevation, limits, pace, held: Vec::new() }
     }
 
-    /// The link, unless an earlier error broke it.
+    /// Returns the SSH connection, or an error if an earlier failure made it unusable.
     fn link(&self) -> Result<&Link, TransportError> {
         self.link.as_ref().ok_or_else(|| {
             TransportError::broken(Explanation::new(
@@ -270,7 +271,7 @@ impl Session for SshSession {
     }
 }
 
-/// The error of a command that the login shell did not start.
+/// Returns the error message for a command that the remote login shell did not start.
 pub(super) fn not_started(endpoint: &Endpoint, finished: &Finished, stdout: &[u8]) -> Explanation {
     let said = String::from_utf8_lossy(&[stdout, &finished.stderr].concat()).into_owned();
     let said: String = said.split_whitespace().flat_map(|word| word.chars().chain([' '])).take(300).collect();
@@ -287,7 +288,7 @@ pub(super) fn not_started(endpoint: &Endpoint, finished: &Finished, stdout: &[u8
     )
 }
 
-/// The error of a server that allows one channel on a connection.
+/// Returns the error message for a server that allows only one channel per connection.
 pub(super) fn one_channel(endpoint: &Endpoint) -> Explanation {
     Explanation::new(
         format!(

@@ -1,9 +1,9 @@
 //! Runs commands through any login shell, whatever its syntax is and whatever it prints.
 //!
-//! sshd passes one command line to the user's shell. csh, fish and POSIX shells parse only short single-quoted words in
-//! the same way. The command line therefore just starts `sh`, and the real command is sent at the start of standard
-//! input. A marker is printed before and after the command's output, to separate it from anything that the login shell
-//! prints.
+//! sshd passes one command line to the user's login shell. The only syntax that csh, fish and POSIX shells all parse in
+//! the same way is short single-quoted words. The command line therefore just starts `sh`, and the real command is sent
+//! at the start of standard input. A marker is printed before and after the command's output, to separate it from
+//! anything that the login shell prints.
 
 /// The marker that delimits a command's output. It is written to both streams before the command runs, and to standard
 /// output afterwards.
@@ -19,24 +19,25 @@ mark; mark >&2; "$@"; set -- $?; mark; exit "$1""#;
 /// Prepares a POSIX shell command line to run through any login shell. Returns the line to pass to the login shell, and
 /// the text to send at the start of standard input.
 pub(super) fn through_login(posix: &str) -> (String, String) {
-    // The braces keep an incomplete script from running. A lost connection may cut off the end of the script, and a
-    // login script that reads standard input may consume its start.
+    // Wrap the script in braces, so that it does not run if either end is missing. A lost connection may cut off the
+    // end of the script, and a login script that reads standard input may consume its start.
     let script = format!("{{ exec {posix}\n}}");
     let read = format!(r#"while read -r l && [ -z "$l" ]; do :; done; set -- "$(head -c {})""#, script.len());
-    // The empty lines satisfy login scripts that wait for a key press.
+    // Send empty lines before the script, as input for any login script that waits for a key press.
     (
         format!(r#"exec sh -c '{read}; case $1 in "{{ exec "*) eval "$1"; esac'"#),
         format!("\n\n\n\n#\n{script}"),
     )
 }
 
-/// Removes the first mark at or after `from`, and everything before it. Returns whether there was a mark.
+/// Removes the first output marker (`MARK`) at or after the offset `from`, and everything before it. Returns whether a
+/// marker was found.
 pub(super) fn drop_to_mark(output: &mut Vec<u8>, from: usize) -> bool {
     let found = output.windows(MARK.len()).skip(from).position(|bytes| bytes == MARK);
     found.map(|at| drop(output.drain(..from + at + MARK.len()))).is_some()
 }
 
-/// Removes the last mark and everything after it.
+/// Removes the last output marker (`MARK`) and everything after it.
 pub(super) fn drop_from_mark(output: &mut Vec<u8>) {
     output.truncate(output.windows(MARK.len()).rposition(|bytes| bytes == MARK).unwrap_or(output.len()));
 }

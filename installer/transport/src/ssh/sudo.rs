@@ -12,7 +12,7 @@ use super::shell::MARKED;
 use crate::Command;
 use model::diagnostic::Explanation;
 
-/// The line between the input of sudo and the input of the command.
+/// The separator line on standard input. The sudo password is sent before it, and the command's own input after it.
 const GUARD: &str = "--- input of the command begins ---";
 
 const DROP_TO_GUARD: &str = r#"until IFS= read -r line || exit 126; [ "$line" = "$0" ]; do :; done"#;
@@ -47,7 +47,8 @@ impl Elevation {
         prefix.args(command.words())
     }
 
-    /// The bytes ahead of the command's own input.
+    /// Returns the text to send on standard input before the command's own input: the sudo password and the separator
+    /// line. It is empty if sudo needs no password.
     pub(super) fn preamble(&self) -> SecretString {
         match self {
             Elevation::None | Elevation::Free => SecretString::default(),
@@ -78,11 +79,12 @@ pub(super) enum SudoError {
     WrongPassword,
     NotAllowed,
     NeedsTerminal,
-    /// Another reason, in sudo's words.
+    /// Any other reason. Holds sudo's error message.
     Other(String),
 }
 
-/// Interprets the result of the sudo probe. `with_password` is whether a password was given.
+/// Interprets the output of the command from `probe_line`, which tests whether sudo grants root privileges.
+/// `with_password` is whether a password was sent to sudo.
 pub(super) fn judge(status: i32, stdout: &[u8], stderr: &[u8], with_password: bool) -> Result<(), SudoError> {
     if status == 0 && stdout.trim_ascii() == b"0" {
         return Ok(());

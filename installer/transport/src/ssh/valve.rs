@@ -3,7 +3,10 @@
 //! libssh2 reads until its socket is empty, and buffers packets that nothing is waiting for. A server that sends
 //! continuously could therefore keep a call running past every timeout and exhaust memory. To prevent this, libssh2
 //! gets one half of a socket pair instead of the real connection. Between libssh2 calls, this module copies a limited
-//! number of received bytes into the other half, and counts them against the server's allowance.
+//! number of received bytes into the other half.
+//!
+//! Received bytes count against the server's allowance, which is the number of bytes that it may still send. The
+//! connection is closed when the allowance is used up.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -17,20 +20,20 @@ use rustix::net::{RecvFlags, SendFlags, Shutdown, recv, send, shutdown};
 
 use super::poll::poll;
 
-/// The size of a chunk.
+/// The maximum number of bytes copied between the sockets in one step.
 const CHUNK: usize = 32 * 1024;
 
 /// The number of bytes that a server may send before the login.
 const MAX_BEFORE_LOGIN: u64 = 1 << 20;
 
-/// The number of bytes that a server may send after the login, beyond those that the caller has consumed.
+/// After login, the maximum number of bytes received from the server that the caller has not read from libssh2 yet.
 const MAX_UNCONSUMED: u64 = 64 << 20;
 
-/// The size of an SSH packet that carries a single byte. Each read adds this much to the server's byte allowance, to
-/// cover packet overhead.
+/// The size of an SSH packet that carries a single byte. To cover packet overhead, each read from a channel lets the
+/// server send this many extra bytes.
 const PACKET: u64 = 64;
 
-/// A connection to a server.
+/// A connection to an SSH server that limits how much received data reaches libssh2.
 pub(super) struct Valve {
     line: OwnedFd,
     /// The socket pair: first the half that libssh2 uses, then the half that this type reads and writes.
@@ -41,26 +44,27 @@ pub(super) struct Valve {
 struct Flow {
     /// The number of bytes that the server may still send.
     allowed: u64,
-    /// The incoming and outgoing bytes that their destination socket has not accepted yet.
+    /// The bytes that are waiting for their destination socket to accept them. `received` holds those for libssh2, and
+    /// `sent` those for the server.
     received: Vec<u8>,
     sent: Vec<u8>,
     /// Whether the server has sent its last byte.
     ended: bool,
 }
 
-/// The result of moving bytes in one direction.
+/// The result of copying one chunk from a source socket to a target socket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Moved {
     Some,
-    /// The source has no data.
+    /// The source socket has no data to read.
     Empty,
-    /// The target would block.
+    /// The target socket cannot accept more data without blocking.
     Full,
     End,
 }
 
 impl Valve {
-    /// Takes a connected socket.
+    /// Wraps `line`, a socket that is connected to the server.
     ///
     /// # Errors
     /// No file descriptor is available.
@@ -76,29 +80,30 @@ impl Valve {
         Arc::clone(&self.pair.0)
     }
 
-    /// Raises the server's byte allowance, once it is authenticated.
+    /// Raises the number of bytes that the server may send to `MAX_UNCONSUMED`. Call this after a successful login.
     pub(super) fn trust(&self) {
         self.flow().allowed = MAX_UNCONSUMED;
     }
 
-    /// Adds bytes that the caller has consumed back to the server's allowance, since libssh2 no longer buffers them.
+    /// Records that the caller has read `bytes` bytes from libssh2. libssh2 no longer buffers them, so the server may
+    /// send that many more.
     pub(super) fn deliver(&self, bytes: usize) {
         let mut flow = self.flow();
         flow.allowed = flow.allowed.saturating_add(PACKET + bytes as u64).min(MAX_UNCONSUMED);
     }
 
-    /// Whether the server has exceeded its allowance, which closes the connection.
+    /// Whether the server has used up the number of bytes that it may send. The connection is then closed.
     pub(super) fn is_flooded(&self) -> bool {
         self.flow().allowed == 0
     }
 
-    /// Sends what libssh2 has written, as far as the connection takes it.
+    /// Sends libssh2's pending output to the server, as far as that is possible without blocking.
     pub(super) fn flush(&self) {
         self.send(&mut self.flow());
     }
 
-    /// Sends what libssh2 has written, and passes it one chunk of received data. Returns the events to poll for next,
-    /// given that libssh2 waits for `interest`.
+    /// Sends libssh2's pending output to the server, and passes one chunk of received data to libssh2. Returns the
+    /// sockets and events to poll next. `interest` holds the events that libssh2 is waiting for.
     pub(super) fn advance(&self, interest: PollFlags) -> [PollFd<'_>; 2] {
         let (near, far) = &self.pair;
         let mut flow = self.flow();
@@ -109,7 +114,7 @@ impl Valve {
             flow.allowed = flow.allowed.saturating_sub(count as u64);
             flow.ended = moved == Moved::End || flow.allowed == 0;
             if flow.ended {
-                // libssh2 then sees EOF after the last byte.
+                // Shut down the write side, so that libssh2 sees EOF after it has read the last byte.
                 let _ = shutdown(far, Shutdown::Write);
             }
         }
@@ -132,7 +137,7 @@ impl Valve {
         }
     }
 
-    /// Closes the connection in both directions, also for a thread that still uses it.
+    /// Closes the connection in both directions, even if another thread is still using it.
     pub(super) fn close(&self) {
         self.flush();
         let _ = shutdown(&self.line, Shutdown::Both);

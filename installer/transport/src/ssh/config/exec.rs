@@ -1,4 +1,4 @@
-//! The commands of `Match exec`, each run once.
+//! Runs the commands of `Match exec` lines in `ssh_config`. Each distinct command is run only once.
 
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
@@ -9,7 +9,7 @@ use super::Place;
 use crate::TransportError;
 use model::diagnostic::Explanation;
 
-/// The timeout for a command.
+/// The timeout for a `Match exec` command.
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// Whether a command succeeded, or why it could not be run. Empty until it has exited.
@@ -61,7 +61,7 @@ fn run(command: &str) -> Result<bool, String> {
     })
     .map_err(|denied| format!("cannot be monitored: {denied}"))?;
     end.recv_timeout(LIMIT).map_err(|_| {
-        // The process may have just exited by itself.
+        // Ignore an error from the kill, because the process may have just exited by itself.
         let _ = rustix::process::kill_process(process, rustix::process::Signal::KILL);
         format!("timed out after {}s", LIMIT.as_secs())
     })

@@ -1,4 +1,4 @@
-//! The keywords of `ssh_config`: supported, without effect here, and unsupported.
+//! Parses the keywords of `ssh_config`. Each keyword is either supported, irrelevant to this tool, or unsupported.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -25,28 +25,28 @@ pub(super) enum Setting {
     /// The connect timeout; `None` if the value is `none`.
     ConnectTimeout(Option<Duration>),
     AddressFamily(AddressFamily),
-    /// The address that connections come from.
+    /// The local IP address to connect from.
     BindAddress(IpAddr),
-    /// Whether an authentication method is allowed.
+    /// An authentication method's name, and whether that method is allowed.
     Method(&'static str, bool),
-    /// The allowed methods.
+    /// The authentication methods that may be used, separated by commas.
     PreferredAuthentications(String),
     Algorithms(Algorithms, String),
     CanonicalizeHostname(bool),
     Tag(String),
     IgnoreUnknown(PatternList),
-    /// The reason why hosts must not be connected to.
+    /// Forbids connections to the matching hosts. Holds the reason to show to the operator.
     RefuseConnection(String),
-    /// A keyword that is ignored here, but would change how `ssh` reaches the host.
+    /// A keyword that this tool ignores, although it would change how OpenSSH's `ssh` reaches the host.
     Unsupported(String),
     /// A keyword that no known version of OpenSSH has.
     Unknown(String),
 }
 
-/// How a host is reached.
+/// The `ProxyJump` or `ProxyCommand` setting through which a host is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::ssh) enum Proxy {
-    /// The jump hosts, outermost first; empty for `ProxyCommand none`.
+    /// The jump hosts, in the order in which they are connected to. An empty list represents `ProxyCommand none`.
     Jump(Vec<String>),
     /// `ProxyJump none`. Unlike other values, a later `ProxyCommand` can override it.
     NoJump,
@@ -54,7 +54,7 @@ pub(in crate::ssh) enum Proxy {
 }
 
 impl Proxy {
-    /// Whether it comes from a `ProxyCommand`.
+    /// Whether this value comes from a `ProxyCommand` line rather than a `ProxyJump` line.
     pub(super) fn is_command(&self) -> bool {
         match self {
             Proxy::Command(_) => true,
@@ -64,7 +64,7 @@ impl Proxy {
     }
 }
 
-/// What happens to keys of unknown hosts.
+/// The value of `StrictHostKeyChecking`, which decides whether the SSH host key of an unknown host is accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::ssh) enum Strictness {
     Yes,
@@ -73,7 +73,7 @@ pub(in crate::ssh) enum Strictness {
     Off,
 }
 
-/// The allowed kinds of IP addresses.
+/// The value of `AddressFamily`: whether to connect over IPv4, IPv6 or either.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::ssh) enum AddressFamily {
     #[default]
@@ -113,8 +113,8 @@ const UNSUPPORTED: &[(&str, &[&str])] = &[
     ("requiredrsasize", &[]),
 ];
 
-/// Keywords without an effect on remote commands of this program: forwarding, terminals, multiplexing, messages, keepalive,
-/// environment, and options that OpenSSH ignores itself.
+/// Keywords that are irrelevant to how this tool runs remote commands, and are silently ignored. They cover forwarding,
+/// terminals, multiplexing, messages, keepalive, the environment, and options that OpenSSH itself ignores.
 const WITHOUT_EFFECT: &[&str] = &[
     "addkeystoagent",
     "afstokenpassing",
@@ -202,7 +202,8 @@ const WITHOUT_EFFECT: &[&str] = &[
     "xauthlocation",
 ];
 
-/// The setting of a line; `None` if it has no effect. `rest` is the value as written.
+/// Parses the setting on one `ssh_config` line. Returns `None` if the keyword is irrelevant to this tool. `rest` is the
+/// unparsed text after the keyword, and `words` is that text split into words.
 pub(super) fn setting(keyword: &str, rest: &str, words: &[String]) -> Result<Option<Setting>, &'static str> {
     let text = words.first().cloned().unwrap_or_default();
     let lower = text.to_ascii_lowercase();
@@ -309,7 +310,7 @@ fn jump(rest: &str) -> Result<Proxy, &'static str> {
     }
 }
 
-/// A time such as `90`, `1m30s` or `2h`.
+/// Parses a duration in OpenSSH's format, such as `90`, `1m30s` or `2h`.
 fn time(text: &str) -> Option<Duration> {
     let (mut total, mut number) = (0_u64, None::<u64>);
     for letter in text.chars() {

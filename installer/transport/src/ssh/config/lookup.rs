@@ -1,4 +1,4 @@
-//! The settings of one host.
+//! Evaluates the parsed `ssh_config` to find the settings for one host.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -12,20 +12,21 @@ use crate::ssh::pattern::PatternList;
 /// A query for a host's settings.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::ssh) struct HostQuery<'a> {
-    /// The name that `ssh` would be given.
+    /// The host name or address, as it would appear on the `ssh` command line.
     pub(in crate::ssh) name: &'a str,
     /// A second name of the host (its inventory name or its address), which `Host` and `Match` blocks can also match.
     pub(in crate::ssh) other: &'a str,
-    /// Whether a block that matches only `other` may set `HostName`. This is false if the inventory gives an explicit
-    /// SSH address. In that case, an `ssh_config` alias with the same name as the inventory host is considered
-    /// unrelated.
+    /// Whether a block that matches only the second name, `other`, may set `HostName`.
+    ///
+    /// This is false if the inventory gives the host an explicit SSH address. `other` is then the host's inventory
+    /// name, and an `ssh_config` alias of that name must not redirect the connection.
     pub(in crate::ssh) other_sets_host_name: bool,
-    /// The user and port that `ssh` would be given.
+    /// The login user and (in the next field) the port, as they would appear on the `ssh` command line.
     pub(in crate::ssh) user: Option<&'a str>,
     pub(in crate::ssh) port: Option<u16>,
 }
 
-/// The settings of one host. Paths contain unexpanded tokens.
+/// The `ssh_config` settings that apply to one host. In paths, `%` tokens are not expanded yet.
 #[derive(Debug, Default, PartialEq)]
 pub(in crate::ssh) struct HostSettings {
     /// The value of `HostName` with `%h` expanded, and the location of its line.
@@ -41,7 +42,7 @@ pub(in crate::ssh) struct HostSettings {
     pub(in crate::ssh) known_hosts: Option<Vec<String>>,
     pub(in crate::ssh) global_known_hosts: Option<Vec<String>>,
     pub(in crate::ssh) strictness: Option<Strictness>,
-    /// `Some(None)` for no timeout.
+    /// The value of `ConnectTimeout`: `None` if it is not set, and `Some(None)` if it is set to `none`.
     pub(in crate::ssh) connect_timeout: Option<Option<Duration>>,
     pub(in crate::ssh) address_family: Option<AddressFamily>,
     pub(in crate::ssh) bind_address: Option<IpAddr>,
@@ -49,7 +50,8 @@ pub(in crate::ssh) struct HostSettings {
     pub(in crate::ssh) methods: Vec<(&'static str, bool)>,
     pub(in crate::ssh) preferred_methods: Option<String>,
     pub(in crate::ssh) algorithms: Vec<(Algorithms, String)>,
-    /// The reason why the host must not be connected to.
+    /// The reason given by a `RefuseConnection` line that forbids connections to the host, and the location of that
+    /// line.
     pub(in crate::ssh) refusal: Option<(String, Place)>,
     /// Keywords that apply to the host but that this tool does not support, each with the location of its line.
     pub(in crate::ssh) unsupported: Vec<(String, Place)>,
@@ -58,7 +60,7 @@ pub(in crate::ssh) struct HostSettings {
     ignored: Option<PatternList>,
 }
 
-/// Whether a block applies.
+/// Whether a `Host` or `Match` block applies to the host being looked up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Active {
     No,
@@ -108,7 +110,8 @@ impl Evaluation<'_> {
         config.files.iter().try_for_each(|items| self.items(items, Active::Yes))
     }
 
-    /// Applies the lines of a file; `outer` is the state of the block that includes it.
+    /// Applies the lines of one file. `outer` is whether the block that contains the file's `Include` line applies to
+    /// the host.
     fn items(&mut self, items: &[Item], outer: Active) -> Result<(), TransportError> {
         let mut active = outer;
         for item in items {
@@ -137,8 +140,8 @@ impl Evaluation<'_> {
 
     fn by_name(&self, patterns: &PatternList, name: &str) -> Active {
         let HostQuery { name: given, other, .. } = self.asked;
-        // In the second pass over the files, `name` is the resolved host name. It replaces the name that was originally
-        // given, so patterns no longer match the original.
+        // Match against `name` and the host's second name, `other`. In the second pass over the files, `name` is the
+        // host name that the first pass found, so patterns no longer match the name that was originally given.
         let both = if other == given { vec![name] } else { vec![name, other] };
         match (patterns.matches(&[name]), patterns.matches(&both)) {
             (_, false) => Active::No,

@@ -17,7 +17,7 @@ const MAX_DEPTH: usize = 16;
 /// The base directory for relative `Include` paths in the system's file.
 const SYSTEM: &str = "/etc/ssh";
 
-/// Parses the files of the user, or of the system.
+/// Parses either the user's or the system's `ssh_config`, including the files that it includes.
 pub(super) struct Parser<'a> {
     pub(super) home: Option<&'a Utf8Path>,
     /// Whether the files are the user's rather than the system's.
@@ -27,7 +27,7 @@ pub(super) struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    /// The lines of `file`, with those of included files.
+    /// Parses `file` and, recursively, the files that it includes. `depth` is the current `Include` nesting level.
     pub(super) fn file(&mut self, file: &Utf8Path, depth: usize) -> Result<Vec<Item>, TransportError> {
         if depth > MAX_DEPTH {
             return Err(TransportError::unreachable(Explanation::new(
@@ -71,7 +71,8 @@ impl Parser<'_> {
         Ok(items)
     }
 
-    /// Reads a file. It can contain commands to run, so it must not be writable by others.
+    /// Reads an `ssh_config` file. The file is rejected if other users can write to it, because it can contain commands
+    /// to run.
     fn read(&self, file: &Utf8Path) -> Result<String, TransportError> {
         let failed = |error: std::io::Error| {
             TransportError::unreachable(Explanation::new(

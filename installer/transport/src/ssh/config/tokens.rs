@@ -1,4 +1,4 @@
-//! `%` tokens, environment variables and `~` in values.
+//! Expands `%` tokens, environment variables and `~` in `ssh_config` values.
 
 use std::fmt::Write as _;
 
@@ -10,22 +10,22 @@ use crate::ssh::options::local_user;
 /// The values of the `%` tokens for one host.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::ssh) struct Tokens<'a> {
-    /// `%n`: the name that `ssh` would be given.
+    /// `%n`: the host name as it would appear on the `ssh` command line.
     pub(in crate::ssh) given: &'a str,
     /// `%h`: the name or address that is connected to.
     pub(in crate::ssh) host: &'a str,
-    /// `%p`
+    /// `%p`: the remote port.
     pub(in crate::ssh) port: u16,
     /// `%r`: the login user.
     pub(in crate::ssh) user: &'a str,
     /// `%k`: the host's `HostKeyAlias`, the name used in `known_hosts`, if one is set.
     pub(in crate::ssh) alias: Option<&'a str>,
-    /// `%d`
+    /// `%d`: the local user's home directory.
     pub(in crate::ssh) home: Option<&'a Utf8Path>,
 }
 
 impl Tokens<'_> {
-    /// Replaces `%` tokens. Unknown ones stay.
+    /// Replaces the `%` tokens in `text`. Unknown tokens are left unchanged.
     pub(in crate::ssh) fn expand(&self, text: &str) -> String {
         replace(text, |letter| {
             let here = || rustix::system::uname().nodename().to_string_lossy().into_owned();
@@ -53,10 +53,10 @@ impl Tokens<'_> {
         })
     }
 
-    /// A path with `~`, `%` tokens and `${VARIABLE}` replaced.
+    /// Expands `~`, `%` tokens and `${VARIABLE}` in a path.
     ///
     /// # Errors
-    /// The name of a variable that is not set.
+    /// An environment variable is not set. The error is the variable's name.
     pub(in crate::ssh) fn path(&self, text: &str) -> Result<Utf8PathBuf, String> {
         variables(&self.expand(expand_home(text, self.home).as_str())).map(Utf8PathBuf::from)
     }
@@ -87,7 +87,7 @@ fn replace(text: &str, value: impl Fn(char) -> Option<String>) -> String {
     expanded
 }
 
-/// Replaces `${VARIABLE}`.
+/// Replaces each `${VARIABLE}` with the value of that environment variable. The error is the name of an unset variable.
 fn variables(text: &str) -> Result<String, String> {
     let mut expanded = String::new();
     let mut rest = text;

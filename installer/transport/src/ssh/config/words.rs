@@ -1,4 +1,4 @@
-//! The words of a line.
+//! Splits a line of `ssh_config` into its keyword and arguments.
 
 /// The keyword in lower case and the rest of a line; `None` for an empty line or a comment.
 pub(super) fn split(line: &str) -> Option<(String, &str)> {

@@ -29,8 +29,8 @@ pub(super) fn record(file: &Utf8Path, name: &str, port: u16, key: &[u8]) -> Resu
     if let Some(directory) = file.parent().filter(|directory| !directory.as_str().is_empty()) {
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory).map_err(failed)?;
     }
-    // `ssh-keygen -R` and other programs may replace the file while this waits for the lock. `Lock::wait` then locks
-    // the new file.
+    // Another program, such as `ssh-keygen -R`, may replace the file while this thread waits for the lock. `Lock::wait`
+    // handles that by locking the new file.
     let mut lock = Lock::wait(file).map_err(failed)?;
     let verdict = KnownHosts::default().of(&[file.to_owned()], (name, port), None)?.check(key);
     if verdict == Verdict::Unknown {

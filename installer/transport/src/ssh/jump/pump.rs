@@ -28,7 +28,8 @@ pub(super) enum OpenError {
     Refused(Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// A handle on the thread. The thread exits when all handles are dropped and the last tunnel is closed.
+/// A handle on the thread that serves one jump host connection. The thread exits when all handles are dropped and the
+/// last tunnel is closed.
 #[derive(Debug, Clone)]
 pub(super) struct Pump {
     requests: Sender<Request>,
@@ -37,12 +38,12 @@ pub(super) struct Pump {
 
 #[derive(Debug)]
 struct Shared {
-    /// Wakes the thread.
+    /// A socket for waking the serving thread from poll(2), by writing a byte to it.
     waker: UnixStream,
     dead: AtomicBool,
     /// The number of tunnels that are open or being opened.
     load: Arc<AtomicUsize>,
-    /// When the pending tunnel started opening, if there is one.
+    /// When the connection started opening a new tunnel; `None` if no tunnel is being opened.
     opening: Mutex<Option<Instant>>,
 }
 
@@ -95,13 +96,15 @@ impl Pump {
         Ok(Self { requests, shared })
     }
 
-    /// Reserves a slot for a new tunnel and blocks other reservations until it is open.
+    /// Reserves this connection for opening one new tunnel. The pool does not choose the connection again until that
+    /// tunnel is open.
     pub(super) fn reserve(&self) {
         self.shared.load.fetch_add(1, Ordering::Relaxed);
         *self.opening() = Some(Instant::now());
     }
 
-    /// When the pending tunnel started opening, if there is one. libssh2 opens one at a time.
+    /// When the connection started opening a new tunnel; `None` if no tunnel is being opened. libssh2 opens only one at
+    /// a time.
     pub(super) fn opening_since(&self) -> Option<Instant> {
         *self.opening()
     }
@@ -110,7 +113,7 @@ impl Pump {
         self.shared.opening.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The number of tunnels.
+    /// The number of tunnels on this connection that are open or being opened.
     pub(super) fn load(&self) -> usize {
         self.shared.load.load(Ordering::Relaxed)
     }
@@ -120,12 +123,12 @@ impl Pump {
         self.shared.dead.load(Ordering::Relaxed)
     }
 
-    /// Whether both are handles on the same thread.
+    /// Whether `self` and `other` refer to the same jump host connection.
     pub(super) fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 
-    /// Opens a tunnel to `host`, an address as seen from the jump host. A slot must have been reserved.
+    /// Opens a tunnel to `host`, an address as seen from the jump host. The caller must have called `reserve` first.
     ///
     /// # Errors
     /// See [`OpenError`].
@@ -147,12 +150,12 @@ impl Pump {
     }
 }
 
-/// The state of the thread.
+/// The state of the thread that serves one jump host connection.
 struct Work {
     link: Link,
     wake: UnixStream,
     requests: Receiver<Request>,
-    /// Pending requests; libssh2 opens one channel at a time.
+    /// The queued requests for new tunnels. They are handled in order, because libssh2 opens one channel at a time.
     waiting: VecDeque<(Request, Slot)>,
     tunnels: Vec<Tunnel>,
     load: Arc<AtomicUsize>,
@@ -191,7 +194,8 @@ impl Work {
         self.waiting.iter().all(|(request, _)| request.until <= now)
     }
 
-    /// Takes new requests; `false` if there will be no more.
+    /// Moves newly arrived tunnel requests to the queue. Returns `false` if all handles have been dropped, so that no
+    /// more requests can arrive.
     fn take_requests(&mut self) -> bool {
         let mut rings = [0; 64];
         while matches!(self.wake.read(&mut rings), Ok(1..)) {}
@@ -204,7 +208,7 @@ impl Work {
         }
     }
 
-    /// Continues opening the channel for the first request. Returns whether there was progress.
+    /// Continues opening the SSH channel for the oldest queued tunnel request. Returns whether there was progress.
     fn open_next(&mut self) -> Result<bool, ssh2::Error> {
         let Some((request, _)) = self.waiting.front() else { return Ok(false) };
         let session = self.link.session();
@@ -214,7 +218,7 @@ impl Work {
         let result = match opened {
             Ok(None) => return Ok(false),
             Ok(Some(channel)) => Ok(channel),
-            // LIBSSH2_ERROR_CHANNEL_FAILURE
+            // The code is `LIBSSH2_ERROR_CHANNEL_FAILURE`: only this tunnel failed, not the whole connection.
             Err(error) if error.code() == ssh2::ErrorCode::Session(-21) => Err(error),
             Err(error) => return Err(error),
         };

@@ -1,4 +1,4 @@
-//! A tunnel: copies bytes between a local socket and a channel.
+//! A tunnel through a jump host: copies bytes between a local socket and an SSH channel.
 
 use std::io::{ErrorKind, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -9,7 +9,7 @@ use rustix::event::PollFlags;
 
 use crate::ssh::link::{Call, Link};
 
-/// The size of a few libssh2 packets.
+/// The size of a tunnel's buffer for each direction, which holds a few libssh2 packets.
 const BUFFER: usize = 64 * 1024;
 
 /// Counts one tunnel towards the load of its jump host connection. The count is decremented on drop.
@@ -30,7 +30,7 @@ pub(super) enum State {
     Closed,
 }
 
-/// The buffer of one direction.
+/// The bytes that are waiting to be copied in one direction of a tunnel.
 struct Buffer {
     bytes: Vec<u8>,
     begin: usize,
@@ -97,7 +97,7 @@ impl Tunnel {
         &self.socket
     }
 
-    /// The events to poll for on the socket; `None` when only the jump host's side can proceed.
+    /// The events to poll for on the local socket; `None` if the tunnel is waiting only for the jump host.
     pub(super) fn interest(&self) -> Option<PollFlags> {
         let mut interest = PollFlags::empty();
         if self.outward.is_empty() {
@@ -109,7 +109,7 @@ impl Tunnel {
         (self.state == State::Open && !interest.is_empty()).then_some(interest)
     }
 
-    /// Whether libssh2 has buffered bytes for the socket, which poll(2) does not report.
+    /// Whether libssh2 has already buffered received bytes for this tunnel. poll(2) does not report such bytes.
     pub(super) fn has_queued(&self) -> bool {
         self.state == State::Open && self.inward.is_empty() && self.channel.read_window().available > 0
     }
@@ -215,7 +215,8 @@ impl Tunnel {
     }
 }
 
-/// `None` if the call would have blocked.
+/// Converts the result of a non-blocking read or write, returning `Ok(None)` if the call would have blocked or was
+/// interrupted.
 fn unless_would_block(result: std::io::Result<usize>) -> std::io::Result<Option<usize>> {
     match result {
         Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => Ok(None),

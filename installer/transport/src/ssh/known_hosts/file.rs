@@ -16,13 +16,14 @@ use crate::ssh::pattern::PatternList;
 pub(super) struct KnownHostsFile {
     stamp: Option<Stamp>,
     entries: Vec<Entry>,
-    /// Positions in `entries` by plain name.
+    /// Maps each literal host name (neither hashed nor a pattern) to the indexes of its lines in `entries`.
     plain: HashMap<String, Vec<usize>>,
     patterns: Vec<(PatternList, usize)>,
     hashed: Vec<(HashedName, usize)>,
 }
 
-/// The file's version: device, inode, size in bytes, seconds and nanoseconds of its last change.
+/// Metadata that shows whether a file has changed: device, inode, size in bytes, and modification time in seconds and
+/// nanoseconds.
 type Stamp = (u64, u64, u64, i64, i64);
 
 impl KnownHostsFile {
@@ -51,7 +52,7 @@ impl KnownHostsFile {
         self.stamp == stamp(path)
     }
 
-    /// The entries of a host, by its name in lower case, in line order.
+    /// Returns the entries that match the host `name`, in line order. `name` must be in lower case.
     pub(super) fn find(&self, name: &str) -> Vec<&Entry> {
         let plain = self.plain.get(name).into_iter().flatten().copied();
         let patterns = self.patterns.iter().filter(|(list, _)| list.matches(&[name]));

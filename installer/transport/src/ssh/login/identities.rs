@@ -13,10 +13,10 @@ use crate::ssh::key_file::{KeyFile, read_public};
 use crate::ssh::keyring::Identity;
 use crate::ssh::relay::Signer;
 
-/// A configured key that only an agent can use.
+/// A key from a key file that this tool cannot sign with itself, and so must look for in the SSH agent.
 pub(super) struct Wanted {
     public: Vec<u8>,
-    /// Certificates for it.
+    /// The certificates that were issued for this key.
     certificates: Vec<Vec<u8>>,
 }
 
@@ -66,7 +66,8 @@ impl Attempts<'_> {
         Ok(identities)
     }
 
-    /// The certificates for a key: the configured ones, or else the one beside the key file.
+    /// Returns the certificates issued for `key`. They come from the `CertificateFile` settings or, if there are none,
+    /// from the `-cert.pub` file beside the key file.
     fn certificates(&self, key: &KeyFile) -> Vec<Vec<u8>> {
         let named = self.endpoint.certificates.iter().filter_map(|file| read_public(file));
         let fits = |certificate: &Vec<u8>| {
@@ -86,7 +87,7 @@ impl Attempts<'_> {
         };
         let mut identities: Vec<Identity> = Vec::new();
         for Wanted { public, certificates } in &self.wanted {
-            // Certificates that the agent holds itself.
+            // First offer the certificates for this key that are loaded in the SSH agent.
             let held = keys.iter().filter(|key| {
                 is_certificate(&key.public)
                     && Certificate::parse(&key.public).is_some_and(|parsed| parsed.key == *public)

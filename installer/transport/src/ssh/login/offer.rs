@@ -14,18 +14,18 @@ use crate::ssh::link::{Interrupted, Link, wait_on};
 use crate::ssh::relay::Relay;
 use crate::ssh::valve::Valve;
 
-/// The result of offering keys.
+/// The result of offering keys to the server for authentication.
 pub(super) enum Answer {
     Accepted,
-    /// Every key was denied; one reason for each.
+    /// The server accepted none of the keys. Holds the reason for each key.
     Refused(Vec<String>),
-    /// The in-process agent does not respond. Contains libssh2's message.
+    /// The SSH agent inside this process (`Relay`) does not respond. Holds libssh2's error message.
     Unusable(String),
     /// The keys were not offered, because this machine ran out of resources.
     NotOffered(TransportError),
 }
 
-/// Offers `identities` one at a time; `relay` signs for them.
+/// Offers `identities` to the server one at a time. `relay`, the SSH agent inside this process, creates the signatures.
 ///
 /// # Errors
 /// The connection was lost, or the deadline passed.
