@@ -15,7 +15,7 @@ impl Manifest {
         Digest::of(lines)
     }
 
-    /// The first inconsistency; `None` if all packages are from one build.
+    /// Describes the first inconsistency between the manifest's packages; `None` if they all belong to the same build.
     fn find_inconsistency(&self) -> Option<String> {
         for (package, build) in &self.builds {
             for (need, key) in &build.needs {
@@ -53,10 +53,10 @@ impl Manifest {
 }
 
 impl PackageSet {
-    /// Rejects packages from different builds.
+    /// Checks that all packages of this set belong to the same build.
     ///
     /// # Errors
-    /// The first inconsistency.
+    /// The packages are inconsistent. The error describes the first inconsistency.
     pub fn verify_consistency(&self) -> Result<(), RepositoryError> {
         self.manifest.find_inconsistency().map_or(Ok(()), |problem| {
             Err(RepositoryError::Mixed { directory: self.directory.clone(), problem })

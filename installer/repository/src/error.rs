@@ -5,7 +5,7 @@ use std::fmt;
 use camino::Utf8PathBuf;
 use local::program::ProgramError;
 
-/// Why packages cannot be used. The message includes help.
+/// Why a package repository cannot be used. The message includes help.
 #[derive(Debug, thiserror::Error)]
 pub enum RepositoryError {
     /// The repository does not contain the release.
@@ -15,9 +15,9 @@ pub enum RepositoryError {
          [packages]."
     )]
     Empty {
-        /// The repository.
+        /// The repository's directory.
         directory: Utf8PathBuf,
-        /// The release.
+        /// The name of the requested release.
         release: String,
     },
     /// A file cannot be read.
@@ -32,15 +32,15 @@ pub enum RepositoryError {
     /// A manifest was written by a newer version of the tool.
     #[error("{file} {later}")]
     Later {
-        /// The file.
+        /// The path of the manifest, `build.json`.
         file: Utf8PathBuf,
-        /// Its format.
+        /// The manifest's format version, which is newer than this tool supports.
         later: model::LaterFormat,
     },
     /// A manifest is invalid.
     #[error("{file} is not a valid build manifest\nDelete its directory and rebuild the packages.")]
     Manifest {
-        /// The file.
+        /// The path of the manifest, `build.json`.
         file: Utf8PathBuf,
         /// The cause.
         #[source]
@@ -52,9 +52,9 @@ pub enum RepositoryError {
          repository again from the machine that built it."
     )]
     Outside {
-        /// The manifest.
+        /// The path of the manifest, `build.json`.
         file: Utf8PathBuf,
-        /// The path in the manifest.
+        /// The listed path that points outside the manifest's directory.
         named: Utf8PathBuf,
     },
     /// A `build.json` does not list the digests of the `repodata/` files, which package mirrors serve to hosts.
@@ -63,21 +63,22 @@ pub enum RepositoryError {
          `calico-mesos-install build --sign` command again to add it."
     )]
     NoRepodata {
-        /// The package set's directory.
+        /// The directory that contains the manifest and its packages.
         directory: Utf8PathBuf,
     },
-    /// A package set is in the directory of another release, distribution or architecture.
+    /// The packages were built for a different release, distribution or architecture than their directory's path
+    /// indicates.
     #[error(
         "the packages in {directory} were built for {built_for}\nCopy the repository again from the \
          machine that built it, or rebuild the packages into that directory."
     )]
     Misplaced {
-        /// The package set's directory.
+        /// The directory that contains the packages.
         directory: Utf8PathBuf,
-        /// Release, distribution and architecture in `build.json`.
+        /// What the packages were built for according to `build.json`, as `RELEASE/DISTRO/ARCH`.
         built_for: String,
     },
-    /// A key file contains no key.
+    /// A file that should hold a package signing key contains no OpenPGP public key.
     #[error(
         "{file} contains no OpenPGP public key\nExport the key that was passed to `build --sign`: gpg \
          --armor --export KEY >{file}"
@@ -86,18 +87,18 @@ pub enum RepositoryError {
         /// The file.
         file: Utf8PathBuf,
     },
-    /// A file has no accepted signature.
+    /// A file has no valid signature from a key that the inventory accepts.
     #[error(
         "{file} {fault}, but [packages] keys accepts only {keys}\n\
          Build with `--sign` and an accepted key, copy the repository again from the machine that built it, or add the \
          key to the inventory."
     )]
     Signature {
-        /// The file.
+        /// The file that failed signature verification.
         file: Utf8PathBuf,
-        /// The fault.
+        /// Why the verification failed.
         fault: Fault,
-        /// The accepted keys.
+        /// The fingerprints and owners of the signing keys that the inventory accepts.
         keys: String,
     },
     /// gpg or rpm is missing on this machine.
@@ -111,39 +112,39 @@ pub enum RepositoryError {
     Differs {
         /// The RPM.
         file: Utf8PathBuf,
-        /// `kind`, `size` or `SHA-256`.
+        /// The property of the file that differs, such as `size` or `SHA-256`.
         what: &'static str,
-        /// The actual value.
+        /// The value that the file on disk has.
         found: String,
-        /// The value in `build.json`.
+        /// The value that `build.json` lists for the file.
         expected: String,
     },
-    /// The packages of a set are from different builds.
+    /// The packages for one distribution and architecture do not all come from the same build.
     #[error(
         "the packages in {directory} are not from the same build: {problem}\nRebuild them into that \
          directory, or copy the repository again from the machine that built it.\nTo install them anyway, \
          pass --allow-mixed-builds."
     )]
     Mixed {
-        /// The package set's directory.
+        /// The directory that contains the packages.
         directory: Utf8PathBuf,
-        /// The inconsistency.
+        /// A description of the first inconsistency that was found.
         problem: String,
     },
-    /// No package set fits the host.
+    /// The repository has no packages for the host's distribution and architecture.
     #[error(
         "release `{release}` in {directory} has no packages for {host}, only for {known}\nBuild them with \
          that distribution's profile: calico-mesos-install build --release {release} --distro PROFILE \
          --out {directory}"
     )]
     NoSet {
-        /// The repository.
+        /// The repository's directory.
         directory: Utf8PathBuf,
-        /// The release.
+        /// The name of the requested release.
         release: String,
         /// The host's distribution and architecture.
         host: String,
-        /// The available sets.
+        /// The distributions and architectures for which the repository does have packages.
         known: String,
     },
 }
@@ -151,13 +152,13 @@ pub enum RepositoryError {
 /// Why a file failed signature verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
-    /// It has no signature.
+    /// The file has no signature.
     Unsigned,
-    /// It is signed with a key that the inventory does not contain.
+    /// The file is signed with a key that the inventory does not list. Holds that key's ID.
     OtherKey(String),
-    /// Its key has expired or was revoked.
+    /// The key that signed the file has expired or was revoked.
     InvalidKey,
-    /// It was modified after signing.
+    /// The file was modified after signing.
     Damaged,
 }
 

@@ -1,12 +1,12 @@
-//! The files of packages.
+//! RPM files that are kept open after verification.
 
 use std::io;
 use std::os::fd::AsRawFd as _;
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-/// An RPM in the repository. After verification the file is kept open instead of being reopened by path, because
-/// another user with write access could replace the path with a link to any file.
+/// An RPM in the repository. After verification the file is kept open instead of being reopened by path. Otherwise
+/// another user with write access to the repository could swap the RPM for a link to any other file.
 #[derive(Debug)]
 pub struct PackageFile {
     path: Utf8PathBuf,
@@ -23,7 +23,7 @@ impl PackageFile {
         Self { path, verified: Some(file) }
     }
 
-    /// Its path.
+    /// The path of the RPM file.
     pub fn path(&self) -> &Utf8Path {
         &self.path
     }

@@ -1,4 +1,5 @@
-//! The headers of RPMs: everything that a package manager needs for its decisions, without the files.
+//! Reads the headers of an RPM. They hold all the metadata that a package manager needs for its decisions, but not the
+//! packaged files.
 
 use std::io::{Read, Result};
 

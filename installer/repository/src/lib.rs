@@ -25,10 +25,10 @@ pub use file::PackageFile;
 pub use manifest::{BuiltPackage, Bundled, HostMatch, Lint, Manifest, PackageBuild, SourceRecord, SourceRpm};
 pub use verified::{VerifiedPackage, VerifiedPackages};
 
-/// The maximum size of a metadata file, in bytes. Real ones are a few dozen kilobytes.
+/// The maximum size of a file in `repodata/`, in bytes. In practice these files are a few dozen kilobytes.
 const REPODATA_LIMIT: u64 = 64 << 20;
 
-/// All package sets of a release.
+/// The built packages of one release, grouped into one package set for each distribution and architecture.
 #[derive(Debug, Clone)]
 pub struct Repository {
     directory: Utf8PathBuf,
@@ -39,7 +39,7 @@ pub struct Repository {
 /// The packages for one distribution and architecture.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PackageSet {
-    /// The manifest.
+    /// The parsed `build.json`, which lists the packages.
     pub manifest: Manifest,
     /// The directory that contains the packages.
     pub directory: Utf8PathBuf,
@@ -77,12 +77,13 @@ impl Repository {
         Ok(Self { directory: repo.to_owned(), release: release.to_owned(), sets })
     }
 
-    /// The sets, sorted by distribution and architecture.
+    /// The repository's package sets, one for each distribution and architecture, sorted by both.
     pub fn sets(&self) -> &[Arc<PackageSet>] {
         &self.sets
     }
 
-    /// All packages of any set that `names` depend on.
+    /// Returns the packages in this repository that `names` depend on, directly or indirectly, on any distribution or
+    /// architecture.
     pub fn required_by<'a>(
         &'a self,
         names: impl IntoIterator<Item = &'a PackageName>,
@@ -128,7 +129,7 @@ impl PackageSet {
         Self::open_signed(directory, &[])
     }
 
-    /// Loads the file after verifying its signature, unless `keys` is empty.
+    /// Loads `<directory>/build.json`. If `keys` is not empty, the file must be signed by one of these keys.
     fn open_signed(directory: &Utf8Path, keys: &[PackageKey]) -> Result<Self, RepositoryError> {
         let file = directory.join("build.json");
         let text =
@@ -162,8 +163,9 @@ impl PackageSet {
         self.manifest.packages.iter().find(|package| package.nevra.name == *name)
     }
 
-    /// Returns the version of `needed` that `package` was built against. Returns `Some(Err(()))` if that build of
-    /// `needed` is not in this package set, and `None` if the manifest does not record the dependency.
+    /// Returns the version of the package `needed` that `package` was built against. Returns `None` if the manifest
+    /// records no such dependency. Returns `Some(Err(()))` if the dependency is recorded, but this package set does not
+    /// contain that build of `needed`.
     pub fn built_with(&self, package: &str, needed: &str) -> Option<Result<&str, ()>> {
         let key = self.manifest.builds.get(package)?.needs.get(needed)?;
         let build = self.manifest.builds.get(needed).filter(|build| build.key == *key);
@@ -175,7 +177,8 @@ impl PackageSet {
         names.iter().filter_map(|name| Some(self.find(name)?.sha256))
     }
 
-    /// The paths and contents of the metadata for dnf and yum, verified against the manifest.
+    /// Returns the path and content of each `repodata/` file (the metadata for dnf and yum), after verifying its digest
+    /// against the manifest.
     ///
     /// # Errors
     /// A digest differs, or a file is not regular or cannot be read.
@@ -207,7 +210,7 @@ impl PackageSet {
         self.verify_file(&package.file, package.size, package.sha256)
     }
 
-    /// Like [`PackageSet::verify`], for any RPM of the set.
+    /// Like [`PackageSet::verify`], but takes the path, size and digest directly, so it also works for source RPMs.
     ///
     /// # Errors
     /// The size or digest differs, or the file is not regular or cannot be read.

@@ -10,24 +10,24 @@ use model::{Arch, Digest, Format, Nevra, OsRelease, PackageName};
 /// The manifest of a build, `build.json`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// The release.
+    /// The name of the release that the packages belong to.
     pub release: String,
-    /// The distribution profile.
+    /// The name of the distribution profile that the packages were built for.
     pub distro: String,
     /// The architecture of the build machine.
     pub arch: Arch,
     /// The packages, sorted by NEVRA (name, epoch, version, release and architecture).
     pub packages: Vec<BuiltPackage>,
-    /// The hosts that can install the packages.
+    /// Which distributions and versions can install the packages; `None` in manifests from older versions of this tool.
     #[serde(default)]
     pub hosts: Option<HostMatch>,
-    /// The builds, by the name of their spec template.
+    /// The record of each package's build, keyed by the name of its spec template. One build can produce several RPMs.
     #[serde(default)]
     pub builds: BTreeMap<PackageName, PackageBuild>,
     /// The back end that built the packages: `host`, `mock`, or the container engine.
     #[serde(default)]
     pub backend: String,
-    /// The version of the tool.
+    /// The version of this tool that wrote the manifest.
     #[serde(default)]
     pub tool: String,
     /// The timestamp of all files in the packages, in seconds since 1970.
@@ -45,7 +45,7 @@ pub struct Manifest {
 }
 
 impl Manifest {
-    /// The format of `build.json`.
+    /// The format version of `build.json`.
     pub const FORMAT: Format = Format(1);
 
     /// Returns all files that the manifest lists.
@@ -57,7 +57,7 @@ impl Manifest {
         self.packages.iter().map(|package| &package.file).chain(of_builds).chain(self.repodata.keys())
     }
 
-    /// One digest of all metadata for dnf and yum.
+    /// Returns a single digest that covers all `repodata/` files, the metadata for dnf and yum.
     pub fn repodata_digest(&self) -> Digest {
         Digest::of(self.repodata.values().map(Digest::to_string).collect::<String>())
     }
@@ -66,7 +66,7 @@ impl Manifest {
 /// An RPM of a repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BuiltPackage {
-    /// The package's identity.
+    /// The RPM's name, epoch, version, release and architecture.
     pub nevra: Nevra,
     /// The RPM's file name, relative to the manifest.
     pub file: Utf8PathBuf,
@@ -81,19 +81,20 @@ pub struct BuiltPackage {
     /// libraries.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub programs: Vec<String>,
-    /// The packages of the same set that it requires.
+    /// The other packages in the same manifest that this RPM requires.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub requires: BTreeSet<PackageName>,
     /// The package's licence.
     #[serde(default)]
     pub license: String,
-    /// The digest of rpm's output for [`Self::CONTENTS_QUERY`]. It is equal for builds that differ only in metadata.
+    /// A digest of the contents of the RPM's files, computed from rpm's output for [`Self::CONTENTS_QUERY`]. Two builds
+    /// that differ only in metadata have the same digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contents: Option<Digest>,
 }
 
 impl BuiltPackage {
-    /// The query format for the contents of a package's files.
+    /// The rpm query format that prints the digest of each file in a package.
     pub const CONTENTS_QUERY: &str = "[%{FILEDIGESTS}]";
 }
 
@@ -113,24 +114,24 @@ pub struct Bundled {
 /// The source RPM of a build.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRpm {
-    /// Its file name, relative to the manifest.
+    /// The source RPM's path, relative to the manifest.
     pub file: Utf8PathBuf,
-    /// Its length in bytes.
+    /// The source RPM's length in bytes.
     pub size: u64,
-    /// Its digest.
+    /// The source RPM's digest.
     pub sha256: Digest,
-    /// rpm's `SHA1HEADER`.
+    /// rpm's `SHA1HEADER` tag: a digest of the RPM header, which signing does not change.
     pub header_sha1: String,
 }
 
 /// A source or patch of a package.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRecord {
-    /// Its name in rpmbuild's `SOURCES` directory.
+    /// The file's name in rpmbuild's `SOURCES` directory.
     pub name: String,
-    /// Its origin: `git+URL@COMMIT`, a URL, `deb:NAME=VERSION` or `specs/PATH`.
+    /// Where the file came from: `git+URL@COMMIT`, a URL, `deb:NAME=VERSION` or `specs/PATH`.
     pub uri: String,
-    /// The digest of its content.
+    /// The digest of the file's content.
     pub sha256: Digest,
 }
 
@@ -143,15 +144,15 @@ pub struct Lint {
     pub warnings: usize,
 }
 
-/// The inputs and results of one spec template.
+/// The record of one package's build from its spec template: the inputs, and the RPMs that were produced.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PackageBuild {
-    /// The component's version.
+    /// The version of the software that was packaged.
     pub version: String,
     /// The cache key: a digest of the build's inputs. Builds with equal keys produce equal RPMs.
     pub key: Digest,
-    /// All inputs that affect the result, by name: digests of spec, files, sources and patches, and versions of the
-    /// tools.
+    /// The inputs of the cache key, by name. They include the digests of the spec, its files, sources and patches, and
+    /// the versions of the build tools.
     #[serde(default)]
     pub inputs: BTreeMap<String, String>,
     /// The installed packages that the build depended on, with their versions: compilers, libraries, rpm.
@@ -160,23 +161,24 @@ pub struct PackageBuild {
     /// The sources, in the order of the spec.
     #[serde(default)]
     pub sources: Vec<SourceRecord>,
-    /// The cache keys of the packages that it was built with.
+    /// The other packages of the release that this package was built against, each with the cache key of the build that
+    /// was used.
     pub needs: BTreeMap<PackageName, Digest>,
-    /// The file names of its RPMs.
+    /// The file names of the binary RPMs that the build produced.
     pub rpms: Vec<Utf8PathBuf>,
     /// The source RPM.
     #[serde(default)]
     pub source_rpm: Option<SourceRpm>,
-    /// rpmlint's findings; none if it was not installed.
+    /// The numbers of errors and warnings that rpmlint reported; `None` if rpmlint was not installed.
     #[serde(default)]
     pub lint: Option<Lint>,
-    /// The third-party code in its RPMs.
+    /// The third-party code that is bundled in the built RPMs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bundled: Vec<Bundled>,
 }
 
 impl PackageBuild {
-    /// A build with version and key only.
+    /// Creates a build record with the given version and cache key. All other fields are empty.
     pub fn new(version: impl Into<String>, key: Digest) -> Self {
         Self {
             version: version.into(),

@@ -42,7 +42,8 @@ pub fn read_keys<'a>(
     Ok(keys)
 }
 
-/// The primary keys in gpg's machine-readable listing.
+/// Parses the primary keys from gpg's machine-readable `listing`. `text` is the content of the key file that was
+/// listed.
 fn listed(listing: &str, text: &str) -> Vec<PackageKey> {
     let mut keys: Vec<PackageKey> = Vec::new();
     let mut is_primary = false;
@@ -135,7 +136,8 @@ pub fn verify_packages<'a>(
     Ok(())
 }
 
-/// The fault that rpm reports for an RPM.
+/// Parses the output of `rpmkeys --checksig` for one RPM. Returns why its signature is not acceptable, or `None` if it
+/// is valid.
 fn fault(said: &str, success: bool) -> Option<Fault> {
     let signatures =
         || said.lines().filter_map(|line| line.split_once("ignature, key ")?.1.rsplit_once(": "));
@@ -157,7 +159,8 @@ struct Keyring {
 }
 
 impl Keyring {
-    /// Writes the keys. `file` is the file being verified, for error messages.
+    /// Writes each of `keys` to a file in a new temporary directory. `file` is the file being verified, and is used
+    /// only in error messages.
     fn new(file: &Utf8Path, keys: &[PackageKey]) -> Result<Self, RepositoryError> {
         let read = |source| RepositoryError::Read { file: file.to_owned(), source };
         let directory = TempDir::new().map_err(read)?;

@@ -12,20 +12,21 @@ use model::PackageKey;
 pub struct VerifiedPackage {
     /// The file's bytes up to the end of its headers; `None` if the file is not an RPM.
     pub header: Option<Arc<[u8]>>,
-    /// The file.
+    /// The verified file, which is kept open.
     pub file: Arc<PackageFile>,
 }
 
-/// Verified packages by their digests. Each is read once, for any number of hosts.
+/// The RPMs that have been verified, by digest. Each RPM is read only once, however many hosts need it.
 #[derive(Debug, Default)]
 pub struct VerifiedPackages(BTreeMap<Digest, VerifiedPackage>);
 
 impl VerifiedPackages {
-    /// Verifies the digests of packages, and their signatures unless `keys` is empty. Those that are verified already are not
-    /// read again.
+    /// Verifies the digests of `packages` and adds them to this collection. If `keys` is not empty, their signatures
+    /// are verified too. Packages that are already in the collection are not read again.
     ///
     /// # Errors
-    /// The first RPM that is missing, differs from its build or has no accepted signature.
+    /// An RPM is missing, differs from its manifest entry or has no accepted signature. Only the first such RPM is
+    /// reported.
     pub fn add<'a>(
         &mut self,
         packages: impl IntoIterator<Item = (&'a PackageSet, &'a BuiltPackage)>,
@@ -42,7 +43,7 @@ impl VerifiedPackages {
         Ok(())
     }
 
-    /// A verified package.
+    /// Returns the verified package with this digest, if there is one.
     pub fn get(&self, digest: Digest) -> Option<&VerifiedPackage> {
         self.0.get(&digest)
     }
