@@ -1,4 +1,5 @@
-//! Size-limited reading of hand-written files. These are small, but a wrong path may lead to a huge or endless file.
+//! Reads files that the operator writes by hand, with a size limit. Such files are small, but a mistyped path may lead
+//! to a huge or endless file.
 
 use std::io::{self, Read};
 

@@ -8,7 +8,8 @@ use fs_err::os::unix::fs::OpenOptionsExt as _;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
-/// An acquired lock, released on drop or when the process dies. Child processes do not inherit it.
+/// An acquired file lock, released on drop or when the process dies. Programs that this process starts do not inherit
+/// it.
 #[derive(Debug)]
 pub struct Lock(fs_err::File);
 

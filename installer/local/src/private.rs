@@ -14,7 +14,7 @@ pub enum Exposed {
          `chmod {remedy} {path}`."
     )]
     Open {
-        /// The file, or its directory.
+        /// The path whose permissions are too open: the file, or its directory.
         path: Utf8PathBuf,
         /// The current permissions of `path`.
         mode: u32,
@@ -27,7 +27,7 @@ pub enum Exposed {
          directory\nMove it to a directory that you own."
     )]
     Planted {
-        /// The file, or its directory.
+        /// The path that another user owns: the file, or its directory.
         path: Utf8PathBuf,
     },
     /// The file cannot be read.
@@ -57,8 +57,8 @@ pub fn read_private(path: &Utf8Path) -> Result<Vec<u8>, Exposed> {
 /// # Errors
 /// Other users have access to the file or created it, or it cannot be written.
 pub fn append_private(path: &Utf8Path) -> Result<fs_err::File, Exposed> {
-    // Check the owner before opening the file, to give a clear error if another user created it. With
-    // `fs.protected_regular`, the kernel would deny access to such a file, but report only "permission denied".
+    // Check the owner before opening the file, to give a clear error if another user created it. When the sysctl
+    // `fs.protected_regular` is on, opening such a file would fail with only "permission denied".
     if let Ok(about) = fs_err::metadata(path) {
         check_owner(path, &about, directory_of(path))?;
     }
@@ -69,8 +69,8 @@ pub fn append_private(path: &Utf8Path) -> Result<fs_err::File, Exposed> {
     Ok(file)
 }
 
-/// Checks that only the owner has access to the open file at `path`, and that no other user created it. Devices are
-/// accepted.
+/// Checks that only the owner has access to the open file at `path`, and that no other user created it. The permission
+/// check applies only to regular files, so devices pass it.
 fn check_private(path: &Utf8Path, file: &fs_err::File) -> Result<(), Exposed> {
     let about = file.metadata()?;
     if about.is_file() && mode(&about) & 0o077 != 0 {
@@ -106,8 +106,8 @@ pub fn is_own_and_writable(path: &Utf8Path) -> bool {
     fs_err::metadata(path).is_ok_and(is_own)
 }
 
-/// Fails if `path` belongs to another user (other than root) and its parent directory `above` is world-writable. In
-/// such a directory, for example /tmp, anyone could have created the file.
+/// Fails if another user could have planted `path`. That is the case if `path` belongs to neither the current user nor
+/// root, and its parent directory `above` is world-writable, like /tmp.
 fn check_owner(path: &Utf8Path, about: &std::fs::Metadata, above: &Utf8Path) -> Result<(), Exposed> {
     let is_shared = mode(&fs_err::metadata(above)?) & 0o002 != 0;
     match is_shared && ![0, rustix::process::geteuid().as_raw()].contains(&about.uid()) {

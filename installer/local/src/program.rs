@@ -25,7 +25,7 @@ pub enum ProgramError {
         #[source]
         source: std::io::Error,
     },
-    /// The exit status was not 0, or the output was not understood.
+    /// The program's exit status was not 0, or its output could not be parsed.
     #[error("`{program}` failed while {doing} ({status})\n{stderr}")]
     Failed {
         /// The program.
@@ -39,7 +39,7 @@ pub enum ProgramError {
     },
 }
 
-/// A command whose environment is free of the user's own settings.
+/// Returns a command for the program `name` with a clean environment. Only `PATH` and the proxy settings are inherited.
 pub fn command(name: &str) -> Command {
     let mut command = Command::new(name);
     command.env_clear().env("LC_ALL", "C.UTF-8").env("TZ", "UTC").stdin(Stdio::null());

@@ -1,5 +1,5 @@
-//! Proxy settings from the environment. Different programs read different variables, so this module determines one
-//! proxy for all of them.
+//! Proxy settings from the environment. Different programs read different proxy variables, so this module picks the
+//! proxy once, for use by every program.
 
 /// The proxy for the scheme `http` or `https`. Falls back to `all_proxy`, and then to the proxy of the other scheme.
 pub fn address(scheme: &str) -> Option<String> {

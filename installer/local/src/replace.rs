@@ -8,8 +8,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
-/// Atomically replaces or creates the file `path`, whose directory must exist. The file is private until it gets the
-/// permissions `mode`, and is synced to disk on return.
+/// Atomically replaces or creates the file `path`, with the permissions `mode`. The directory must exist. Only the
+/// owner can read the data while it is being written, and it is synced to disk before this function returns.
 ///
 /// # Errors
 /// The file cannot be written; the old content is untouched.
