@@ -5,25 +5,29 @@ use std::net::IpAddr;
 
 use transport::ssh::address_and_port;
 
-/// Looks up the address of a host.
+/// A function that returns the IP address of the host with the given name, if it is known.
 pub type AddressOf<'a> = &'a dyn Fn(&str) -> Option<IpAddr>;
 
-/// The maximum number of host names that are listed without ranges.
+/// A list of at most this many host names is printed in full. A longer list is shortened to ranges such as
+/// `agent-{1..40}`.
 const WRITTEN: usize = 3;
 
-/// The maximum number of names and ranges in a list. Any remaining hosts are only counted.
+/// The maximum number of entries in a printed list of hosts, where an entry is one name or one range of names. The
+/// remaining hosts are only counted.
 const LISTED: usize = 8;
 
-/// How many of the most recent groups a host is compared with. Older groups need not be searched, because similar hosts
-/// are adjacent in the inventory.
+/// When hosts are grouped by their output, each host is compared with at most this many of the most recently created
+/// groups. Older groups need not be searched, because similar hosts are adjacent in the inventory.
 const COMPARED: usize = 16;
 
-/// The maximum number of hosts for which each host gets its own output lines.
+/// With at most this many hosts, each host gets its own output lines. With more, hosts that have the same output are
+/// grouped.
 pub(crate) const MAX_UNGROUPED_HOSTS: usize = 20;
 
 /// A group of hosts that have the same output.
 pub(crate) struct Alike<'a, T> {
-    /// The data of the first host, which represents the group.
+    /// The caller's value for the first host that was added to the group. It represents all hosts of the group in the
+    /// output.
     pub(crate) first: T,
     texts: Texts,
     /// The names of all hosts in the group.
@@ -45,8 +49,10 @@ impl Texts {
         Self(texts.into_iter().map(|text| (common(&text), text)).collect())
     }
 
-    /// Whether the texts of two hosts differ only in each host's own name and address. Identical original texts also
-    /// match: a text that lists several hosts is masked differently for each host, so the masked copies would differ.
+    /// Whether the output of two hosts is the same, apart from each host's own name and address.
+    ///
+    /// Two texts match if their masked copies or their originals are equal. The originals are needed for a text that
+    /// lists several hosts: a different name is masked in each host's copy, so the masked copies differ.
     fn are_like(&self, other: &Self) -> bool {
         let is_like =
             |(one, other): (&(String, String), &(String, String))| one.0 == other.0 || one.1 == other.1;
@@ -54,7 +60,7 @@ impl Texts {
     }
 }
 
-/// Replaces a word in a text by `mark`.
+/// Replaces each occurrence of `word` in `text` with `mark`, except where `word` is part of a longer word.
 fn without(text: &str, word: &str, mark: &str) -> String {
     let is_inside = |c: Option<char>| c.is_some_and(char::is_alphanumeric);
     let (mut replaced, mut rest) = (String::new(), 0);
@@ -69,7 +75,8 @@ fn without(text: &str, word: &str, mark: &str) -> String {
     replaced + &text[rest..]
 }
 
-/// Groups hosts by their output. The groups are ordered by their first host.
+/// Groups hosts that have the same output. Each item of `hosts` is a host name, a value that can represent the host's
+/// group, and the host's output texts. The groups are returned in the order of their first hosts.
 pub(crate) fn groups<'a, T>(
     hosts: impl IntoIterator<Item = (&'a str, T, Vec<String>)>,
     address_of: AddressOf<'_>,
@@ -113,7 +120,8 @@ struct Range<'a> {
 }
 
 impl<'a> Range<'a> {
-    /// Appends `name` to the range if its number directly follows the last one. Returns whether it was appended.
+    /// Appends `name` to the range if it continues the numbering, as `agent-4` does after `agent-3`. Returns whether
+    /// `name` was appended.
     fn extend(&mut self, name: &'a str) -> bool {
         let is_next = match (parts(self.last), parts(name)) {
             (Some((before, last, behind)), Some((to, next, end))) => {

@@ -405,7 +405,7 @@ impl<'a> From<&'a Summary> for Line<'a> {
     }
 }
 
-/// The schema of all lines.
+/// Returns the JSON schema that describes every line of `--json` output.
 pub fn schema() -> Json {
     model::diagnostic::schema_of::<Line<'static>>()
 }

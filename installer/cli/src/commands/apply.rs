@@ -80,8 +80,8 @@ impl Args {
     }
 }
 
-/// Shows the steps that the last run did not complete. This is only informational, because the new run is planned from
-/// the current state of the hosts.
+/// Shows the steps that the last run did not complete. The list does not affect the new run, which is planned from the
+/// current state of the hosts.
 fn show_unfinished(common: &Common, cluster: &str) {
     let Some(run) = journals::unfinished(cluster) else {
         if !common.json {

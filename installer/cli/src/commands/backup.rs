@@ -64,7 +64,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     drop(run);
     reporter.flush();
     if let Some(archive) = archive.as_ref().filter(|_| is_streamed) {
-        // The reader of the pipe may be slow. The hosts are already unlocked, so Ctrl-C can exit immediately.
+        // The program that reads the backup from the pipe may be slow, so let Ctrl-C exit immediately. That is safe,
+        // because the hosts are already unlocked.
         prepared.interrupts.interruptible(|| copy_to_output(archive.whole.clone())).map_err(|error| {
             Failure::usage(Explanation::new(
                 format!("{name} is incomplete: {error}"),

@@ -103,7 +103,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
                 json_line(&totals(&Shown::new(Format::Json, false, None), None, started));
             }
         })?;
-    // Ignore errors in the release here, because the build reports them.
+    // If the release file cannot be loaded, ignore the error here, because the build reports it later.
     let release = Release::load(&data, &selection.release).ok();
     crate::support::diagnostics::show_notes(release.iter().flat_map(|release| release.notes.iter()));
     if let Some(mut release) = release

@@ -78,7 +78,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// The value of a variable on a host, and its source.
+/// Formats the value of the variable `var` on `host`, with the variable's description and the place where the value is
+/// set.
 fn value(cluster: &Cluster, host: &str, var: &str) -> Result<String, Failure> {
     let known = cluster.roles.variables().find(|(name, _)| name.as_str() == var);
     let (Some((name, variable)), Some(host)) = (known, cluster.host(host)) else {
@@ -97,7 +98,7 @@ fn value(cluster: &Cluster, host: &str, var: &str) -> Result<String, Failure> {
     Ok(text)
 }
 
-/// The package set for a distribution.
+/// Picks the set of built packages for the distribution `distro`, or the first set if `distro` is `None`.
 fn pick<'a>(sets: &'a [Arc<PackageSet>], distro: Option<&str>) -> Result<&'a PackageSet, Failure> {
     let names = || sets.iter().map(|set| set.manifest.distro.as_str());
     let picked = match distro {
@@ -111,8 +112,8 @@ fn pick<'a>(sets: &'a [Arc<PackageSet>], distro: Option<&str>) -> Result<&'a Pac
     })
 }
 
-/// Marks each package that is not in the built package set as provided by the hosts' own repositories. Such a package
-/// is installed by name, without a version.
+/// Sets `provided` on each package that is missing from the built `packages`. A provided package comes from the host's
+/// own repositories, and is installed by name, without a version.
 fn without_versions(hosts: &mut [DesiredHost], packages: Option<&PackageSet>) {
     for package in hosts.iter_mut().flat_map(|host| &mut host.packages) {
         package.provided |= packages.is_none_or(|set| set.find(&package.name).is_none());

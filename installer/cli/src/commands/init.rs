@@ -35,10 +35,11 @@ pub struct Args {
     schema: String,
 }
 
-/// The maximum number of hosts of each kind.
+/// The maximum number of masters, and the maximum number of agents, in a generated inventory.
 const LARGEST: u32 = 10_000;
 
-/// The template of the inventory, a data file that a site can override.
+/// The path of the template that `init` renders. It is one of the tool's data files, so an administrator can override
+/// it.
 pub(super) const TEMPLATE: &str = "templates/inventory.toml";
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
@@ -46,7 +47,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// The inventory of one master and two agents with the default settings.
+/// Renders the inventory that `init` prints by default, which has one master and two agents.
 pub(super) fn default_inventory(data: &Data) -> Result<String, Failure> {
     inventory(&Args { masters: 1, agents: 2, containerizers: Vec::new(), schema: String::new() }, data)
 }
@@ -139,7 +140,8 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
     Ok(())
 }
 
-/// 172.24.197.101, the first address in the demo setups that this tool replaces.
+/// The address of the first host in a generated inventory. The demo setups that this tool replaces started at the same
+/// address.
 const FIRST_ADDRESS: u32 = u32::from_be_bytes([172, 24, 197, 101]);
 
 /// Generates `count` hosts named `NAME-1`, `NAME-2` and so on, with consecutive addresses starting at `next`. A new

@@ -189,7 +189,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     result.map(|_| Exit::Done).map_err(Failure::from)
 }
 
-/// The numbers of changed and unchanged hosts.
+/// The result of a `lab` command: the number of hosts that it changed, and the number that it left unchanged.
 type Counts = (usize, usize);
 
 fn reboot(output: &Output, Host { dir, name }: &Host) -> Result<Counts, lab::Error> {
@@ -242,8 +242,9 @@ fn mend(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab::Err
     Ok(counts)
 }
 
-/// Returns the settings for a lab's inventory. Hosts get the default roles from the role files. Agents get only the
-/// first containerizer, unless `--like-init` is given.
+/// Returns the settings to write into the inventory of a new lab. Masters and agents get the default roles that the
+/// role files define for them. Without `--like-init`, agents get only one containerizer: the first one in the role
+/// files.
 fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
     let (data, release) = (common.data()?, args.release.as_str());
     let releases = || data.stems("specs/releases", ".toml");
@@ -376,7 +377,8 @@ fn describe(systemd: &Systemd) -> String {
     }
 }
 
-/// Replaces this process with OpenSSH, so that its exit status is passed on. Returns only on failure.
+/// Replaces this process with `ssh`, logged in to a lab host, so that the user gets the exit status of `ssh`. Returns
+/// only on failure.
 fn ssh(args: &Ssh) -> Result<lab::Error, lab::Error> {
     let login = lab::login(&args.host.dir.dir, &args.host.name)?;
     let source = std::process::Command::new("ssh")

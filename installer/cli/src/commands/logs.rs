@@ -1,4 +1,5 @@
-//! `logs`: collects journals, log files, configuration and status in a directory, with secrets redacted.
+//! `logs`: collects the hosts' systemd journals, log files, configuration and status in a local directory, with secrets
+//! redacted.
 
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
@@ -26,7 +27,7 @@ use model::diagnostic::{Explanation, Spanned, parse_duration, quantity, with_cau
 /// The maximum number of hosts whose logs are in memory at once, unless `--forks` is given.
 const FORKS: usize = 8;
 
-/// The smallest `--max-size`.
+/// The smallest accepted value of `--max-size`, in bytes.
 const SMALLEST: u64 = 100_000;
 
 /// Arguments of `logs`.
@@ -101,7 +102,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     Ok(finish::exit(&prepared, totals.all_well()))
 }
 
-/// Fails if the secrets file is missing, because the logs could not be redacted without it.
+/// Fails if the cluster uses secrets but its secrets file is missing. Without that file, the secrets could not be
+/// redacted from the logs.
 fn require_secrets(cluster: &Cluster) -> Result<(), Failure> {
     match &cluster.secrets_file {
         Some(file) if !file.exists() && cluster.uses_secrets() => Err(Failure::usage(Explanation::new(
@@ -121,7 +123,7 @@ fn make_directory(directory: &Utf8Path) -> io::Result<()> {
     fs_err::set_permissions(directory, std::fs::Permissions::from_mode(0o700))
 }
 
-/// Collects the logs of one host and returns the outcome.
+/// Collects the logs of one host into the output directory, and returns a report that says whether that succeeded.
 fn report(cluster: &Cluster, host: &mut HostRun<'_>, args: &Args, cancel: &Cancel) -> HostReport {
     let (name, desired) = (host.name().clone(), host.desired().clone());
     let described = |error: &HostError| (outcome_of(error), Some(with_causes(error)));

@@ -179,8 +179,8 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
     }
 }
 
-/// Runs a command. If the command fails, writes the error and then an empty summary to the `--json` output and to the
-/// run's journal. This ensures that both always end with a summary line.
+/// Runs a command. If it fails, writes the error and then a summary line without hosts. Both lines go to the `--json`
+/// output and to the journal file that records the run, so that each of the two always ends with a summary line.
 fn with_summary(
     common: &Common,
     command: &'static str,

@@ -109,7 +109,8 @@ fn write(hosts: &[DesiredHost], out: &Utf8Path) -> Result<(), Error> {
     }
 }
 
-/// Whether `out` exists and may be replaced.
+/// Whether the output directory `out` exists. Fails if it must not be replaced, because it has contents that `render`
+/// did not write.
 fn is_there(out: &Utf8Path) -> Result<bool, Error> {
     let failed = |source| Error::Io { directory: out.to_owned(), source };
     match fs_err::read_dir(out) {

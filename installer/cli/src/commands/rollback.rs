@@ -48,7 +48,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     change(common, &prepared, &how, |run| mission(&prepared, run, args.to.as_deref()))
 }
 
-/// Reads the run history from the hosts, picks the run to return to, and creates the rollback operation for it.
+/// Reads the records of earlier runs from the hosts, picks the earlier run whose state is to be restored, and creates
+/// the rollback operation.
 fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<Rollback, Failure> {
     let histories = run.histories()?;
     let runs = earlier_runs(&histories, |run, host| journals::has_changed(run, host, &prepared.cluster.name));

@@ -74,7 +74,8 @@ struct Which {
 }
 
 impl Which {
-    /// Returns the option that selected the release, for use in suggested commands.
+    /// Returns the command-line option that selected the release, `--inventory FILE` or `--release NAME`. Messages use
+    /// it when they suggest a command.
     fn option(&self) -> String {
         match &self.inventory {
             Some(inventory) => format!("--inventory {inventory}"),
@@ -102,7 +103,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
 }
 
-/// A release for a distribution, with the options for obtaining its sources.
+/// The release that a `sources` command works on, adapted to one distribution, with the options for obtaining the
+/// release's sources.
 struct Chosen {
     data: Data,
     release: Release,
@@ -141,8 +143,8 @@ impl Chosen {
         requested
     }
 
-    /// Returns each source that `packages` need once, paired with a comma-separated list of the packages that are built
-    /// from it.
+    /// Returns the sources that are needed to build `packages`, without duplicates. Each source is paired with a
+    /// comma-separated list of the packages that are built from it.
     fn wanted(&self, packages: &[String]) -> Result<Vec<(SourceRequest<'_>, String)>, Failure> {
         let mut found: BTreeMap<(&str, &str), (SourceRequest<'_>, String)> = BTreeMap::new();
         for wanted in self.release.sources(packages).map_err(Failure::usage)? {
@@ -269,8 +271,8 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
 
 fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure> {
     let chosen = Chosen::load(common, &args.which)?;
-    // When online, include packages whose source is not available yet. Leaving them out would skip the images that
-    // still have to be locked.
+    // Unless `--offline` is given, also include the packages whose source is not available yet. Otherwise, container
+    // images whose digests are not in the lock file yet would be skipped.
     let wanted =
         chosen.wanted(&if chosen.options.offline { chosen.requested() } else { chosen.packages.clone() })?;
     let wanted: Vec<_> = wanted.into_iter().map(|(source, _)| source).collect();

@@ -58,7 +58,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     Ok(finish::exit(&prepared, totals.all_well() && failed == 0))
 }
 
-/// The services of all hosts, and the problems of the cluster.
+/// The data that `status` shows: the services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
     hosts: Vec<(HostName, Result<HostStatus, String>)>,
     /// One output line for each host that is the elected leader of a replicated service, such as ZooKeeper.
@@ -90,8 +90,8 @@ impl ClusterStatus {
         })
     }
 
-    /// Formats the status for display. The journals of services that were merely stopped are included only if
-    /// `is_verbose` is set.
+    /// Formats the status for display. An unhealthy service is shown with the last lines of its systemd journal. For a
+    /// service that was merely stopped, those lines are shown only if `is_verbose` is set.
     pub(super) fn text(&self, prepared: &Prepared, is_verbose: bool) -> String {
         let address_of = |host: &str| prepared.address_of(host);
         let findings = [&*self.findings, &self.of_applications].concat();
@@ -119,7 +119,8 @@ impl ClusterStatus {
     }
 }
 
-/// Returns a line that lists the roles in which the host is the leader, if there are any.
+/// Returns an output line that lists the replicated services, such as ZooKeeper, whose elected leader runs on this
+/// host. Returns `None` if the host runs no leader.
 fn leads(host: &HostRun<'_>) -> Option<String> {
     let units = leaders(&host.desired().units, host.facts()?);
     let roles = commas(units.iter().map(|unit| &unit.role));
@@ -156,7 +157,8 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
     Ok(HostStatus { services, drift: host.known_drift() })
 }
 
-/// Returns the outcome for a host. A healthy host is `Changed` if it differs from the inventory.
+/// Returns the outcome that `status` reports for a host. `Changed` means here that the host is healthy but differs from
+/// the inventory.
 fn outcome(status: &Result<HostStatus, String>) -> Outcome {
     match status {
         Err(_) => Outcome::Unreachable,

@@ -1,4 +1,5 @@
-//! `validate`: checks an inventory without contacting hosts; with `--hosts`, also runs the checks on them.
+//! `validate`: checks an inventory without contacting any host. With `--hosts`, also runs the preflight checks on the
+//! hosts.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -100,8 +101,9 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
     Ok(checked)
 }
 
-/// Warns about each package that is compiled against the release's build of a dependency, if `[packages] provided`
-/// makes the hosts install that dependency from their own repositories instead.
+/// Warns about packages that may be incompatible with a dependency on the hosts. Such a package is compiled against the
+/// release's build of the dependency. But the dependency is listed in `[packages] provided`, so the hosts install
+/// another build of it from their own repositories.
 fn warn_of_provided_builds(cluster: &Cluster) {
     let used = cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some());
     let pairs = used.flat_map(|role| &role.requires).filter_map(|requirement| requirement.built_for.as_ref());
@@ -149,8 +151,8 @@ fn ask_hosts(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
     let excluded = findings.iter().filter(|finding| finding.level >= Level::Excluded);
     let excluded: BTreeSet<&HostName> = excluded.filter_map(|finding| finding.host.as_ref()).collect();
-    // Collect the hosts without a plan. Leave out those that a check has excluded, because the findings already report
-    // them.
+    // Collect the reports of the hosts that could not be planned, such as unreachable hosts. Leave out the hosts that a
+    // failed check has excluded, because `findings` already reports them.
     let is_gone = |host: &&HostRun<'_>| host.steps().is_none() && !excluded.contains(host.name());
     let gone: Vec<HostReport> =
         run.hosts.iter().filter(is_gone).filter_map(|host| host.report.clone()).collect();

@@ -45,8 +45,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     load::check_output(&args.hosts.inventory, "--junit", args.junit.as_deref())?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     let reporter = prepared.reporter(common, "verify")?;
-    // Lock the hosts if test tasks are launched. Two such runs would remove each other's tasks, and a concurrent
-    // `apply` would make the cluster look broken.
+    // Lock the hosts if this run launches test tasks. Two runs with test tasks would remove each other's tasks, and a
+    // concurrent `apply` would make the cluster look broken.
     let holder = (args.tasks || args.policy).then(crate::support::lock_owner);
     let options = prepared.options(&reporter, holder.as_deref(), BTreeSet::new());
     let mut run = Run::gather(options, &prepared.desired)?;

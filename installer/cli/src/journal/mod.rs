@@ -21,17 +21,17 @@ use deploy::event::{Outcome, RunBegun, Totals};
 pub struct Run {
     /// The event that started the run.
     pub begun: RunBegun,
-    /// The start time.
+    /// The time at which the run started.
     pub at: Timestamp,
-    /// The duration, up to the last event in the journal.
+    /// The duration of the run, measured up to the last event in its journal.
     pub duration: Duration,
-    /// The hosts, in the order of the inventory.
+    /// The hosts that took part in the run, in the order of the inventory.
     pub hosts: Vec<HostRun>,
-    /// The findings, for commands that run checks.
+    /// The results of the run's checks. Empty for a command that runs no checks.
     pub checks: Vec<CheckRun>,
     /// The results of an `apps` command, as pairs of application ID and outcome.
     pub apps: Vec<(String, String)>,
-    /// The result; `None` for an incomplete journal.
+    /// The totals from the journal's summary line; `None` if the journal ends without one.
     pub summary: Option<SummaryRun>,
     /// The error, if the run was refused or aborted as a whole.
     pub error: Option<String>,
@@ -48,15 +48,15 @@ pub struct HostRun {
     pub roles: Vec<String>,
     /// The host's top-level roles: the roles that are not included by any other role of the host.
     pub top_roles: Vec<String>,
-    /// The distribution, if the host was reachable.
+    /// The name of the host's Linux distribution; `None` if the host was unreachable.
     pub os: Option<String>,
     /// The steps in the host's plan.
     pub steps: Vec<StepRun>,
-    /// The outcome; `None` if unknown.
+    /// The result of the run for this host, such as changed or failed; `None` if the journal does not record it.
     pub outcome: Option<Outcome>,
     /// The number of changes that were made to the host. For a `plan` run, the number of pending changes.
     pub changes: usize,
-    /// The error message, including its help text.
+    /// The error that the run reported for this host, including its help text.
     pub error: Option<String>,
 }
 
@@ -75,15 +75,15 @@ impl HostRun {
 /// A step of a past run's plan.
 #[derive(Debug, Clone)]
 pub struct StepRun {
-    /// The step as text.
+    /// The description of the step's action, as shown in the plan.
     pub text: String,
     /// The reason for the step.
     pub reason: String,
-    /// The changes to a file, as a unified diff.
+    /// If the step changes a file, that change as a unified diff.
     pub diff: Option<String>,
-    /// The start time, relative to the start of the run; `None` if the step did not start.
+    /// When the step started, relative to the start of the run; `None` if the step did not start.
     pub begun: Option<Duration>,
-    /// The duration; `None` if the step did not finish.
+    /// How long the step took; `None` if the step did not finish.
     pub duration: Option<Duration>,
     /// The error, if the step failed.
     pub error: Option<String>,
@@ -94,7 +94,7 @@ pub struct StepRun {
 pub struct CheckRun {
     /// The name of the check.
     pub name: String,
-    /// The host concerned; `None` for the whole cluster.
+    /// The host that was checked; `None` if the check applies to the whole cluster.
     pub host: Option<String>,
     /// Whether the check passed.
     pub ok: bool,
@@ -105,13 +105,13 @@ pub struct CheckRun {
     /// release.
     #[serde(default)]
     pub level: Option<String>,
-    /// The help text.
+    /// The help text that explains how to fix the problem that the check found.
     #[serde(default)]
     pub remedy: Option<String>,
 }
 
 impl CheckRun {
-    /// Whether the check failed with more than a warning.
+    /// Whether the check failed. A warning does not count as a failure.
     pub fn refuted(&self) -> bool {
         !self.ok && !matches!(self.level.as_deref(), Some("warned" | "warn"))
     }
@@ -120,11 +120,11 @@ impl CheckRun {
 /// The totals of a past run.
 #[derive(Debug, Clone, serde::Deserialize)]
 pub struct SummaryRun {
-    /// Hosts by outcome.
+    /// The number of hosts with each outcome, such as changed or failed.
     pub hosts: Totals,
     /// The number of changes that were made. For a `plan` run, the number of pending changes.
     pub changes: usize,
-    /// The duration.
+    /// The duration of the run in milliseconds.
     pub duration_ms: u64,
 }
 
@@ -145,7 +145,7 @@ impl Run {
         ["apply", "reset", "rollback"].contains(&self.begun.command.as_str())
     }
 
-    /// The hosts with errors.
+    /// The hosts that failed, were unreachable or were skipped in this run.
     pub fn failed(&self) -> impl Iterator<Item = &HostRun> {
         let bad = [Outcome::Failed, Outcome::Unreachable, Outcome::Skipped];
         self.hosts.iter().filter(move |host| host.outcome.is_some_and(|outcome| bad.contains(&outcome)))

@@ -17,8 +17,8 @@ use model::diagnostic::elapsed;
 const TEMPLATE: &str = include_str!("page.html");
 const NAME: &str = "page.html";
 
-/// The maximum number of timelines shown for hosts with identical steps. A thousand timelines would make the page a
-/// hundred megabytes.
+/// The page draws a timeline of steps for each host. Among hosts with identical steps, at most this many get a
+/// timeline, because a thousand timelines would make the page a hundred megabytes.
 const TIMELINES: usize = 5;
 
 #[derive(Serialize)]
@@ -71,7 +71,7 @@ struct Host<'a> {
     changes: usize,
     error: Option<&'a str>,
     steps: Vec<Step<'a>>,
-    /// Another host with identical steps, whose timeline is shown instead of this host's.
+    /// If this host's timeline is omitted, the name of a host with identical steps whose timeline is shown.
     like: Option<&'a str>,
     duration: String,
 }
@@ -84,7 +84,7 @@ struct Step<'a> {
     /// `done`, `failed`, `open` (started but not finished) or `waiting` (not started).
     state: &'static str,
     duration: String,
-    /// Start and length of the step's bar, in percent of the run's duration.
+    /// The start (`left`) and length (`width`) of the step's bar in the timeline, in percent of the run's duration.
     left: f64,
     width: f64,
     diff: Vec<Line<'a>>,
@@ -134,8 +134,9 @@ fn checks<'a>(run: &'a Run, address_of: AddressOf<'_>, which: fn(&CheckRun) -> b
     groups(found, address_of).into_iter().map(shown).collect()
 }
 
-/// Finds the hosts whose timeline is omitted because more than `TIMELINES` hosts have the same steps, diffs and
-/// results. Maps each omitted host to the first of those identical hosts.
+/// Finds the hosts whose timeline is left off the page. Among hosts with the same steps, diffs and results, only the
+/// first `TIMELINES` hosts get a timeline. The returned map leads from each remaining host to the first host of its
+/// group.
 fn repeated<'a>(run: &'a Run, address_of: AddressOf<'_>) -> BTreeMap<&'a str, &'a str> {
     let texts = |step: &StepRun| {
         let result = format!("{} {} {:?} {}", step.text, step.reason, step.error, step.duration.is_some());
@@ -150,7 +151,7 @@ fn repeated<'a>(run: &'a Run, address_of: AddressOf<'_>) -> BTreeMap<&'a str, &'
     groups(hosts, address_of).into_iter().flat_map(rest).collect()
 }
 
-/// The names of all hosts but the first.
+/// Formats the names in `hosts`, leaving out the first name.
 fn others(hosts: &[&str]) -> String {
     names(hosts.iter().skip(1).copied())
 }
@@ -248,10 +249,10 @@ fn by_roles<'a>(hosts: &[Host<'a>]) -> Vec<Group<'a>> {
     groups.into_iter().map(|(_, group)| group).collect()
 }
 
-/// Returns a host's outcome as one word.
+/// Returns a host's outcome as one word, such as `changed` or `failed`.
 ///
-/// Commands that only run checks record no outcome, so for them the word is derived from `refuted`. That argument
-/// contains the hosts with a failed check, or is `None` if no checks ran.
+/// `refuted` contains the hosts with a failed check, or is `None` if no checks ran. It determines the word if the
+/// journal has no outcome for the host, which is the case for commands that only run checks.
 fn outcome(host: &HostRun, refuted: Option<&BTreeSet<&str>>) -> &'static str {
     match host.outcome {
         Some(Outcome::Changed) => "changed",

@@ -1,4 +1,4 @@
-//! The parser of journals.
+//! Parses journals, the files in which runs record their events as JSON lines.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -66,8 +66,9 @@ struct Reader {
     run: Run,
     /// The index of each host in `run.hosts`, by host name.
     places: BTreeMap<String, usize>,
-    /// For each host, the total number of steps in the plans before its current one. A run that adds members to a
-    /// replicated service can have several plans per host, and each plan numbers its steps from 0.
+    /// For each host, the number of steps in the plans that came before the host's current plan. This offset is needed
+    /// because each plan numbers its steps from 0. A host can have several plans in a run that adds members to a
+    /// replicated service.
     earlier: BTreeMap<HostName, usize>,
 }
 
@@ -129,7 +130,7 @@ impl Reader {
             Event::StepStarted { host, index, step: started } => {
                 let index = self.place_of_step(&host, index);
                 let Some(host) = self.host(host.as_str()) else { return };
-                // Steps are shown even if their plan is missing in the journal.
+                // If the journal has no plan that contains this step, add the step here so that it is still shown.
                 while host.steps.len() <= index && index < 10_000 {
                     host.steps.push(step(started.clone()));
                 }

@@ -7,20 +7,22 @@ use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 
 use super::{Format, eprintln, on_terminal};
 
-/// Named progress bars on a terminal, below scrolling lines. Without a terminal only the lines are printed.
+/// A set of named progress bars at the bottom of a terminal. Ordinary output lines scroll above the bars. Without a
+/// terminal, only those lines are printed.
 pub struct Bars {
     screen: Option<MultiProgress>,
     bars: BTreeMap<String, ProgressBar>,
 }
 
 impl Bars {
-    /// Creates progress bars if `format` supports them.
+    /// Creates an empty set of progress bars. The bars are drawn only if `format` is `Format::Terminal`.
     pub fn new(format: Format) -> Self {
         let screen = (format == Format::Terminal).then(MultiProgress::new);
         Self { screen, bars: BTreeMap::new() }
     }
 
-    /// Shows the current activity of `name`, with its progress if known.
+    /// Shows `message` on the progress bar called `name`, and creates that bar if necessary. `done` is the completed
+    /// amount and the total amount, if they are known.
     pub fn show(&mut self, name: &str, message: String, done: Option<(u64, u64)>) {
         let Some(screen) = &self.screen else { return };
         let bar = self.bars.entry(name.to_owned()).or_insert_with(|| {
@@ -40,7 +42,7 @@ impl Bars {
         bar.set_message(super::screen(&message));
     }
 
-    /// Removes the bar of `name`.
+    /// Removes the progress bar called `name`.
     pub fn end(&mut self, name: &str) {
         if let Some(bar) = self.bars.remove(name) {
             bar.finish_and_clear();

@@ -9,12 +9,12 @@ use crate::alike::{AddressOf, names};
 use facts::finding::{Edge, Finding, Level};
 use model::diagnostic::{commas, quantity};
 
-/// The name of the check that tests the network policy. Its table of tested connections is shown even if the check
-/// passes, because the table covers the groups that the operator declared.
+/// The name of the check that tests the network policy. This check's table of tested connections is shown even if the
+/// check passes, because the table covers the netgroups and networks that the operator declared.
 const OF_POLICY: &str = "policy-reach";
 
-/// The brief output omits a table of tested connections if it has more connections than this. With `-v`, a table is
-/// printed for each batch of connection tests.
+/// Without `-v`, `verify` omits a table of tested connections that has more than this many connections. With `-v`, it
+/// prints a table for each batch of connection tests.
 const MOST_CELLS: usize = 200;
 
 /// Formats the brief output of `verify`: the overall verdict, one line for each check name, and then the details of
@@ -54,8 +54,8 @@ fn verdict(checks: &[Finding]) -> String {
     }
 }
 
-/// Returns the summary line for all results of the check `name`. The line normally shows how many passed, warned,
-/// failed or were skipped. If a single observation applies to the whole cluster, the line shows that observation
+/// Returns the summary line for all results of the check `name`. The line normally shows how many results passed,
+/// warned, failed or were skipped. If a single result message applies to the whole cluster, the line shows that message
 /// instead.
 fn line_of_kind(name: &str, checks: &[&Finding]) -> String {
     let count = |levels: &[Level]| checks.iter().filter(|check| levels.contains(&check.level)).count();
@@ -91,10 +91,11 @@ fn line_of_kind(name: &str, checks: &[&Finding]) -> String {
     format!("{} {name}: {text}\n", mark(level))
 }
 
-/// Formats all findings, one per line, with failures last.
+/// Formats the full output of `verify`: the check results, one per line, with failures last.
 pub fn show_checks(checks: &[Finding], address_of: AddressOf<'_>) -> String {
     let mut text = String::new();
-    // Connections between tasks are shown in a table below; skipped checks are grouped by reason.
+    // Select the results that get a line of their own. Passed connection tests are shown in a table instead, and checks
+    // that were skipped for the same reason share a line.
     let single = |check: &&Finding| !check.ok || (check.edge.is_none() && !is_same_skip(checks, check));
     let (held, broken): (Vec<&Finding>, Vec<&Finding>) =
         checks.iter().filter(single).partition(|check| check.ok);
@@ -118,7 +119,7 @@ fn mark(level: Level) -> String {
     }
 }
 
-/// Formats a finding with its hosts, and with its help if it is a problem.
+/// Formats one check result with the hosts that it applies to. For a warning or failure, the help text is added.
 fn details(check: &Finding, hosts: Vec<&str>) -> String {
     let hosts = if hosts.is_empty() { String::new() } else { format!(" {}", names(hosts)) };
     let remedy = check.remedy.as_ref().filter(|_| !check.ok);
@@ -130,7 +131,7 @@ fn where_to_read(check: &str) -> String {
     format!("    See docs/troubleshooting.md#{check}\n")
 }
 
-/// Whether another check of the same name was skipped for the same reason.
+/// Whether `check` was skipped, and `checks` contains another skipped result with the same check name, host and reason.
 fn is_same_skip(checks: &[Finding], check: &Finding) -> bool {
     let same = |other: &&Finding| {
         other.level == Level::Skipped
@@ -158,7 +159,8 @@ fn skipped_together(checks: &[Finding]) -> String {
     counts.iter().map(|(name, seen, count)| format!("{mark} {name} ({count}): {seen}\n")).collect()
 }
 
-/// The tested connections between tasks: a row for each connecting task, a column for each target.
+/// Formats the tested connections between tasks as a table, with a row for each sending task and a column for each
+/// receiving task.
 fn matrix<'a>(checks: impl IntoIterator<Item = &'a Finding>) -> String {
     let edges: Vec<(&Finding, &Edge)> =
         checks.into_iter().filter_map(|check| Some((check, check.edge.as_ref()?))).collect();

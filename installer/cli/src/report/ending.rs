@@ -1,4 +1,4 @@
-//! The last lines of `verify`, `status` and a first `apply`.
+//! The closing lines of the output of `verify`, of `status`, and of the `apply` that first installs a cluster.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -50,7 +50,7 @@ pub fn show_addresses<'a>(cluster: &Cluster, hosts: impl IntoIterator<Item = &'a
         for (name, port) in
             cluster.ports_of(host).filter_map(|(ports, _, it)| Some((it.web.as_deref()?, ports.only()?)))
         {
-            // Only the rendered health checks show whether this service uses TLS.
+            // Find out from the service's health checks whether it uses TLS, because nothing else records that.
             let mut checks = desired.units.iter().flat_map(|unit| &unit.health);
             let tls = checks.any(|check| check.port == port && matches!(check.probe, Probe::Https { .. }));
             let url = format!("http{}://{}", if tls { "s" } else { "" }, SocketAddr::new(host.address, port));

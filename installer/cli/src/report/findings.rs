@@ -1,4 +1,4 @@
-//! The findings of checks as text.
+//! Formats findings, which are the results of checks, as text.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -8,10 +8,11 @@ use crate::alike::{AddressOf, MAX_UNGROUPED_HOSTS, groups, names};
 
 use facts::finding::{Finding, Level};
 
-/// A finding with the hosts that have it.
+/// A check result, and the names of the hosts that all have this result.
 type Shared<'a> = (&'a Finding, Vec<&'a str>);
 
-/// Groups findings that differ only in each host's own name and address. Only checks with many findings are grouped.
+/// Groups check results that differ only in each host's own name and address. The results of a check are grouped only
+/// if it has more than `MAX_UNGROUPED_HOSTS` of them.
 pub(super) fn grouped<'a>(
     findings: impl IntoIterator<Item = &'a Finding> + Clone,
     address_of: AddressOf<'_>,
@@ -39,8 +40,8 @@ pub(super) fn grouped<'a>(
     shared
 }
 
-/// Formats findings, each with its check name, hosts, observation and help. A finding that several hosts share is shown
-/// once, with the text that was reported for the first of them.
+/// Formats check results, each with its check name, hosts, message and help text. A result that several hosts share is
+/// shown once, with the message of the first of those hosts.
 pub fn show_findings(findings: &[Finding], address_of: AddressOf<'_>) -> String {
     let mut text = String::new();
     let (mut shared, mut known) = (Vec::<Shared<'_>>::new(), BTreeMap::new());

@@ -7,7 +7,7 @@ use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStat
 use crate::escape::escape;
 use facts::finding::{Finding, Level};
 
-/// All findings of a command as a test suite.
+/// Formats the check results of a command as a JUnit XML test suite.
 ///
 /// # Errors
 /// The XML cannot be written.

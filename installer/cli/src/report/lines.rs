@@ -11,8 +11,9 @@ use model::diagnostic::{elapsed, few, quantity};
 pub(super) struct Lines {
     verbosity: u8,
     finished: Steps,
-    /// The description of the current phase of the run. `steps` holds the steps in progress.
+    /// The description of the run's current phase, such as `changing 3 hosts`.
     phase: Option<String>,
+    /// The descriptions of the steps in progress, by host and step index.
     steps: BTreeMap<(HostName, usize), String>,
 }
 
@@ -68,13 +69,13 @@ impl Show for Lines {
     }
 }
 
-/// Returns the line that is shown while the run waits for the cluster to settle.
+/// Formats the line that is shown while the run waits for a service or a check to recover from a temporary problem.
 pub(super) fn settling_line(host: Option<&HostName>, waits_for: &str, reason: &str) -> String {
     let host = host.map(|host| format!("{host}: ")).unwrap_or_default();
     format!("{host}waiting for {waits_for} ({reason})")
 }
 
-/// What a phase does, in one line.
+/// Describes a phase of the run in one line, such as `gathering facts from 3 hosts`.
 pub(super) fn phase_line(phase: Phase, hosts: usize) -> String {
     let hosts = quantity(hosts, "host");
     match phase {

@@ -1,4 +1,4 @@
-//! Log files and journals: all events as JSON lines with timestamps.
+//! Writes the `--log-file` and the run's journal file. Both contain all events as JSON lines with timestamps.
 
 use std::io::Write as _;
 

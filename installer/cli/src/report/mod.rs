@@ -44,7 +44,7 @@ use crate::line::{Line, Summary};
 use deploy::event::{Event, Events, Message, Totals};
 use model::diagnostic::{commas, elapsed};
 
-/// How long a run may print nothing before a reminder is shown.
+/// After this long without any event, a reminder of what the run is waiting for is shown.
 const SILENCE: Duration = Duration::from_secs(30);
 
 /// An output format.
@@ -69,11 +69,12 @@ impl Format {
     }
 }
 
-/// Shows events, in a separate thread.
+/// Prints the events of a run and writes them to the log files, on a separate thread.
 pub struct Reporter {
     events: Events,
     format: Format,
-    /// Must be dropped after `events`, because the thread exits only when the last sender is gone.
+    /// The thread that prints the events. It is joined on drop, and exits only when the last event sender is gone. This
+    /// field must therefore be dropped after `events`.
     _thread: Joined,
 }
 
@@ -87,7 +88,7 @@ impl Drop for Joined {
     }
 }
 
-/// The output of events in one format.
+/// Prints the events of a run in one output format: progress bars, plain lines or JSON.
 trait Show: Send {
     /// Shows one event.
     fn event(&mut self, event: &Event);
@@ -146,7 +147,7 @@ impl Reporter {
         self.format
     }
 
-    /// A sender of events for workers.
+    /// Returns a new sender through which a worker thread can report events.
     pub fn events(&self) -> Events {
         self.events.clone()
     }
@@ -156,7 +157,8 @@ impl Reporter {
         self.events.send(event);
     }
 
-    /// Writes a line to the logs only, for content that the command shows itself, such as a finding or the summary.
+    /// Writes a line to the log files without printing it. This is for content that the command prints itself, such as
+    /// a check result or the summary.
     pub fn record<'a>(&self, line: impl Into<Line<'a>>) {
         self.events.record(&line.into());
     }
@@ -166,7 +168,8 @@ impl Reporter {
         self.events.flush();
     }
 
-    /// Waits until all events are shown, and joins the thread. Returns the format for the remaining output.
+    /// Waits until all events are shown, and joins the reporter's thread. Returns the output format, which the command
+    /// uses for whatever it prints afterwards.
     pub fn finish(self) -> Format {
         self.format
     }
@@ -195,7 +198,8 @@ pub fn count_hosts(t: Totals, changes: Changes) -> String {
     commas(parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")))
 }
 
-/// Shows the summary of a run. Unless the format is JSON, `result` replaces the host outcome counts.
+/// Prints the summary line of a run. With JSON output, the line is `summary` itself. Otherwise, it shows the command,
+/// the text `result` and the duration.
 pub fn show_summary_as(format: Format, summary: &Summary, result: &str) {
     if format == Format::Json {
         json_line(summary);

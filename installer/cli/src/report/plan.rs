@@ -1,4 +1,4 @@
-//! Plans as text: each host with its steps, reasons and diffs, or in brief.
+//! Formats plans as text: either in full, with each host's steps, reasons and diffs, or in a brief form.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,7 +9,8 @@ use crate::alike::{AddressOf, Alike, groups, names};
 use model::diagnostic::{commas, quantity};
 use planner::plan::{Action, HostPlan, PackageChange, Sign, Step};
 
-/// If a host has more changes than this, its brief plan shows counts of the routine changes instead of listing them.
+/// The brief form of a plan lists every change of a host that has at most this many changes. Above that, routine
+/// changes such as file writes are only counted.
 const LISTED: usize = 12;
 
 /// Formats the plans. Hosts without changes are omitted. Hosts whose plans differ only in their own names and addresses
@@ -36,7 +37,8 @@ pub fn show_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
     text
 }
 
-/// The plans without diffs, uploads and waits, for a run that does not ask for confirmation.
+/// Formats the plans in brief, leaving out diffs, uploads and waits. A run prints this form when it does not ask for
+/// confirmation.
 pub fn show_brief_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
     let plans =
         plans.iter().map(|plan| (plan.host.as_str(), brief(plan))).filter(|(_, lines)| !lines.is_empty());
@@ -108,7 +110,7 @@ impl Routine {
     }
 }
 
-/// A step with its sign and its reason.
+/// Formats a step as one line of a plan: a symbol such as `+` or `-`, the action, and the reason for it.
 fn line(step: &Step) -> String {
     let said = format!("{} {}", step.action, format!("({})", step.reason).dimmed());
     format!("  {} {}\n", mark(step.action.kind().sign()), indented(&said, 6))

@@ -21,7 +21,7 @@ pub(super) struct Progress {
     hosts: BTreeMap<HostName, ProgressBar>,
     /// The total number of steps on all hosts, for the overall progress bar.
     steps: usize,
-    /// The number of hosts in this phase.
+    /// The number of hosts that take part in the run's current phase.
     count: usize,
     finished: Steps,
 }
@@ -117,7 +117,7 @@ impl Show for Progress {
                 self.line(&settling_line(host.as_ref(), waits_for, reason));
             }
             Event::Plan { plan } => self.steps += plan.steps.len(),
-            // Ignore these events here, because the command shows all findings together.
+            // These events need no progress output. The command itself prints all check results together.
             Event::Check(_) | Event::Run(_) | Event::Host(_) => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Output on the terminal. Everything except the tool's own colours is escaped.
+//! Prints text to the terminal. Control characters are escaped, except in the colour codes that the tool itself adds.
 
 use std::fmt::Display;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
@@ -19,7 +19,8 @@ use crate::escape::escape;
 static OWN: LazyLock<String> =
     LazyLock::new(|| format!("\u{1b}{:016x}", RandomState::new().build_hasher().finish()));
 
-/// Escapes a text for the terminal, except for the tool's own colours.
+/// Escapes the control characters in `text` for printing on a terminal. Colour codes that the tool itself added are
+/// kept.
 pub fn screen(text: &str) -> String {
     text.split(OWN.as_str()).map(escape).collect::<Vec<_>>().join("\u{1b}")
 }
@@ -29,7 +30,8 @@ pub(crate) fn plain(text: &str) -> String {
     anstream::adapter::strip_str(&screen(text)).to_string()
 }
 
-/// Escapes and wraps a text for standard error.
+/// Prepares `text` for standard error: escapes its control characters, and wraps its long lines if standard error is a
+/// terminal.
 pub(crate) fn on_terminal(text: &str) -> String {
     fitted(escaped(text, AutoStream::choice(&std::io::stderr())), std::io::stderr())
 }
@@ -38,13 +40,13 @@ fn escaped(text: &str, colours: ColorChoice) -> String {
     if colours == ColorChoice::Never { plain(text) } else { screen(text) }
 }
 
-/// Marks the colour codes in a library's output as the tool's own, so that they are not escaped when printed. Any text
-/// that was passed to the library must already have been escaped.
+/// Marks the colour codes in `drawn`, the output of a library, as trusted, so that they are not escaped when printed.
+/// Any text that was passed to the library must already have been escaped.
 pub(crate) fn own(drawn: &str) -> String {
     drawn.replace('\u{1b}', &OWN)
 }
 
-/// The tool's own colours.
+/// Methods that colour a text. Their colour codes are marked as trusted, so they are not escaped when printed.
 pub(crate) trait Paint: Display {
     fn green(&self) -> String {
         paint(self, 32, 39)
@@ -95,12 +97,14 @@ pub(crate) fn show(text: &str) {
     show_raw(&fitted(escaped(text, AutoStream::choice(&std::io::stdout())), std::io::stdout()));
 }
 
-/// Prints a file or a command on standard output. It is not wrapped, so that it can be copied from a terminal.
+/// Prints `text`, such as a file's content or a shell command, on standard output. Long lines are not wrapped, so that
+/// the text can be copied from a terminal.
 pub(crate) fn show_verbatim(text: &str) {
     show_raw(&plain(text));
 }
 
-/// Prints a text that needs no escaping on standard output. A failure does not stop a run that is changing hosts.
+/// Prints `text` on standard output without escaping it. A write error is only stored for [`lost_output`], so that it
+/// does not stop a run that is changing hosts.
 pub(crate) fn show_raw(text: &str) {
     let written = match IS_DIVERTED.load(Ordering::SeqCst) {
         true => write(std::io::stderr().lock(), text.as_bytes()),
@@ -115,12 +119,12 @@ pub(crate) fn show_raw(text: &str) {
 /// Whether standard output is reserved for [`copy_to_output`].
 static IS_DIVERTED: AtomicBool = AtomicBool::new(false);
 
-/// Redirects everything that is later printed for standard output to standard error.
+/// From now on, sends all text that would go to standard output to standard error instead.
 pub(crate) fn divert_output() {
     IS_DIVERTED.store(true, Ordering::SeqCst);
 }
 
-/// Copies a file to standard output. Unlike for other output, a closed pipe is an error.
+/// Copies a file to standard output. A closed pipe is an error here, although the other output functions ignore it.
 pub(crate) fn copy_to_output(mut file: impl Read) -> Result<(), Error> {
     let mut buffer = vec![0; 1 << 16];
     while let count @ 1.. = file.read(&mut buffer)? {
@@ -137,7 +141,7 @@ pub(crate) fn lost_output() -> Option<Error> {
     LOST.get().copied().map(Error::from)
 }
 
-/// Prints on standard error. There is nowhere to report a failure.
+/// Prints `text` on standard error. A write error is ignored, because there is nowhere to report it.
 pub(crate) fn print_stderr(text: &str) {
     let _ = write(std::io::stderr().lock(), on_terminal(text).as_bytes());
 }
@@ -146,7 +150,8 @@ fn write(stream: impl AsFd, mut rest: &[u8]) -> Result<(), Errno> {
     while !rest.is_empty() {
         match rustix::io::write(&stream, rest) {
             Ok(count) => rest = &rest[count..],
-            // Another program on the same pipe, such as ssh, may have made it non-blocking.
+            // Wait until the stream is writable. Another program that shares the pipe, such as ssh, may have made it
+            // non-blocking.
             Err(Errno::AGAIN | Errno::INTR) => _ = poll(&mut [PollFd::new(&stream, PollFlags::OUT)], None),
             Err(error) => return Err(error),
         }

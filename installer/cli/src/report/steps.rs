@@ -8,7 +8,7 @@ use deploy::event::Event;
 use model::HostName;
 use planner::plan::{Action, HostPlan};
 
-/// What a group of steps is about.
+/// The subject of a group of steps that share one output line, such as `packages`, `files` or `services`.
 type Topic = &'static str;
 
 /// Returns the topic under which an action is grouped in the output, or `None` if the action always gets its own line.
@@ -44,27 +44,27 @@ fn topic(action: &Action) -> Option<Topic> {
     }
 }
 
-/// The steps of a run that are planned or in progress.
+/// Tracks the planned and running steps of a run, to decide when a finished step or group of steps gets an output line.
 #[derive(Default)]
 pub(super) struct Steps {
-    /// Whether each step gets a line.
+    /// Whether each finished step gets its own output line, instead of sharing one with related steps.
     is_verbose: bool,
     groups: BTreeMap<HostName, BTreeMap<Topic, Group>>,
     running: BTreeMap<(HostName, usize), Topic>,
 }
 
-/// The steps of one host and topic.
+/// The progress of the steps on one host that share an output line because they have the same topic, such as packages.
 #[derive(Default)]
 struct Group {
     unfinished: usize,
     begun: Option<Instant>,
 }
 
-/// A step or a group that has finished.
+/// The output line for a finished step, or for a finished group of related steps.
 pub(super) struct Finished {
-    /// The host and a description of the step or group.
+    /// The host's name, followed by a description of the step or the group of steps.
     pub(super) text: String,
-    /// The time that it took; `None` if it failed.
+    /// How long the step or the group of steps took; `None` if a step failed.
     pub(super) took: Option<Duration>,
 }
 
@@ -73,7 +73,8 @@ impl Steps {
         Self { is_verbose: verbosity > 0, ..Self::default() }
     }
 
-    /// Processes an event, and returns the step or group that it completes.
+    /// Updates the state from an event. If the event completes a step or a group of steps that gets an output line,
+    /// returns that line.
     pub(super) fn follow(&mut self, event: &Event) -> Option<Finished> {
         match event {
             Event::Plan { plan } if !self.is_verbose => {
@@ -115,7 +116,7 @@ impl Steps {
     }
 }
 
-/// Returns a group for each topic that has several steps in the plan.
+/// Groups the steps of a plan by topic, such as packages or files. A topic with only one step gets no group.
 fn groups(plan: &HostPlan) -> BTreeMap<Topic, Group> {
     let mut groups: BTreeMap<Topic, Group> = BTreeMap::new();
     for topic in plan.steps.iter().filter_map(|step| topic(&step.action)) {

@@ -20,7 +20,7 @@ use services::apps::view::View;
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
 
-/// The maximum number of characters in a line of a journal, without `-v`.
+/// Without `-v`, lines from a service's systemd journal are cut to this many characters.
 const LONGEST_LOG_LINE: usize = 200;
 
 /// Whether a run has made its changes, or was a dry run.
@@ -42,7 +42,7 @@ impl Changes {
     }
 }
 
-/// A table of hosts with their outcomes, followed by the full errors.
+/// Formats a table of hosts with their outcomes, followed by the full error message of each host that has one.
 pub fn show_hosts(reports: &[HostReport], changes: Changes, address_of: AddressOf<'_>) -> String {
     let mut table = table(["host", "outcome", "changes"]);
     let row = |report: &HostReport| {
@@ -93,7 +93,7 @@ pub fn show_paragraphs<'a>(
     groups(found, address_of).into_iter().map(paragraph).collect()
 }
 
-/// A table of the runs that hosts can return to, oldest first.
+/// Formats a table of the earlier runs that `rollback` can return the hosts to, oldest first.
 pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
     let mut table = table(["run", "hosts", "packages"]);
     for run in runs {
@@ -114,7 +114,7 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
 pub struct HostStatus {
     /// The host's services.
     pub services: Vec<Service>,
-    /// The number of pending changes, or why it is unknown.
+    /// The number of changes that the host needs to match the inventory, or the reason why that number is unknown.
     pub drift: Result<usize, String>,
 }
 
@@ -163,7 +163,7 @@ fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
     if rows.is_empty() {
         rows.push(vec!["-".to_owned(); 4]);
     }
-    // Drift applies to the whole host, so show it in the first row only.
+    // The drift column (the number of pending changes) applies to the whole host, so fill it in the first row only.
     rows[0].push(drift(changes));
     rows
 }
@@ -260,7 +260,7 @@ pub fn show_grid<'a>(
     table.to_string()
 }
 
-/// A table whose cells may have the tool's colours.
+/// A text table whose cells may contain the colour codes that the tool adds. All other control characters are escaped.
 struct Grid(Table);
 
 fn table<'a>(header: impl IntoIterator<Item = &'a str>) -> Grid {

@@ -8,10 +8,10 @@ use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 /// The width to assume for a terminal that does not report one, such as a serial console.
 pub(super) const COLUMNS: u16 = 80;
 
-/// The extra indentation of a continuation line.
+/// How many more columns the continuation of a wrapped line is indented than the line's beginning.
 const HANGING: usize = 4;
 
-/// The text for a stream: wrapped for a terminal, and unchanged for a pipe or a file.
+/// Wraps `text` to the width of `stream` if that is a terminal. For a pipe or a file, returns `text` unchanged.
 pub(super) fn fitted(text: String, stream: impl AsFd) -> String {
     match rustix::termios::tcgetwinsize(stream).map(|size| size.ws_col) {
         Err(_) => text,
@@ -45,7 +45,8 @@ fn is_excerpt(line: &str) -> bool {
     line.contains(['│', '┬', '▲', '╰'])
 }
 
-/// The words of a line. A text in backquotes is one word, so that a command can be copied.
+/// Splits a line into the words between which it may be wrapped. Text in backquotes counts as one word, so that a
+/// command stays on one line and can be copied.
 fn unbroken(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
     let mut is_quoted = false;
     let words = line.split_inclusive(move |c: char| {

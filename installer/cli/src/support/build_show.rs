@@ -12,7 +12,8 @@ use build::{BuildError, BuildEvent, Difference, Progress, Reason};
 use model::PackageName;
 use model::diagnostic::with_causes;
 
-/// Throttles a package's progress lines when there are no progress bars. Short builds print none.
+/// Limits how often a progress line is printed for a package's build, when there are no progress bars. A short build
+/// prints no progress line.
 struct Pace {
     started: Instant,
     /// The elapsed time and the number of compiled files when the last line was printed.
@@ -27,7 +28,8 @@ impl Pace {
         Self { started: Instant::now(), last: (Duration::ZERO, 0) }
     }
 
-    /// Returns the elapsed build time if a progress line is due.
+    /// If it is time to print another progress line, returns how long the package has been building. `done` is the
+    /// number of files compiled so far.
     fn due(&mut self, done: u64) -> Option<Duration> {
         let age = self.started.elapsed();
         if age < self.last.0 + Self::PAUSE && done.saturating_sub(self.last.1) < Self::FILES {
@@ -61,7 +63,7 @@ impl Shown {
         self.told.iter().filter(failed).count()
     }
 
-    /// The errors and warnings of rpmlint.
+    /// Returns the number of rpmlint errors and the number of rpmlint warnings, summed over all built packages.
     pub(crate) fn lint(&self) -> (usize, usize) {
         let found = self.told.iter().filter_map(|event| match event {
             BuildEvent::PackageBuilt { lint, .. } => *lint,
@@ -98,8 +100,8 @@ impl Shown {
                 let what = differences.first().map(|first| format!(": {first}")).unwrap_or_default();
                 let more = differences.len().saturating_sub(1);
                 let more = if more > 0 { format!(", and {more} more") } else { String::new() };
-                // Print a line with the reason only if the package is being rebuilt. For a first build, print it only
-                // in verbose mode.
+                // Print why the package is being built if this is a rebuild. For a package that was never built before,
+                // print that line only in verbose mode.
                 if self.is_verbose || *reason != Reason::New {
                     self.bars.line(&format!("building  {package} ({reason}{what}{more})"));
                 }

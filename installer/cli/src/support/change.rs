@@ -21,20 +21,21 @@ use planner::plan::HostPlan;
 /// The options of a command that changes hosts.
 #[derive(Default)]
 pub(crate) struct Change<'a> {
-    /// The command.
+    /// The name of the command, such as `apply`.
     pub(crate) command: &'static str,
-    /// Whether the confirmation is skipped.
+    /// Whether to make the changes without asking the operator for confirmation (`--yes`).
     pub(crate) yes: bool,
     /// Whether to stop after showing the plan.
     pub(crate) dry_run: bool,
-    /// The saved plan that the operator agreed to.
+    /// The plan from `apply --plan FILE`, which the operator has already approved. The run is refused if its own plan
+    /// differs.
     pub(crate) saved: Option<SavedPlan>,
-    /// The names of skipped checks.
+    /// The names of the checks that the operator chose to skip.
     pub(crate) skip: BTreeSet<&'a str>,
 }
 
-/// Runs a command that changes hosts. It gathers facts from the hosts, calls `mission` to create the operation (such as
-/// an apply or a reset) from those facts, and carries the operation out.
+/// Runs a command that changes hosts. First gathers the facts (the current state) of the hosts. Then calls `mission` to
+/// create the operation, such as an apply or a reset, and carries that operation out.
 pub(crate) fn change<M: Mission>(
     common: &Common,
     prepared: &Prepared,
@@ -86,7 +87,8 @@ impl Terminal<'_> {
         Ok(())
     }
 
-    /// Shows the plans of the hosts. With `--json`, they were sent as events.
+    /// Prints the hosts' plans, formatted by `text`. Prints nothing with `--json`, because the plans were already
+    /// output as events.
     fn show(&self, text: fn(&[&HostPlan], AddressOf<'_>) -> String, plans: &[&HostPlan]) {
         if self.reporter.format() != Format::Json {
             self.reporter.flush();

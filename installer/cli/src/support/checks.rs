@@ -21,10 +21,10 @@ pub(crate) struct CheckArgs {
 }
 
 impl CheckArgs {
-    /// The names of skipped checks.
+    /// Returns the check names that were passed to `--skip-check`.
     ///
     /// # Errors
-    /// There is no check of this name.
+    /// One of the names is not the name of a check.
     pub(crate) fn skipped(&self, roles: &Catalogue) -> Result<BTreeSet<&str>, Failure> {
         let checks = checks::all(roles);
         let names = || checks.iter().map(|check| check.name.as_str());

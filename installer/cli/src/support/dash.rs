@@ -10,10 +10,11 @@ use super::{Common, Failure};
 use model::diagnostic::Explanation;
 use planner::archive::Archive;
 
-/// The path of a standard stream.
+/// The path argument that stands for standard input or standard output.
 pub(crate) const DASH: &str = "-";
 
-/// The arguments that are input files. Each command decides what `-` means for them.
+/// The IDs of the command-line arguments that name input files. Each command decides for itself what the path `-` means
+/// in these arguments.
 const INPUTS: [&str; 3] = ["inventory", "file", "plan"];
 
 /// The only command and argument for which `-` means standard output.

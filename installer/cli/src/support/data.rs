@@ -1,11 +1,12 @@
-//! The sources of data files: embedded in the program, installed on the system, given by the operator.
+//! Locates the tool's data files (roles, templates and specs). They are embedded in the program, installed on the
+//! system, or supplied by the operator.
 
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure};
 use data::Data;
 
-/// The data directory of the tool's package, below a prefix such as `/usr`.
+/// The directory in which the tool's own package installs the data files, relative to a prefix such as `/usr`.
 const SHARE: &str = "share/calico-mesos-install";
 /// The directory where the administrator overrides packaged data files.
 const ETC: &str = "/etc/calico-mesos-install";

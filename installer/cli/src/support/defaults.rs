@@ -5,7 +5,8 @@ use serde::Deserialize;
 
 use config::resolve::Cluster;
 
-/// The parts of `init`'s inventory that are compared.
+/// The parts of the default inventory that a user's inventory is compared with. The default inventory is the one that
+/// `init` prints.
 #[derive(Deserialize)]
 struct Defaults {
     #[serde(default)]
@@ -19,8 +20,8 @@ struct Hosts {
     roles: Vec<String>,
 }
 
-/// Returns a note that lists the roles and variables that appear in the inventory text `defaults` but on no host of the
-/// cluster. Returns `None` if nothing is missing.
+/// Returns a note that lists the default roles and variables that no host of `cluster` has. `defaults` is the text of
+/// the default inventory. Returns `None` if nothing is missing.
 pub(crate) fn note(defaults: &str, cluster: &Cluster) -> Option<String> {
     let defaults: Defaults = toml::from_str(defaults).ok()?;
     let missing = [missing_roles(&defaults, cluster), missing_vars(&defaults, cluster)].concat();

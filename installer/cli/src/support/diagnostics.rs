@@ -12,11 +12,12 @@ use crate::line::Answer;
 use crate::report::{Paint as _, eprint, eprintln, json_line, own};
 use model::diagnostic::{Diagnostic, Diagnostics, quantity};
 
-/// The maximum number of similar diagnostics that are shown individually. Above that, only the first is shown, with a
-/// count.
+/// Up to this many similar diagnostics are printed individually. If there are more, only the first is printed, followed
+/// by the number of the others.
 const FEW: usize = 3;
 
-/// Diagnostics that differ only in quoted values are grouped once there are more than this many variants.
+/// Diagnostics whose messages differ only in quoted values are printed as one group if there are more than this many
+/// different messages.
 const VALUES: usize = 20;
 
 /// The maximum number of diagnostics that are shown with a source snippet. Rendering a snippet reads the whole file.
@@ -44,10 +45,11 @@ pub(crate) fn show(diagnostics: &Diagnostics) {
     );
 }
 
-/// Returns the diagnostics to show, each paired with the similar diagnostics that are left out in its favour.
+/// Groups similar diagnostics. Returns each diagnostic that is to be printed, paired with the similar ones that are
+/// only counted.
 ///
-/// Diagnostics are similar if they differ only in numbers. Diagnostics that differ only in quoted values are also
-/// similar, but only if there are more than `VALUES` variants.
+/// Diagnostics are similar if their messages differ only in numbers. Messages that differ only in quoted values also
+/// count as similar, once there are more than `VALUES` such messages.
 fn grouped(diagnostics: &Diagnostics) -> Vec<(&Diagnostic, Vec<&Diagnostic>)> {
     let keys = |diagnostic: &Diagnostic| {
         let text = format!("{}\n{}", diagnostic.message, diagnostic.help.as_deref().unwrap_or_default());

@@ -21,7 +21,7 @@ pub enum Exit {
     ChangesPending = 3,
     /// The run was refused before any change: a check failed, the operator declined, or the saved plan is out of date.
     Refused = 4,
-    /// Another run holds the lock.
+    /// Another run of this tool holds a lock that this run needs.
     Locked = 5,
     /// Interrupted.
     Interrupted = 130,
@@ -39,7 +39,7 @@ impl Exit {
         Self::Interrupted,
     ];
 
-    /// A description for the help and the reference.
+    /// Describes the exit status, for `--help` and the reference documentation.
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::Done => "success",
@@ -82,7 +82,7 @@ impl Failure {
         plain(&with_causes(self.error.as_ref()))
     }
 
-    /// The exit status.
+    /// The process exit status for this failure, as a number.
     pub(crate) fn status(&self) -> u8 {
         self.exit as u8
     }

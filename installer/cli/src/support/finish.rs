@@ -33,7 +33,8 @@ pub(crate) fn finish(
     exit(prepared, totals.all_well())
 }
 
-/// The exit status of a run.
+/// Chooses the exit status of a run. `all_well` is whether the run succeeded on all hosts. An interrupt takes
+/// precedence.
 pub(crate) fn exit(prepared: &Prepared, all_well: bool) -> Exit {
     if prepared.interrupts.cancel.is_cancelled() {
         Exit::Interrupted

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use clap::Command;
 
-/// The headings with their commands.
+/// The sections of the command list in `--help`: each heading, with the names of the commands under it.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Commands to prepare a cluster", &["init", "validate", "sources", "build", "lab"]),
     ("Commands to install and change a cluster", &["plan", "apply", "reboot", "rollback", "reset"]),
@@ -14,7 +14,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Commands for reference", &["explain", "render", "schema", "completions", "man"]),
 ];
 
-/// The tool's command line with the grouped list in its help.
+/// Returns the clap command `tool` with a help template that lists the subcommands under the headings of `GROUPS`.
 pub(crate) fn grouped(tool: Command) -> Command {
     let header = *tool.get_styles().get_header();
     let literal = *tool.get_styles().get_literal();

@@ -4,7 +4,7 @@ use camino::Utf8PathBuf;
 
 use config::inventory::Rollout;
 
-/// The heading of these options in the help.
+/// The heading under which `--help` lists the options of `HostArgs`.
 const HEADING: &str = "Host options";
 
 /// Parses `--forks`, which has the same maximum as `[rollout] forks` in the inventory.

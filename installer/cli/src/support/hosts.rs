@@ -1,4 +1,5 @@
-//! The common part of all commands that contact hosts: the preparation of a run.
+//! Prepares a run: loads the inventory, selects the hosts and sets up SSH. All commands that contact hosts share this
+//! code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -29,19 +30,19 @@ use transport::ssh::SshConnector;
 pub(crate) struct Prepared {
     pub(crate) inventory: Inventory,
     pub(crate) cluster: Cluster,
-    /// The cluster as it is currently installed on the hosts. It is set only if the run finds that it differs from the
-    /// cluster that the inventory describes.
+    /// The cluster description that matches what is currently installed on the hosts. The run sets it only if it
+    /// differs from `cluster`, for example because the inventory's hosts were reordered.
     pub(crate) installed: OnceLock<Cluster>,
     /// The desired states of the selected hosts.
     pub(crate) desired: Vec<Arc<DesiredHost>>,
-    /// The hosts that are in `desired` although `--limit` excludes them. Each shares a quorum with a selected host, and
-    /// is only queried for the state of that quorum.
+    /// The hosts that are in `desired` although `--limit` excludes them. Each runs a member of a quorum service, such
+    /// as ZooKeeper, that also runs on a selected host. These hosts are only queried for the state of that service.
     pub(crate) bystanders: BTreeSet<HostName>,
     /// A function that renders the desired states of the selected hosts again during the run.
     render: Box<Render>,
     pub(crate) repository: Option<Repository>,
     pub(crate) forks: usize,
-    /// The run's name, which identifies its journal on this machine and its backups on the hosts.
+    /// The run's unique name. It names the run's journal file on this machine, and the run's file backups on the hosts.
     pub(crate) run: String,
     inventory_path: Utf8PathBuf,
     pub(crate) interrupts: Interrupts,
@@ -70,13 +71,14 @@ impl Prepared {
         Self::of(load::load_and_read(common, &args.inventory)?, args, false).map(|(prepared, _)| prepared)
     }
 
-    /// Like [`Prepared::load_for_inspection`], but also includes every host that shares a quorum with a selected host.
+    /// Like [`Prepared::load_for_inspection`], but also includes the hosts that run other members of a selected host's
+    /// quorum services, such as ZooKeeper.
     pub(crate) fn load_with_quorums(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
         Self::of(load::load_and_read(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
     }
 
-    /// Prepares a run from a loaded inventory. If the package repository cannot be used, that error is returned
-    /// alongside the run, so that the caller can decide whether it matters.
+    /// Prepares a run from a loaded inventory. If the package repository cannot be used, the run is still prepared. The
+    /// repository's error is then returned with it, so that the caller can decide whether the error matters.
     fn of(
         loaded: load::Loaded,
         args: &HostArgs,
@@ -180,7 +182,8 @@ impl Prepared {
             name: &self.run,
             lock,
             forks: self.forks,
-            // Skipping this check is the same as `--adopt`.
+            // `--skip-check ownership` has the same effect as `--adopt`: the run takes over hosts that were installed
+            // for another cluster or under another name.
             adopt: self.adopt || skip.contains("ownership"),
             skip,
             cancel: &self.interrupts.cancel,
@@ -188,7 +191,7 @@ impl Prepared {
         }
     }
 
-    /// Connects to all hosts and gathers their facts, without locks.
+    /// Connects to all selected hosts and gathers their facts (their current state), without locking the hosts.
     pub(crate) fn gather_facts(&self, reporter: &Reporter) -> Result<Run<'_>, RunError> {
         Run::gather(self.options(reporter, None, BTreeSet::new()), &self.desired)
     }
@@ -224,7 +227,8 @@ impl Prepared {
     }
 }
 
-/// Returns the hosts outside `picked` that share a quorum with a host in `picked`.
+/// Returns the hosts that are not in `picked`, but run a member of a quorum service (such as ZooKeeper) that also runs
+/// on a host in `picked`.
 fn quorum_peers(hosts: &[DesiredHost], picked: &BTreeSet<HostName>) -> BTreeSet<HostName> {
     let (inside, outside): (Vec<_>, Vec<_>) = hosts.iter().partition(|host| picked.contains(&host.host));
     let quorums: BTreeSet<_> = inside

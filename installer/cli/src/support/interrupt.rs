@@ -13,7 +13,7 @@ use deploy::host::Cancel;
 
 /// The handler of SIGINT, SIGTERM and SIGHUP.
 pub(crate) struct Interrupts {
-    /// Set by the first signal.
+    /// The flag that tells the run to stop. The first signal that arrives sets it.
     pub(crate) cancel: Cancel,
     /// Whether the command is waiting for the operator. While this is set, any signal terminates the process.
     is_idle: Arc<AtomicBool>,

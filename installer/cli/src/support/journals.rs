@@ -1,4 +1,5 @@
-//! The journals of past runs on the operator's machine, for `report`.
+//! Stores and finds journals, the files on the operator's machine that record the events of past runs. The `report`
+//! command shows them.
 
 use std::io::{self, BufRead as _, BufReader, ErrorKind};
 use std::sync::OnceLock;
@@ -12,10 +13,10 @@ use crate::report::{Log, eprintln};
 use model::diagnostic::{Explanation, suggestion};
 use model::{HostName, RunName};
 
-/// The number of journals to keep.
+/// How many of the most recent runs keep their journal files.
 const KEPT: usize = 50;
-/// The number of older journals that are kept in addition to `KEPT` if their runs changed hosts. Frequent `verify` runs
-/// would otherwise evict those journals.
+/// In addition to the `KEPT` most recent journals, this many older journals of runs that changed hosts are kept.
+/// Frequent `verify` runs would otherwise evict them.
 const KEPT_CHANGES: usize = 10;
 const EXTENSION: &str = "jsonl";
 
@@ -88,7 +89,8 @@ pub(crate) fn find(run: &str) -> Result<Utf8PathBuf, Failure> {
     }
 }
 
-/// Whether `run` is an `apply` or `rollback` run from this machine that included `host` of `cluster`.
+/// Whether this machine has a journal for `run` that shows an `apply` or `rollback` on `cluster`, with `host` among the
+/// run's hosts.
 pub(crate) fn has_changed(run: &RunName, host: &HostName, cluster: &str) -> bool {
     let text = directory().and_then(|directory| fs_err::read_to_string(file(&directory, run.as_str())).ok());
     let Some(Ok(Run { begun, .. })) = text.as_deref().map(Run::read) else { return false };
@@ -97,7 +99,8 @@ pub(crate) fn has_changed(run: &RunName, host: &HostName, cluster: &str) -> bool
         && begun.hosts.iter().any(|changed| changed.name == *host)
 }
 
-/// Returns the last run from this machine that changed hosts of `cluster`, if it did not finish.
+/// Finds the most recent run from this machine that changed hosts of `cluster`. Returns that run if it did not finish,
+/// and `None` otherwise.
 pub(crate) fn unfinished(cluster: &str) -> Option<Run> {
     let read = |file: &Utf8PathBuf| Run::read(&fs_err::read_to_string(file).ok()?).ok();
     let of_cluster = |run: &Run| run.changes_hosts() && run.begun.cluster == cluster;
@@ -108,7 +111,7 @@ pub(crate) fn unfinished(cluster: &str) -> Option<Run> {
     (last.summary.is_none() || last.hosts.iter().any(|host| !host.steps().1.is_empty())).then_some(last)
 }
 
-/// All journals, oldest first.
+/// Returns the paths of all journal files on this machine, oldest first.
 pub(crate) fn all() -> Vec<Utf8PathBuf> {
     let Some(directory) = directory() else { return Vec::new() };
     names(&directory).iter().map(|name| file(&directory, name)).collect()
@@ -132,8 +135,9 @@ fn names(directory: &Utf8Path) -> Vec<String> {
     };
     let ours = files.iter().filter(|file| file.extension() == Some(EXTENSION));
     let mut names: Vec<String> = ours.filter_map(|file| Some(file.file_stem()?.to_owned())).collect();
-    // Names from older versions use local time and have no `Z`, so they sort first. Then sort by timestamp. Within one
-    // timestamp, a name without a numeric suffix comes first, and `…-9` comes before `…-10`.
+    // Sort the names chronologically. Older versions of the tool wrote names in local time, without `Z`, and those
+    // names come first. Within each of the two kinds, sort by timestamp. For equal timestamps, sort by the numeric
+    // suffix: no suffix, then `…-9`, then `…-10`.
     names.sort_by_key(|name| {
         (name.contains('Z'), name.split('-').next().unwrap_or_default().to_owned(), name.len(), name.clone())
     });

@@ -22,7 +22,7 @@ use model::diagnostic::{Diagnostics, Explanation, Source};
 pub(crate) struct Loaded {
     /// The inventory.
     pub(crate) inventory: Inventory,
-    /// The resolved cluster.
+    /// The cluster that the inventory describes, with each host's roles and variables resolved.
     pub(crate) cluster: Cluster,
     /// The desired states of all hosts, in the order of the inventory.
     pub(crate) hosts: Vec<DesiredHost>,
@@ -56,7 +56,8 @@ pub(crate) fn load_and_issue(common: &Common, path: &Utf8Path) -> Result<Loaded,
     with(common, path, Access::Issue)?.map_err(Failure::usage)
 }
 
-/// Like [`load`], but returns diagnostics separately from other failures.
+/// Like [`load`], but returns the inventory's errors in the inner `Result`, separately from failures such as an
+/// unreadable file.
 ///
 /// # Errors
 /// Exit status 2: a file cannot be read.
@@ -76,7 +77,8 @@ pub(crate) fn resolved(data: &Data, path: &Utf8Path) -> Result<(Inventory, Clust
     Ok((inventory, cluster))
 }
 
-/// Rejects an option whose output file would overwrite the inventory or a file that it includes.
+/// Fails if `file`, the output file of the command-line `option`, would overwrite the inventory or a file that the
+/// inventory includes.
 pub(crate) fn check_output(
     inventory: &Utf8Path,
     option: &str,
@@ -144,8 +146,8 @@ fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loade
 }
 
 /// Warns about secrets or certificates that are shared with another cluster, and about secrets that are still
-/// placeholders. Commands that create plans report these problems through their checks instead, where the result
-/// depends on the state of the hosts.
+/// placeholders. Commands that create plans do not call this function. Their checks report the same problems, and take
+/// the state of the hosts into account.
 fn warn_of_files(cluster: &Cluster) {
     let shared = cluster.shared.iter().map(|shared| match shared.is_own {
         true => shared.as_common(&cluster.name),

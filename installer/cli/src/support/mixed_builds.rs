@@ -1,4 +1,4 @@
-//! Refuses packages from different builds before any host is changed.
+//! Refuses a run if the repository mixes packages from different builds. This is checked before any host is changed.
 
 use super::hosts::Prepared;
 use super::{Exit, Failure};

@@ -84,19 +84,19 @@ pub enum Color {
 }
 
 impl Common {
-    /// Starts showing events in the format of these options.
+    /// Starts a reporter that prints the run's events, in the format that the global options select.
     pub(crate) fn reporter(&self) -> Result<Reporter, Failure> {
         self.reporter_with(None)
     }
 
-    /// Like [`Common::reporter`], with a journal of the run.
+    /// Like [`Common::reporter`], but also writes the events to `journal`, the file that records the run.
     fn reporter_with(&self, journal: Option<Log>) -> Result<Reporter, Failure> {
         let log = self.log()?;
         let logs = log.into_iter().chain(journal).collect();
         Reporter::new(Format::detect(self.json), self.verbose, logs).map_err(Failure::usage)
     }
 
-    /// The log file, if the option is given.
+    /// Opens the file given by `--log-file`. Returns `None` without that option.
     pub(crate) fn log(&self) -> Result<Option<Log>, Failure> {
         self.log_file.as_deref().map(Log::open).transpose().map_err(Failure::usage)
     }

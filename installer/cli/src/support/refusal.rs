@@ -38,7 +38,7 @@ impl From<ArchiveError> for Failure {
     }
 }
 
-/// The failure of a run that has stopped before any change.
+/// Converts the reason why a run stopped into the command's exit status and error message.
 pub(crate) fn of_run(stopped: Stopped<Failure>, run: &Run<'_>) -> Failure {
     match stopped {
         Stopped::Refused(RunError::Checks(failed)) => refusal(&failed, limit(&failed, run.hosts.len())),
@@ -57,7 +57,8 @@ fn limit(failed: &[Finding], hosts: usize) -> Option<String> {
     (excluded.len() < hosts).then(|| excluded.join(","))
 }
 
-/// The failure of a run with failed checks.
+/// Builds the error for a run that is refused because checks failed. If `limit` is given, the help text suggests it as
+/// a `--limit` value that excludes the affected hosts.
 fn refusal(failed: &[Finding], limit: Option<String>) -> Failure {
     let opening = match limit {
         None => "To".to_owned(),
@@ -70,7 +71,8 @@ fn refusal(failed: &[Finding], limit: Option<String>) -> Failure {
     failed_checks("checks failed, and nothing was changed", failed, &help)
 }
 
-/// A refusal that lists the failed checks between `heading` and `help`.
+/// Builds an error with the exit status `Exit::Refused`. Its message consists of `heading`, the list of failed checks,
+/// and `help`.
 fn failed_checks(heading: &str, failed: &[Finding], help: &str) -> Failure {
     let cause = format!("{heading}:\n{}", show_findings(failed, &|_| None));
     Failure::new(Exit::Refused, Explanation::new(cause.strip_suffix('\n').unwrap_or(&cause), help))

@@ -82,7 +82,7 @@ fn parse(file: &Utf8Path, text: &[u8]) -> Result<SavedPlan, Failure> {
     })
 }
 
-/// Refuses the run unless the new plans have the same changes as the saved ones.
+/// Refuses the run unless `plans`, which this run has just computed, contain the same changes as the `saved` plan.
 pub(crate) fn same(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]) -> Result<(), Failure> {
     let mut drifted: Vec<String> = Vec::new();
     if saved.cluster != inventory.name {

@@ -13,9 +13,9 @@ use model::diagnostic::{Explanation, list};
 pub(crate) struct Selection {
     /// The release's name.
     pub(crate) release: String,
-    /// The packages; empty for the whole release.
+    /// The names of the selected packages. An empty list selects all packages of the release.
     pub(crate) packages: Vec<String>,
-    /// The inventory's package repository directory.
+    /// The package repository directory that the inventory specifies; `None` if no inventory was given.
     pub(crate) repo: Option<Utf8PathBuf>,
 }
 

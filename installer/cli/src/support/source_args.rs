@@ -1,4 +1,4 @@
-//! The options of all commands that need sources.
+//! The command-line options that control where package sources are obtained from. `build` and `sources` share them.
 
 use camino::{Utf8Path, Utf8PathBuf};
 
@@ -7,7 +7,7 @@ use build::sources::{self, Lock, LockError, Mirror, Options, SourceRequest};
 use data::{Data, DataError};
 use model::diagnostic::{Explanation, Source};
 
-/// The lock file among the data files.
+/// The path, among the tool's data files, of the lock file that records the digests of source files.
 const LOCK: &str = "specs/sources.lock";
 
 /// Where sources are obtained from.
@@ -36,7 +36,7 @@ pub struct SourceArgs {
 }
 
 impl SourceArgs {
-    /// Converts the arguments to the options of the source module.
+    /// Converts the command-line arguments to the `Options` for obtaining package sources.
     ///
     /// # Errors
     /// Exit status 2: a lock file is invalid, or the options contradict each other.
@@ -74,7 +74,8 @@ impl SourceArgs {
         })
     }
 
-    /// Reads the operator's own lock file, or returns an empty lock if it does not exist.
+    /// Reads the operator's lock file, which records source digests in addition to the lock file that comes with the
+    /// tool. Returns an empty lock if the file does not exist.
     ///
     /// # Errors
     /// Exit status 2: the file cannot be read or is invalid.
@@ -89,8 +90,8 @@ impl SourceArgs {
         }
     }
 
-    /// Adds the digests of source files that the operator supplied to the operator's lock file, unless they are already
-    /// locked.
+    /// Records the digest of each source file that the operator supplied in the operator's lock file. A source that
+    /// already has a recorded digest is skipped.
     ///
     /// # Errors
     /// Exit status 2: a file cannot be read, or the lock file cannot be written.
@@ -113,10 +114,10 @@ impl SourceArgs {
         if own != before { self.write_lock(common, &own) } else { Ok(()) }
     }
 
-    /// Replaces the operator's own lock file.
+    /// Writes the source digests in `lock` to the operator's lock file, replacing its contents.
     ///
     /// # Errors
-    /// Exit status 2: it cannot be written.
+    /// Exit status 2: the file cannot be written.
     pub(crate) fn write_lock(&self, common: &Common, lock: &Lock) -> Result<(), Failure> {
         let file = self.lock_file(common);
         let write = || {
@@ -126,7 +127,8 @@ impl SourceArgs {
         write().map_err(Failure::usage)
     }
 
-    /// The path of the operator's own lock file.
+    /// The path of the lock file in which the operator records source digests. It is `--lock` if given, otherwise
+    /// `specs/sources.lock` below `--data`, otherwise `sources.lock`.
     pub(crate) fn lock_file(&self, common: &Common) -> Utf8PathBuf {
         let beside_data = || common.data.as_ref().map(|directory| directory.join(LOCK));
         self.lock.clone().or_else(beside_data).unwrap_or_else(|| Utf8Path::new("sources.lock").to_owned())

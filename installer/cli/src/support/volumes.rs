@@ -12,7 +12,8 @@ pub(crate) struct VolumeArgs {
 }
 
 impl VolumeArgs {
-    /// Returns the name of the check that this option skips, if the option is set.
+    /// If `--abandon-volumes` is given, returns the name of the check that would otherwise refuse a run that loses
+    /// volumes.
     pub(crate) fn skipped(&self) -> Option<&'static str> {
         self.abandon_volumes.then_some(volumes::CHECK)
     }

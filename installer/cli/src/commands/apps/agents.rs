@@ -8,7 +8,7 @@ use facts::{Answer, Question};
 use model::HostName;
 use model::diagnostic::with_causes;
 
-/// The agents among the selected hosts.
+/// Connections to the Mesos agents among the hosts that the command has selected.
 pub(super) struct Agents<'c> {
     connect: &'c dyn Connect,
     selected: BTreeSet<HostName>,
@@ -38,7 +38,7 @@ impl<'c> Agents<'c> {
         answers.map_err(|error| with_causes(&error))
     }
 
-    /// Forgets the failed connections, so that they are tried again.
+    /// Removes the failed connection attempts from the cache, so that the next query to such an agent connects again.
     pub(super) fn retry(&mut self) {
         self.open.retain(|_, host| host.is_ok());
     }

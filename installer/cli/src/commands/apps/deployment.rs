@@ -18,7 +18,8 @@ use services::apps::health::Condition;
 use services::apps::volumes::blocks_rolling_restart;
 use services::apps::{AppDefinition, Dependencies, Update};
 
-/// The delay between two polls of Marathon, and before a request is retried. The wait happens on the remote host.
+/// The delay between two polls of Marathon, and before a request is retried. The remote host that sends the request
+/// does the sleeping.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// How long the same tasks must stay up before their app counts as running. Tasks that crash often do so within
@@ -29,13 +30,13 @@ const STEADY: Duration = Duration::from_secs(5);
 /// running.
 type RunningSince = BTreeMap<String, (Vec<String>, Instant)>;
 
-/// How apps are launched or restarted.
+/// The options and the progress of one `apps launch` or `apps restart` command.
 pub(super) struct Deployment {
-    /// Whether an app's unfinished deployment is cancelled.
+    /// Whether to cancel an app's unfinished Marathon deployment, so that the new request is accepted.
     force: bool,
     /// Whether to wait for the tasks to start.
     waits: bool,
-    /// The deadline for all waiting.
+    /// The time at which the command stops waiting for tasks to start. All apps share this deadline.
     until: Instant,
     sightings: RunningSince,
     reminder: Reminder,
@@ -174,10 +175,11 @@ impl Deployment {
         Ok(Outcome { changes, ..self.request(session, id, Some(&current), &calls)? })
     }
 
-    /// Sends `calls` for an app in order, retrying while Marathon reports the app as locked.
+    /// Sends the requests in `calls` for one app, in order. A request is retried while Marathon reports the app as
+    /// locked.
     ///
-    /// If the app was already being deployed, the first call is not retried. Each later call is retried for longer,
-    /// because it must wait for the deployment that the previous call started.
+    /// If the app was already being deployed, the first request is not retried. Each later request is retried for
+    /// longer, because it must wait for the deployment that the previous request started.
     fn request(
         &self,
         session: &mut Session<'_, '_>,
@@ -227,7 +229,8 @@ impl Deployment {
                 continue;
             }
             let view = view.get_or_insert_with(|| session.view().unwrap_or_default());
-            // If the app is failing, do not append the cause, because the outcome's text already describes the failure.
+            // For an app with failing tasks, leave out the cause of its condition, because `outcome.text` already
+            // describes the failure.
             let cause = view
                 .app(&outcome.id)
                 .map(|app| view.condition(app))
@@ -245,8 +248,9 @@ impl Deployment {
         has_any
     }
 
-    /// Polls the tasks of an app whose deployment Marathon has accepted. The outcome remains `Accepted` until the same
-    /// tasks have run for `STEADY`, the deadline passes, or the command is interrupted.
+    /// Polls the tasks of an app whose deployment Marathon has accepted, and returns the app's new outcome. The outcome
+    /// remains `Accepted` while the command should keep waiting. The wait ends once the same tasks have run for
+    /// `STEADY`. It also ends at the deadline, or on an interrupt.
     fn poll_app(&mut self, session: &mut Session<'_, '_>, id: &str, pause: Duration) -> Outcome {
         let state =
             match session.marathon.call(&Call::app(id), pause).map(|json| AppState::read(&json["app"])) {
@@ -292,7 +296,8 @@ fn refused(id: &str, error: &MarathonError) -> Outcome {
     }
 }
 
-/// Whether an app has all its tasks, and has had the same ones for a while.
+/// Whether all tasks of an app are running, and the same tasks have been running for at least `STEADY`. Updates the
+/// app's entry in `sightings`.
 fn is_steady(state: &AppState, sightings: &mut RunningSince) -> bool {
     let earlier = sightings.remove(&state.id);
     if !state.is_done() {

@@ -68,7 +68,7 @@ pub(super) fn restart(common: &Common, args: &RestartArgs) -> Result<Exit, Failu
     })
 }
 
-/// Adds the definitions in a JSON file, and reports all errors at once.
+/// Adds the app definitions in the JSON `file` to `definitions`. If the file has errors, reports all of them at once.
 fn read(file: &Utf8Path, definitions: &mut Definitions) -> Result<(), Failure> {
     let bytes = local::read_limited(file).map_err(Failure::usage)?;
     let text = Source::decode(file.as_str(), &bytes)
@@ -101,7 +101,8 @@ fn difference(session: &mut Session<'_, '_>, app: &AppDefinition, keeps_instance
     Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, text) }
 }
 
-/// Reports the apps that Marathon has in `groups` but that are not among the launched `apps`.
+/// Returns an `Unlisted` outcome for each app that exists in one of the Marathon `groups` but is not among the launched
+/// `apps`.
 fn unlisted(session: &mut Session<'_, '_>, groups: &[String], apps: &[AppDefinition]) -> Vec<Outcome> {
     let mut seen: BTreeSet<String> = apps.iter().map(AppDefinition::id).collect();
     let mut outcomes = Vec::new();

@@ -29,7 +29,7 @@ pub(super) fn run(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
     })
 }
 
-/// A table of the tasks of all apps in the view.
+/// Formats a table with one row for each task of the apps in `view`.
 fn tasks(view: &View, cluster: &Cluster) -> String {
     let row = |task: Task| {
         let state = match (&task.since, &task.state) {

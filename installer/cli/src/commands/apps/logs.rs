@@ -1,6 +1,7 @@
-//! `apps logs`, which also provides the task output that is shown when a launch times out.
+//! `apps logs`: prints the output of an app's tasks. `apps launch` also uses this module, to show task output when a
+//! launch times out.
 //!
-//! Task output may contain secrets, so it is never written to a journal.
+//! Task output may contain secrets, so it is never written to the journal file that records the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,13 +23,13 @@ use services::apps::view::App;
 /// The maximum number of tasks whose output is shown.
 const MOST_TASKS: usize = 20;
 
-/// The number of lines per stream that are shown after a failed launch.
+/// How many lines of a task's stdout, and how many of its stderr, are shown after a failed launch.
 const LINES_AFTER_FAILURE: u32 = 10;
 
 /// The maximum number of apps whose output is shown after a failed launch.
 const MOST_FAILURES: usize = 5;
 
-/// The pause between two reads.
+/// With `--follow`, the pause between two polls for new task output.
 const PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) fn run(common: &Common, args: &LogsArgs) -> Result<Exit, Failure> {
@@ -39,8 +40,8 @@ pub(super) fn run(common: &Common, args: &LogsArgs) -> Result<Exit, Failure> {
             Err(error) if error.is_unknown() => return Ok(vec![Outcome::unknown(id)]),
             Err(error) => return Ok(vec![Outcome::failed(id, with_causes(&error))]),
         };
-        // The last failed task that Marathon remembers can be older than the exited task that is shown below. Mark that
-        // failed task as seen, so that `--follow` does not show it as new.
+        // With `--follow`, mark the last failed task that Marathon remembers as already seen. That task can be older
+        // than the exited task that is printed below, and would otherwise be printed later as if it were new.
         let mut seen: BTreeSet<String> = match args.follow {
             true => self::runs(session, id, false, Duration::ZERO)
                 .into_iter()
@@ -100,7 +101,7 @@ fn follow(
     mut problems: BTreeSet<String>,
 ) -> Option<Outcome> {
     problems.iter().for_each(|problem| eprintln!("warning: {problem}"));
-    // Tasks that start from now on are shown from their beginning.
+    // For tasks that start from now on, show all output instead of only the last lines.
     tail.lines = u32::MAX;
     while !session.is_cancelled() && !is_output_closed() {
         match runs(session, &args.app, false, PAUSE) {
@@ -133,7 +134,8 @@ fn is_output_closed() -> bool {
     poll(&mut watched, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok_and(|ready| ready > 0)
 }
 
-/// For each app that did not start in time because of problems with its tasks, shows the latest output of one task.
+/// For each app whose launch timed out with failed or unhealthy tasks, prints the latest output of one of the app's
+/// tasks.
 pub(super) fn show_failing_tasks(session: &mut Session<'_, '_>, outcomes: &[Outcome]) {
     let is_troubled = |it: &&Outcome| {
         it.word == AppOutcome::Waiting && it.state.as_ref().is_some_and(AppState::has_trouble)
@@ -171,11 +173,12 @@ fn runs(
 #[derive(Default)]
 struct Tail {
     readers: Vec<Reader>,
-    /// The number of lines to show when a stream is read for the first time.
+    /// How many of the last lines to show when a task's stdout or stderr is read for the first time.
     lines: u32,
-    /// The IDs of the tasks that were read.
+    /// The IDs of the tasks that are already known, so that `--follow` does not show an exited task as new.
     seen: BTreeSet<String>,
-    /// The stream whose heading was printed last.
+    /// The task and the stream (stdout or stderr) of the last heading that was printed. More lines from the same stream
+    /// need no new heading.
     heading: Option<(TaskRun, Stream)>,
 }
 

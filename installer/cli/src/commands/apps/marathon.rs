@@ -19,7 +19,7 @@ pub(in crate::commands) struct Marathon<'f, 'h> {
     pub(super) run: &'f mut Run<'h>,
     on: &'h ClusterHost,
     port: u16,
-    /// The instance's version and leader.
+    /// The Marathon instance's version, and the leader that it reports.
     pub(in crate::commands) info: Info,
 }
 
@@ -83,12 +83,12 @@ impl<'f, 'h> Marathon<'f, 'h> {
         ))
     }
 
-    /// The instance's port.
+    /// The HTTP port of this Marathon instance.
     pub(in crate::commands) fn port(&self) -> u16 {
         self.port
     }
 
-    /// The instance's host.
+    /// The name of the host that runs this Marathon instance.
     pub(in crate::commands) fn name(&self) -> &model::HostName {
         &self.on.name
     }
@@ -115,7 +115,7 @@ impl<'f, 'h> Marathon<'f, 'h> {
         call(self.host(on.name.as_str())?, on, port, call_, pause)
     }
 
-    /// The IDs of the apps below a group, sorted.
+    /// Returns the sorted IDs of all apps in the Marathon group `group` and its subgroups.
     pub(super) fn apps_below(&mut self, group: &str) -> Result<Vec<String>, MarathonError> {
         let listed = self.call(&Call::apps_below(group), Duration::ZERO)?;
         let ids = listed["apps"]
@@ -128,13 +128,14 @@ impl<'f, 'h> Marathon<'f, 'h> {
         Ok(ids)
     }
 
-    /// Explains why an app is in its current condition, with the same text as `status` and `apps list`.
+    /// Returns the reason why the app `id` is stuck, failing or otherwise not running normally, if one is known.
+    /// `status` and `apps list` show the same text.
     pub(super) fn cause(&mut self, id: &str) -> Option<String> {
         let view = self.run.view().ok()??;
         view.condition(view.app(id)?).1
     }
 
-    /// The connection to a host of the run.
+    /// Returns the connection to the host `name`. Fails if that host is not selected or could not be connected to.
     pub(super) fn host(&mut self, name: &str) -> Result<&mut (dyn Host + 'h), HostError> {
         match self
             .run

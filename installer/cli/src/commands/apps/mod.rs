@@ -215,8 +215,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
 }
 
-/// Renders the selected samples. A sample that this Marathon version cannot run is an error if it was requested by
-/// name, and is skipped otherwise.
+/// Renders the sample applications in `names`, or all samples if `names` is empty. If this Marathon version cannot run
+/// a sample, that is an error for a sample in `names`. With empty `names`, such a sample is skipped.
 fn rendered(
     catalogue: &Catalogue,
     cluster: &Cluster,

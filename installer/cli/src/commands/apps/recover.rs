@@ -1,4 +1,4 @@
-//! `apps recover`: executes the steps of a [`Recovery`].
+//! `apps recover`: restores a task's data from a lost persistent volume, by executing the steps of a [`Recovery`].
 
 use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use services::apps::recovery::{Choice, Recovery, Step};
 use services::apps::view::App;
 use transport::Command;
 
-/// The interval for polling the application.
+/// The pause between two polls of the application's state in Marathon.
 const PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> {
@@ -89,8 +89,8 @@ pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> 
     })
 }
 
-/// Fails if another run holds a host's lock, because a drain or another recovery could scale the application
-/// concurrently.
+/// Fails if another run of this tool holds the lock of any host. That run could be draining an agent or recovering a
+/// volume, and so could scale the application at the same time as this command.
 fn require_no_concurrent_run(session: &Session<'_, '_>) -> Result<(), Failure> {
     let mut errors = session
         .marathon
@@ -161,8 +161,8 @@ fn execute(
 ) -> Result<Outcome, MarathonError> {
     let id = &recovery.app.clone();
     let is_release = recovery.sources.is_empty();
-    // A recovery that only releases volumes takes a single request and leaves nothing to undo, so no recovery record is
-    // written for it.
+    // Store a recovery record, so that an interrupted recovery can be resumed. No record is needed if volumes are only
+    // released, because that takes a single request and leaves nothing to undo.
     if !is_release {
         record(session, &recovery)?;
     }

@@ -23,7 +23,8 @@ use services::apps::{AppDefinition, Catalogue};
 /// The only `apps` command that changes hosts. It connects to all agents and takes the host locks.
 pub(super) const RECOVER: &str = "apps recover";
 
-/// A command's access to the cluster.
+/// Everything that an `apps` command works with: its options, the cluster, and the connections to Marathon and the
+/// agents.
 pub(super) struct Session<'s, 'h> {
     pub(super) common: &'s Common,
     pub(super) prepared: &'s Prepared,
@@ -47,10 +48,11 @@ impl Session<'_, '_> {
         self.marathon.run.view()?.ok_or_else(|| Failure::new(Exit::HostFailed, silent))
     }
 
-    /// Returns the failed outcome for an app whose change is prevented by `obstacle`.
+    /// Returns the failed outcome for an app that cannot be changed for the reason `obstacle`.
     ///
-    /// If an unfinished agent drain has scaled the app down, the drain is reported instead of `obstacle`. In that
-    /// state, the app's volumes look orphaned although they are not.
+    /// If an unfinished agent drain has scaled the app down, the drain is reported instead of `obstacle`. The volumes
+    /// of the stopped tasks then look orphaned (no longer needed by any instance), although they are needed again after
+    /// the drain.
     pub(super) fn blocked(&mut self, id: &str, obstacle: Explanation) -> Outcome {
         match self.view().is_ok_and(|view| view.app(id).is_some_and(|app| app.is_drained)) {
             true => Outcome::failed(
@@ -61,8 +63,8 @@ impl Session<'_, '_> {
         }
     }
 
-    /// Renders the apps of these samples for the running Marathon version, or for the release's version if Marathon
-    /// reports none.
+    /// Renders the app definitions of the sample applications in `names`, for the Marathon version that is running. If
+    /// Marathon reports no version, uses the Marathon version of the inventory's release.
     pub(super) fn samples(
         &self,
         catalogue: &Catalogue,
@@ -82,8 +84,8 @@ impl Session<'_, '_> {
     }
 }
 
-/// Connects to the Marathon and master hosts, calls `work`, shows and records its outcomes, and returns the exit
-/// status.
+/// Runs an `apps` command that contacts the cluster. Connects to the Marathon and master hosts and calls `work`, which
+/// returns an outcome for each app. Then prints and records those outcomes, and returns the exit status.
 pub(super) fn with_hosts(
     common: &Common,
     args: &HostArgs,

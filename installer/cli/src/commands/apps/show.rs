@@ -10,9 +10,9 @@ use services::apps::api::AppState;
 use services::apps::health::Condition;
 use services::apps::view::View;
 
-/// The result for one app.
+/// The result of an `apps` command for one app.
 pub(super) struct Outcome {
-    /// The result in a word.
+    /// The kind of result, which is printed as one word such as `running` or `failed`.
     pub(super) word: AppOutcome,
     /// The app ID.
     pub(super) id: String,
@@ -22,34 +22,35 @@ pub(super) struct Outcome {
     pub(super) text: String,
     /// Whether the command succeeded for the app.
     pub(super) ok: bool,
-    /// The changes that were or would be made, one per line.
+    /// The changes to the app that the command made, or would make in a dry run. Each entry is one line of output.
     pub(super) changes: Vec<String>,
 }
 
 impl Outcome {
-    /// A result without the app's state.
+    /// Creates the result for the app `id`, with no task state and no list of changes.
     pub(super) fn new(word: AppOutcome, id: &str, text: impl Into<String>) -> Self {
         let ok = !matches!(word, AppOutcome::Failed | AppOutcome::Waiting);
         Self { word, id: id.to_owned(), state: None, text: text.into(), ok, changes: Vec::new() }
     }
 
-    /// A failure, with its reason.
+    /// Creates a failed result for the app `id`, with `why` as the error message.
     pub(super) fn failed(id: &str, why: impl Into<Explanation>) -> Self {
         Self::new(AppOutcome::Failed, id, why.into().to_string())
     }
 
-    /// The failure for an ID that Marathon does not know.
+    /// Creates the failed result for an app ID that does not exist in Marathon.
     pub(super) fn unknown(id: &str) -> Self {
         Self::failed(id, Explanation::new("the app does not exist in Marathon", "`apps list` shows all apps"))
     }
 
-    /// The result as a line of `--json` and of journals.
+    /// Converts the result to the JSON line that is printed with `--json` and written to the run's journal file.
     pub(super) fn line(&self) -> Answer<'_> {
         answer(&self.id, self.state.as_ref(), Some(&self.text), Reported::Outcome(self))
     }
 }
 
-/// Shows results, as a JSON object or a line each.
+/// Prints the result for each app: as a JSON object if `json` is set, and otherwise as text followed by the app's
+/// tasks.
 pub(super) fn outcomes(json: bool, outcomes: &[Outcome]) {
     for outcome in outcomes {
         let Outcome { word, id, state, text, .. } = outcome;
@@ -89,7 +90,7 @@ pub(super) fn count(outcomes: &[Outcome]) -> String {
     commas(counts.into_iter().map(|(word, count)| format!("{} {word}", quantity(count, "app"))))
 }
 
-/// What a command reports about an app.
+/// What a command reports about an app: the result of an operation, or for `apps list`, the app's current condition.
 enum Reported<'a> {
     Outcome(&'a Outcome),
     Condition(Condition),

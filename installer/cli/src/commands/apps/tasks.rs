@@ -1,4 +1,5 @@
-//! `verify --tasks` and `--policy`: access to Marathon and the hosts through the run's sessions.
+//! Gives the tests of `verify --tasks` and `verify --policy` access to Marathon and the hosts, through the run's SSH
+//! sessions.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -18,10 +19,12 @@ use model::diagnostic::with_causes;
 use services::apps::api::Call;
 use services::apps::tasks::{Access, AccessError, Setup};
 
-/// Fails if another run holds host locks and this run has not locked a majority of the Marathon hosts.
+/// Keeps two runs of this tool from launching test tasks at the same time, because they would remove each other's
+/// tasks.
 ///
-/// Two concurrent runs would remove each other's test tasks, and only one run can lock a majority. Locks on hosts
-/// without Marathon do not matter, because the test tasks can run on other hosts.
+/// If another run has locked a Marathon host, this function fails unless this run has locked a majority of the Marathon
+/// hosts. Only one run can have that majority. Locks on hosts without Marathon do not matter, because the test tasks
+/// can run on other hosts.
 pub(in crate::commands) fn refuse_second_run(run: &Run<'_>) -> Result<(), Failure> {
     let hosts: Vec<&HostRun<'_>> = run.hosts.iter().filter(|host| host.resolved.has("marathon")).collect();
     let held = hosts.iter().filter_map(|host| match &host.connection {
@@ -91,7 +94,8 @@ impl Access for OnHosts<'_, '_> {
 
     fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer> {
         let answers = self.host(host).and_then(|(_, host)| host.ask(questions, pause).ok());
-        // If the host cannot be queried, return empty responses, which the checks then report.
+        // If the host cannot be queried, return an empty response for each query. The test's checks then report the
+        // missing responses.
         answers.unwrap_or_else(|| vec![Answer::Nothing; questions.len()])
     }
 

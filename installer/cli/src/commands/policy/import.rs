@@ -1,4 +1,4 @@
-//! `policy --import`: prints the policy of a running cluster as tables.
+//! `policy --import`: prints the network policy of a running cluster as TOML tables for the inventory.
 
 use std::time::Duration;
 
@@ -17,8 +17,7 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     prepared.desired.retain(|host| host.policy.is_some());
     let (declared, reporter) = (&prepared.cluster.policy, common.reporter()?);
     let mut run = prepared.gather_facts(&reporter)?;
-    // Use the first selected agent. Any agent can read the policy, including one that is not responsible for applying
-    // it.
+    // Read the policy on the first selected agent. Only one agent applies the policy, but every agent can read it.
     let desired = prepared.desired.first().and_then(|host| host.policy.clone());
     let Some((desired, host)) = desired.zip(run.hosts.first_mut()) else {
         return Err(Failure::usage(match &declared.host {

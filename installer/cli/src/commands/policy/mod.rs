@@ -19,7 +19,7 @@ use config::resolve::Cluster;
 use model::diagnostic::quantity;
 use policy::{Declared, warnings};
 
-/// The number of warnings that are shown.
+/// The maximum number of policy warnings that are printed. Further warnings are only counted.
 const WARNINGS: usize = 100;
 
 /// Arguments of `policy`.

@@ -37,7 +37,7 @@ struct Cell<'a> {
     class: &'static str,
 }
 
-/// The rules of a group.
+/// The table on the page that shows the tags and rules of one netgroup or network.
 #[derive(Serialize)]
 struct Table {
     name: String,
@@ -48,7 +48,8 @@ struct Table {
 #[derive(Serialize)]
 struct List {
     direction: Direction,
-    /// Each rule's text, and the inventory line that declares it or `default`.
+    /// For each rule, its text and its origin. The origin is the inventory line that declares the rule, or the word
+    /// `default`.
     rules: Vec<[String; 2]>,
 }
 
@@ -82,7 +83,8 @@ pub(super) fn page(cluster: &str, declared: &Declared) -> Result<String, tera::E
     Ok(escape(&tera.render(NAME, &Context::from_serialize(&page)?)?).into_owned())
 }
 
-/// Formats a location as a line number, adding the file name if it is an included file.
+/// Formats a position in the inventory as `line N`. For a position in a file that the inventory includes, the file name
+/// is added.
 fn line_of(place: &model::diagnostic::Place) -> String {
     match place.source().directory() {
         Some(_) => format!("{}, line {}", place.source().name(), place.line()),

@@ -1,5 +1,5 @@
-//! Lays out the network policy diagram. Groups and other senders are boxes on an ellipse, and each allowed connection
-//! to a group is an arrow.
+//! Lays out the network policy diagram. Netgroups, networks and other senders are drawn as boxes, arranged on an
+//! ellipse. Each allowed connection to a netgroup or network is drawn as an arrow.
 
 use std::f64::consts::{PI, TAU};
 
@@ -8,12 +8,12 @@ use serde::Serialize;
 use model::diagnostic::shortened;
 use policy::{Kind, Matrix, Party, Reach};
 
-/// The label of the box whose arrows apply to every sender.
+/// The label of the box that stands for all senders. An arrow from this box means that anyone may connect.
 const ANYONE: &str = "anyone";
 
 /// The maximum length of a label in characters. The tooltip shows the full text.
 const LONGEST_TEXT: usize = 26;
-/// The maximum number of arrows that get labels. More would be unreadable.
+/// Arrows get text labels only if the diagram has at most this many arrows. More labels would be unreadable.
 const LABELLED: usize = 40;
 
 // Lengths in pixels.
@@ -51,7 +51,7 @@ struct Arrow {
     title: String,
     label: String,
     is_certain: bool,
-    /// The start, the control point and the end of its curve.
+    /// The arrow's curve: its start point, its Bézier control point and its end point.
     curve: [Point; 3],
     label_at: Point,
 }
@@ -69,7 +69,8 @@ struct Rectangle {
     height: f64,
 }
 
-/// The matrix indexes of a sender and a receiver, and the traffic that is allowed between them.
+/// An allowed connection: the index of the sender and the index of the receiver in `Matrix::parties`, and the traffic
+/// that is allowed.
 type Link = (usize, usize, Reach);
 
 impl Picture {
@@ -102,11 +103,11 @@ impl Picture {
     }
 }
 
-/// Returns the allowed connections to tasks, and whether the last party of the matrix is drawn as "anyone".
+/// Returns the allowed connections to tasks, and whether the diagram has a box labelled "anyone".
 ///
-/// The last party represents all addresses that the policy does not list. It is drawn as "anyone" if every other sender
-/// is allowed at least the same traffic. In that case, arrows from other senders are omitted where they would repeat an
-/// arrow from "anyone".
+/// The last entry of `matrix.parties` represents all addresses that the policy does not list. That entry is labelled
+/// "anyone" if every other sender is allowed at least the same traffic. In that case, arrows from other senders are
+/// omitted where they would repeat an arrow from "anyone".
 fn links(matrix: &Matrix<'_>) -> (Vec<Link>, bool) {
     let column = |party: &Party| -> Vec<Reach> {
         matrix.parties.iter().filter_map(|(_, from)| matrix.reach(from, party)).collect()

@@ -116,8 +116,8 @@ pub(super) fn answer(
     Ok(exit)
 }
 
-/// For a connection between a host and a task, returns that host if the verdict would be different when the task runs
-/// on the same host.
+/// Checks whether the verdict for a connection between a host and a task would be different if the task ran on that
+/// same host. If so, returns the host's name.
 fn differs_on_own_host(
     declared: &Declared,
     ends: [Party; 2],
