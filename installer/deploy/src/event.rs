@@ -1,4 +1,4 @@
-//! Events of a run, sent by workers and shown by one consumer.
+//! The events of a run. Worker threads send them over a channel to a single consumer, which shows them.
 
 use std::net::IpAddr;
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -19,11 +19,12 @@ pub struct Events(Sender<Message>);
 /// A message to the consumer of events.
 #[derive(Debug)]
 pub enum Message {
-    /// An event to show and to record.
+    /// An event that is shown to the operator and written to the log files.
     Event(Box<Event>),
-    /// A line for the journal and the log file only; the command shows its content itself.
+    /// A JSON line that is written to the run's journal and the log file, but is not printed. The command prints the
+    /// same content itself.
     Record(Json),
-    /// A request to reply once all earlier messages have been shown.
+    /// Asks the consumer to reply on this channel once it has shown all earlier messages.
     Flush(Sender<()>),
 }
 
@@ -285,7 +286,7 @@ impl Totals {
         totals
     }
 
-    /// Whether every host succeeded.
+    /// Whether no host failed, was unreachable or was skipped.
     pub fn all_well(&self) -> bool {
         self.failed + self.unreachable + self.skipped == 0
     }

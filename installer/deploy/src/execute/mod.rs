@@ -21,30 +21,32 @@ use model::Digest;
 use planner::plan::{Action, HostPlan};
 use planner::rollout::{Graph, IfLeader, Node, NodeId};
 
-/// A host with its plan.
+/// The executor's work for one host: the plan to execute, and the connection to execute it on.
 pub struct HostTask<'a> {
     /// The host's plan.
     pub plan: &'a HostPlan,
-    /// The receipt (the host's record of what the tool installed) to store before execution. It lists everything that
-    /// may be on the host if the run is interrupted. `None` if the run installs nothing.
+    /// The receipt to store on the host before the plan is executed. A receipt is the host's record of what the tool
+    /// installed. This one lists everything that may be on the host if the run is interrupted. `None` if the run
+    /// installs nothing.
     pub intent: Option<Receipt>,
     /// The digests of the uploaded packages that the host needs, either to install them or to serve them as a mirror.
     pub needed: Vec<Digest>,
-    /// The mutable state of the task. A host's graph nodes run one at a time, so only one of them locks the state at
-    /// any moment.
+    /// The connection to the host and the result so far. Only one group of the host's steps runs at a time, so this
+    /// mutex is never contended.
     pub state: Mutex<TaskState<'a>>,
 }
 
 /// The part of a [`HostTask`] that changes during execution.
 pub struct TaskState<'a> {
-    /// The host.
+    /// The connection to the host.
     pub host: &'a mut dyn Host,
-    /// The result so far.
+    /// The result of the steps that were executed on the host so far.
     pub executed: &'a mut Executed,
 }
 
 impl<'a> HostTask<'a> {
-    /// Locks the state. A poisoned mutex is ignored, because the host's remaining steps are skipped after a panic.
+    /// Locks the task's mutable state. A poisoned mutex is ignored, because the host's remaining steps are skipped
+    /// after a panic.
     fn state(&self) -> MutexGuard<'_, TaskState<'a>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -55,9 +57,9 @@ impl<'a> HostTask<'a> {
 pub struct Executed {
     /// The number of completed steps that changed the host.
     pub changes: usize,
-    /// The failed step with its error.
+    /// If a step failed, the description of that step and its error.
     pub failed: Option<(String, HostError)>,
-    /// The reason for skipping the remaining steps, if none of the host's own steps failed.
+    /// Why the host's remaining steps were skipped. It is set only if none of the host's own steps failed.
     pub skipped: Option<String>,
 }
 
@@ -80,10 +82,11 @@ pub fn execute(
     events: &Events,
 ) -> Result<(), rayon::ThreadPoolBuildError> {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(forks.clamp(1, tasks.len().max(1))).build()?;
-    // Workers send the outcome of each graph node. `None` means that the node was postponed, because it would restart
-    // the current leader of a quorum.
+    // Workers send the outcome of each graph node over this channel. An outcome of `None` means that the node was
+    // postponed, because it would restart the current leader of a quorum service such as ZooKeeper.
     let (over, turns) = channel::<(NodeId, Option<NodeOutcome>)>();
-    // Every graph node belongs to a host that has a plan, and therefore a task.
+    // This lookup always finds a task, because every graph node belongs to a host with a plan, and each such host has a
+    // task.
     let task_of = |node: NodeId| tasks[graph.nodes[node].host].as_ref();
     // The scheduler runs on the calling thread, so that all threads of the pool can work on hosts.
     pool.in_place_scope_fifo(|scope| {
@@ -154,8 +157,8 @@ impl NodeResult {
     }
 }
 
-/// Whether `node` would restart a quorum member that is currently the leader. Connection errors are ignored here,
-/// because the node's first step reports them.
+/// Whether the steps of `node` would restart the current leader of a quorum service, such as ZooKeeper. A connection
+/// error is ignored here, because the node's first step reports it.
 fn leads(node: &Node, task: &HostTask<'_>) -> bool {
     node.if_leader.as_deref().is_some_and(|IfLeader { units, .. }| {
         let probes = units.iter().flat_map(|unit| unit.health.clone()).collect();
@@ -164,7 +167,7 @@ fn leads(node: &Node, task: &HostTask<'_>) -> bool {
     })
 }
 
-/// Executes the steps of a node in order, until one fails.
+/// Executes the steps of one graph node on its host, in order, and stops at the first failure.
 fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> NodeResult {
     let Node { steps, after, .. } = node;
     let mut state = task.state();
@@ -185,8 +188,9 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
         return NodeResult { changes, failed: Some(("prepare the host".to_owned(), error)) };
     }
     for batch in batches(steps, task.plan) {
-        // Guarded steps make changes that can lock the operator out, and the host reverts them unless they are
-        // confirmed. Even after an interrupt, they therefore continue up to the confirmation step.
+        // After an interrupt, stop here unless the step is guarded. A guarded step makes a change that can lock the
+        // operator out, and the host reverts that change unless a later step confirms it. Guarded steps therefore
+        // continue up to that confirmation.
         if cancel.is_cancelled() && !task.plan.is_guarded(batch[0]) {
             return interrupted(batch[0], changes);
         }
@@ -199,8 +203,8 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
     NodeResult { changes, failed: None }
 }
 
-/// Stores the receipt that lists what the run may leave on the host. If the plan uploads files, first deletes the
-/// cached uploads that are no longer needed.
+/// Prepares a host for its first change. Stores the receipt, which lists everything that the run may install on the
+/// host. If the plan uploads files, also deletes the earlier uploads that are no longer needed.
 fn prepare(host: &mut dyn Host, task: &HostTask<'_>) -> Result<(), HostError> {
     let Some(intent) = task.intent.as_ref().filter(|_| task.plan.changes() > 0) else { return Ok(()) };
     host.keep_with_next_change(intent)?;
@@ -220,7 +224,7 @@ pub(crate) fn execute_step(
     do_batch(host, &[index], plan, events).failed.map_or(Ok(()), Err)
 }
 
-/// Executes the steps of a batch, until one fails.
+/// Executes the steps of `plan` whose indexes are in `batch`, and stops at the first failure.
 fn do_batch(host: &mut dyn Host, batch: &[usize], plan: &HostPlan, events: &Events) -> NodeResult {
     let name = &plan.host;
     let actions: Vec<&Action> = batch.iter().map(|index| &plan.steps[*index].action).collect();
@@ -266,7 +270,7 @@ fn do_batch(host: &mut dyn Host, batch: &[usize], plan: &HostPlan, events: &Even
 }
 
 /// Groups `steps` into batches, each of which takes one round trip to the host. Consecutive steps share a batch if
-/// their actions have the same batch kind. A step without a batch kind runs alone.
+/// `batch()` returns the same value for their actions. A step for which it returns `None` runs alone.
 fn batches<'a>(steps: &'a [usize], plan: &'a HostPlan) -> impl Iterator<Item = &'a [usize]> {
     let batch = |index: &usize| plan.steps[*index].action.kind().batch();
     steps.chunk_by(move |a, b| batch(a).is_some() && batch(a) == batch(b))

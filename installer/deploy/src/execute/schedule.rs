@@ -7,11 +7,11 @@ use std::collections::VecDeque;
 
 use planner::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
-/// The reason for skipping steps that can never begin.
+/// The message for steps that are skipped because a dependency cycle keeps them from ever starting.
 const DEADLOCK: &str = "the remaining steps have a dependency cycle, which is a bug in this tool: apply the \
      inventory changes in separate runs, and report the bug with the plan";
 
-/// The result of a node.
+/// The result of a graph node, which is a group of consecutive steps on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NodeOutcome {
     /// All steps were completed.
@@ -37,70 +37,72 @@ enum State {
 #[derive(Debug, Clone, Default)]
 struct NodeState {
     state: State,
-    /// The nodes that directly follow this one on the same host.
+    /// The graph nodes on the same host that come directly after this node, and so must wait for it.
     followers: Vec<NodeId>,
     /// The gates (conditions that other nodes wait for) that depend on this node's outcome.
     counts_for: Vec<GateId>,
-    /// Set if this node's host is out of service and the node may bring it back. The value is the index of the rollout
-    /// window that counts the host as unavailable.
+    /// Set if this node's host is out of service and the node's steps may bring it back. The value is the index of the
+    /// rollout window (a limit on concurrent restarts) that counts the host as unavailable.
     returns_to: Option<usize>,
-    /// Set if this node was postponed because it restarts a quorum's leader. The value is the gate that opens once the
-    /// other members have been restarted.
+    /// Set if this node was postponed because it restarts the leader of a quorum service. The value is the gate (a
+    /// condition on other nodes) that opens once the service's other members have been restarted.
     postponed_by: Option<GateId>,
 }
 
-/// The state of a gate, which is a condition on a set of nodes: how many of those nodes are unfinished, done and
-/// failed.
+/// The state of a gate. A gate is a condition on a set of graph nodes, which other nodes wait for. `open`, `done` and
+/// `failed` count the unfinished, completed and failed nodes of that set.
 #[derive(Debug, Clone, Default)]
 struct GateState {
     open: usize,
     done: usize,
     failed: usize,
-    /// The nodes that wait for the gate.
+    /// The graph nodes that cannot start until this gate's condition is met.
     behind: Vec<NodeId>,
 }
 
 /// The state of a rollout window, which limits concurrent restarts.
 #[derive(Debug, Clone, Default)]
 struct WindowState {
-    /// The waiting nodes.
+    /// The graph nodes that are ready to restart a service, and are waiting for a free slot under the concurrency
+    /// limit.
     queue: VecDeque<NodeId>,
     running: usize,
     failures: usize,
     /// Whether a restart has already failed because another program was using the service's port. The first such
     /// failure is not counted in `failures`.
     has_tolerated_conflict: bool,
-    /// The number of hosts that are out of service for a reason other than a running restart.
+    /// The number of hosts that are out of service, not counting those that this run is restarting right now.
     unavailable: usize,
-    /// The number of unfinished nodes that may bring an unavailable host back into service.
+    /// The number of unfinished graph nodes whose steps may bring an unavailable host back into service.
     pending_recoveries: usize,
 }
 
-/// The state of a graph during execution; nodes, gates and windows have the graph's order.
+/// The state of the execution graph while it runs. `nodes`, `gates` and `windows` have the same indexes as the lists of
+/// the same names in `graph`.
 pub(super) struct Schedule<'g> {
     graph: &'g Graph,
     nodes: Vec<NodeState>,
     gates: Vec<GateState>,
     windows: Vec<WindowState>,
-    /// The number of unfinished nodes.
+    /// The number of graph nodes that have neither finished nor been skipped.
     left: usize,
-    /// The number of running nodes.
+    /// The number of graph nodes whose steps are being executed now.
     running: usize,
 }
 
-/// The scheduler's decisions after a node has finished.
+/// Which graph nodes the executor should start or skip next.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Decisions {
-    /// Nodes to start now.
+    /// The graph nodes to start now.
     pub(super) begin: Vec<NodeId>,
-    /// Nodes that are skipped, with the reason.
+    /// The graph nodes to skip, each with the reason.
     pub(super) skip: Vec<(NodeId, String)>,
 }
 
 /// The result of simulating a graph: the nodes that would not run even if every step succeeded.
 #[derive(Debug)]
 pub(crate) struct Simulation {
-    /// The skipped nodes, each with the reason.
+    /// The graph nodes that would be skipped, each with the reason.
     pub(crate) skipped: Vec<(NodeId, String)>,
     /// The nodes that are part of a dependency cycle or depend on one.
     pub(crate) stuck: Vec<NodeId>,
@@ -144,7 +146,7 @@ impl<'g> Schedule<'g> {
         Self { graph, left: nodes.len(), nodes, gates, windows, running: 0 }
     }
 
-    /// The nodes that can start immediately.
+    /// Begins the execution: returns the graph nodes to start or skip immediately.
     pub(super) fn start(&mut self) -> Decisions {
         let mut turn = Decisions::default();
         self.consider((0..self.graph.nodes.len()).collect(), &mut turn);
@@ -157,8 +159,8 @@ impl<'g> Schedule<'g> {
         if let Some(window) = self.graph.nodes[node].window {
             let window = &mut self.windows[window];
             window.running -= 1;
-            // Count the failure against the rollout only if the host was in service before. Otherwise the change is not
-            // to blame.
+            // Count a failed restart towards the rollout's failure limit only if the host was in service before. If the
+            // host was already down, the change being rolled out is not to blame.
             if ended != NodeOutcome::Done && self.nodes[node].returns_to.is_none() {
                 // Tolerate the first restart that fails because its port is taken, so that a user who occupies the port
                 // on one host cannot stop the whole rollout. A second such failure suggests that the change itself is
@@ -173,15 +175,15 @@ impl<'g> Schedule<'g> {
         self.after_node(next)
     }
 
-    /// Removes a finished or postponed node from the count of running nodes, and checks whether the `next` nodes can
-    /// start.
+    /// Called when a running graph node has finished or was postponed. Lowers the count of running nodes, and decides
+    /// whether the nodes in `next` can start.
     fn after_node(&mut self, next: VecDeque<NodeId>) -> Decisions {
         let mut turn = Decisions::default();
         self.running -= 1;
         self.consider(next, &mut turn);
-        // A postponed leader restart waits for the followers. But the graph is built without knowing the leaders, so a
-        // follower may itself wait for a later node on the leader's host. To avoid that deadlock, let the leader
-        // restart if nothing else can run.
+        // The restart of a quorum's leader is postponed until the other members have restarted. But the graph is built
+        // without knowing the leader, so one of those members may itself wait for a later step on the leader's host. To
+        // avoid that deadlock, let the leader restart if nothing else can run.
         while self.running == 0
             && let Some(leader) = self.nodes.iter_mut().position(|node| node.postponed_by.take().is_some())
         {
@@ -204,8 +206,9 @@ impl<'g> Schedule<'g> {
         }
     }
 
-    /// Whether `node` must first check if the quorum member that it restarts is the leader. The check is needed while
-    /// other members have yet to restart and no member has been postponed as the leader.
+    /// Whether the executor must ask if the quorum member that `node` restarts is the leader, before it runs the node.
+    /// This is needed only while other members have yet to restart. It is no longer needed once one member has been
+    /// postponed as the leader.
     pub(super) fn may_lead(&self, node: NodeId) -> bool {
         let if_leader = self.graph.nodes[node].if_leader.as_ref();
         if_leader
@@ -250,8 +253,8 @@ impl<'g> Schedule<'g> {
             let state = &mut self.gates[gate];
             state.open -= 1;
             *(if ended == NodeOutcome::Done { &mut state.done } else { &mut state.failed }) += 1;
-            // Reconsider the nodes that wait for this gate only if the gate's verdict has changed, rather than each
-            // time a node finishes.
+            // Re-evaluate the nodes that wait for this gate only if the gate has just opened or has become unable to
+            // open, rather than each time a node finishes.
             if self.gate(gate) != before {
                 next.extend(&self.gates[gate].behind);
             }
@@ -284,8 +287,8 @@ impl<'g> Schedule<'g> {
     /// Starts the queued restarts of a rollout window, up to the window's concurrency limit. If too many restarts have
     /// failed, skips the queued ones instead.
     ///
-    /// Hosts that are out of service count against the limit, and are restarted first. One restart at a time is always
-    /// allowed, so that dead hosts cannot block a rollout.
+    /// Hosts that are out of service count against the limit, and are restarted before the other hosts. One restart at
+    /// a time is always allowed, so that dead hosts cannot block a rollout.
     fn open(&mut self, id: usize, turn: &mut Decisions) {
         let limit = &self.graph.windows[id];
         let failures = self.windows[id].failures;
@@ -311,7 +314,7 @@ impl<'g> Schedule<'g> {
         }
     }
 
-    /// Skips all queued nodes of a window.
+    /// Skips all restarts that are still queued in the rollout window `id`, with `why` as the reason.
     fn close(&mut self, id: usize, why: &str, turn: &mut Decisions) {
         let queued = std::mem::take(&mut self.windows[id].queue);
         let next: VecDeque<NodeId> =

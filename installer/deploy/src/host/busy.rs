@@ -7,10 +7,12 @@ use transport::{Output, TransportError};
 use super::guard::pause;
 use super::{Cancel, HostError, Progress};
 
-/// The exit status of a blocked command: `EX_TEMPFAIL` of sysexits.h.
+/// The exit status with which a command reports that another program on the host is blocking it: `EX_TEMPFAIL` of
+/// sysexits.h.
 const BUSY: i32 = 75;
 
-/// The maximum number of retries. The pauses add up to half an hour, enough for a full system upgrade.
+/// The maximum number of times that a blocked command is retried. The pauses between the retries add up to half an
+/// hour, enough for a full system upgrade.
 const REPETITIONS: usize = 360;
 
 /// Retries `work` while it exits with [`BUSY`], and returns its last output. `waits_for` describes what blocks the

@@ -13,17 +13,19 @@ use model::diagnostic::beginning;
 use planner::plan::CONFIRM_SCRIPT;
 use transport::{Command, Held, Output, Session, TransportError, Upload};
 
-/// Takes the host's lock and holds it until the session closes.
+/// The script that takes the host's lock, which keeps other runs of this tool off the host. It holds the lock until the
+/// session closes.
 const LOCK_SCRIPT: &str = include_str!("lock.sh");
 
 /// The exit status of the lock script if another run holds the lock.
 const LOCK_HELD: i32 = 75;
 
-/// The timeout for taking the lock.
+/// The timeout for the script that takes the host's lock.
 const LOCK_LIMIT: Duration = Duration::from_secs(4 * 60);
 
-/// How many seconds to wait for the host's lock: on the first attempt, and after a reconnect. The wait after a
-/// reconnect is longer, because the old connection holds the lock until sshd notices that the connection is dead.
+/// How many seconds to wait for the host's lock to become free. The first value is for the initial attempt, and the
+/// second is for an attempt after a reconnect. The second is longer, because the old connection holds the lock until
+/// sshd notices that the connection is dead.
 const LOCK_SECONDS: (u32, u32) = (2, 60);
 
 /// How long to wait for a command that an earlier run left running when it lost its connection.
@@ -32,28 +34,30 @@ const ORPHAN_SECONDS: u32 = 60;
 /// A wrapper for commands that change the host. It keeps the command running if the connection is lost.
 const WORK_SCRIPT: &str = include_str!("work.sh");
 
-/// Waits for a `work.sh` command after a reconnect, and prints its result.
+/// The script that is run after a reconnect. It waits for the command that `work.sh` has kept running, and prints that
+/// command's result.
 const REJOIN_SCRIPT: &str = include_str!("rejoin.sh");
 
 /// The interval at which `work.sh` prints an empty line as a heartbeat while its command runs. The interval is well
 /// below any reasonable idle timeout of a connection.
 const HEARTBEAT_SECONDS: u32 = 5;
 
-/// Prints the length of a partially uploaded file. First waits for any process of a lost connection that is still
-/// writing to the file.
+/// The script that prints the length of a partially uploaded file. It waits first, in case a process from a lost
+/// connection is still writing to the file.
 const LENGTH_SCRIPT: &str = r#"exec 7>>"$1" && flock -w 60 7 && wc -c <"$1""#;
 
-/// The maximum number of consecutive reconnects without progress.
+/// The maximum number of consecutive reconnects to a host while the interrupted operation makes no progress.
 const RETRIES: u32 = 5;
 
-/// How long an upload may stall before it is no longer retried.
+/// An upload is no longer retried once the file on the host has not grown for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 
-/// If a new connection waits at least this long for a running command, that counts as progress and resets the retry
-/// count.
+/// After a reconnect, the tool waits for the command that is still running on the host. If that wait lasts at least
+/// this long, it counts as progress and resets the count of reconnect attempts.
 const MIN_PROGRESS_WAIT: Duration = Duration::from_secs(1);
 
-/// How long to keep reconnecting to wait for a command that has no timeout of its own.
+/// For a remote command without a timeout of its own: how long the tool keeps reconnecting to wait for the command's
+/// result.
 const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 
 /// The kind of operation that a lost connection interrupted.
@@ -64,14 +68,14 @@ enum Interrupted<'c> {
     /// A file transfer. Transfers are long and likely to hit an outage, so they are retried even while the host is
     /// unreachable.
     Transfer,
-    /// A command that keeps running on the host. `rejoin` waits for its result, reconnecting until the deadline
-    /// `until`.
+    /// A command that changes the host and keeps running after the disconnect. `rejoin` is the command that waits for
+    /// its result. The tool keeps reconnecting until the time `until`.
     Work { rejoin: &'c Command, until: Instant },
 }
 
 /// A session with a host. The session also holds the host's lock, if the run has taken it.
 pub(super) struct Connection<'a> {
-    /// `None` while the session is closed between queries.
+    /// The open session with the host; `None` if it was closed and has not been needed again yet.
     session: Option<Box<dyn Session>>,
     /// Opens a new session on the same host.
     again: Box<Reconnect<'a>>,
@@ -83,12 +87,14 @@ pub(super) struct Connection<'a> {
 }
 
 impl<'a> Connection<'a> {
-    /// A connection through `session`. `again` opens further sessions.
+    /// Creates a connection that starts with `session`. The function `again` opens a new session on the same host when
+    /// one is needed.
     pub(super) fn new(session: Box<dyn Session>, again: Box<Reconnect<'a>>) -> Self {
         Self { session: Some(session), again, holder: None, receipt: None }
     }
 
-    /// Closes the session until the next command, unless it holds the host's lock.
+    /// Closes the session to free its resources; the next command opens a new one. Does nothing if the session holds
+    /// the host's lock.
     pub(super) fn rest(&mut self) {
         self.session.take_if(|_| self.holder.is_none());
     }
@@ -123,8 +129,8 @@ impl<'a> Connection<'a> {
         self.repeat(Interrupted::Question, |session, _| session.run(command))
     }
 
-    /// Runs a command that transfers a chunk of a file. `command` builds it, given the number of connections lost so
-    /// far.
+    /// Runs a command that transfers one chunk of a file, and retries it if the connection is lost. The closure
+    /// `command` builds the command for each attempt, and receives the number of connections lost so far.
     pub(super) fn transfer(
         &mut self,
         mut command: impl FnMut(u32) -> Command,
@@ -158,14 +164,16 @@ impl<'a> Connection<'a> {
         self.session()?.run(command)
     }
 
-    /// Continues with a session on the rebooted host, and takes the lock again if the run held it.
+    /// Switches to `session`, a new session on the host after its reboot. Takes the host's lock again if the run held
+    /// it before.
     pub(super) fn resume(&mut self, session: Box<dyn Session>) -> Result<(), HostError> {
         let session = &mut **self.session.insert(session);
         self.holder.as_ref().map_or(Ok(()), |holder| lock(session, holder, LOCK_SECONDS.1, None).map(drop))
     }
 
-    /// Runs a command that changes the host. The command may stay silent, because its wrapper prints a heartbeat. The
-    /// command keeps running if the connection is lost, and no other run can start on the host until it exits.
+    /// Runs a command that changes the host, inside the wrapper `work.sh`. The wrapper prints a heartbeat, so the
+    /// command itself need not print anything. The command keeps running if the connection is lost, and no other run
+    /// can start on the host until the command exits.
     pub(super) fn work(
         &mut self,
         what: &str,
@@ -232,7 +240,8 @@ impl<'a> Connection<'a> {
                 continue;
             }
             retries += 1;
-            // Do not time out after a single lost connection: that connection may have died earlier, while it was idle.
+            // Apply `STALL_TIMEOUT` only from the second lost connection on. The first connection may have died long
+            // before, while it was idle.
             if retries > RETRIES || (retries > 1 && advanced.elapsed() > STALL_TIMEOUT) {
                 return Err(TransportError::broken(format!(
                     "the upload stalled at {farthest} of {size} bytes on {retries} consecutive \
@@ -257,8 +266,8 @@ impl<'a> Connection<'a> {
         while retries < RETRIES {
             retries += 1;
             let connected = (self.again)().map_err(HostError::from).and_then(|mut session| {
-                // Fetch the interrupted command's result first, because taking the lock deletes that result from the
-                // host.
+                // Fetch the interrupted command's result before taking the lock again, because taking the lock deletes
+                // that result from the host.
                 if let (Interrupted::Work { rejoin, until }, None) = (interrupted, &rejoined) {
                     let begun = Instant::now();
                     let answer = session.run(rejoin);
@@ -289,7 +298,7 @@ impl<'a> Connection<'a> {
     }
 }
 
-/// An unpredictable number. It comes from `RandomState`, which the operating system seeds.
+/// Returns an unpredictable number. It comes from `RandomState`, which the operating system seeds.
 pub(super) fn nonce() -> Nonce {
     Nonce::new(RandomState::new().build_hasher().finish())
 }
@@ -297,9 +306,10 @@ pub(super) fn nonce() -> Nonce {
 /// The result of locking a host.
 #[derive(Debug)]
 pub(super) struct Locked {
-    /// A message about a command that an earlier run left behind, if any.
+    /// If an earlier run lost its connection while a command was running on the host, a message about what became of
+    /// that command.
     pub(super) left: Option<String>,
-    /// The standard output of the command that ran under the lock.
+    /// The standard output of the command that was run in the same round trip, right after the lock was taken.
     pub(super) output: String,
 }
 

@@ -8,13 +8,14 @@ use model::UnitName;
 use model::diagnostic::Explanation;
 use transport::{Output, TransportError};
 
-/// How many trailing lines of a command's output are shown.
+/// How many of the last lines of a command's output are shown in an error message.
 const TAIL: usize = 12;
 
-/// How many trailing journal lines are searched for lines to show.
+/// How many of the last lines of a unit's systemd journal are read. The lines for an error message are picked from
+/// these.
 pub(super) const JOURNAL: usize = 200;
 
-/// The maximum length of a shown line.
+/// The maximum length, in characters, of an output or journal line in an error message.
 const WIDTH: usize = 400;
 
 /// An error from an operation on a host. The message includes the help text.
@@ -46,11 +47,11 @@ pub enum HostError {
         command_cause(command, *status, output)
     )]
     Command {
-        /// A description of the command.
+        /// A description of the command that failed.
         command: String,
-        /// Its exit status.
+        /// The command's exit status.
         status: i32,
-        /// The last lines of its output.
+        /// The last lines of the command's output.
         output: Tail,
     },
     /// An uploaded package does not have the expected digest.
@@ -60,7 +61,7 @@ pub enum HostError {
          docs/troubleshooting.md#a-package-arrived-damaged"
     )]
     Damaged {
-        /// The package.
+        /// The package whose uploaded file was damaged.
         package: String,
     },
     /// A unit is not healthy.
@@ -69,16 +70,17 @@ pub enum HostError {
          and run the command again.\nMore: docs/troubleshooting.md#a-service-does-not-become-healthy"
     )]
     Unhealthy {
-        /// The unit.
+        /// The systemd unit that is not healthy.
         unit: UnitName,
-        /// The problem.
+        /// What is wrong with the unit, worded to follow the unit's name, such as `failed to start`.
         what: String,
         /// The last lines of the unit's journal.
         journal: Tail,
-        /// Whether another program occupies the service's port, in which case the change is not to blame.
+        /// Whether another program is using the service's port. In that case, the failure was not caused by the run's
+        /// changes.
         is_displaced: bool,
     },
-    /// A component's procedure, such as a drain, stopped before it was complete.
+    /// A multi-step procedure, such as draining an agent, stopped before it was complete.
     #[error("{0}")]
     Stopped(Explanation),
     /// The host rolled back changes because no new connection confirmed them.
@@ -88,7 +90,7 @@ pub enum HostError {
          command again. If the steps only took too long, raise `[rollout] confirm_within`."
     )]
     Undone {
-        /// The confirmation timeout.
+        /// How long the host waited for the confirmation before it reverted the changes, formatted for the message.
         within: String,
         /// Why the changes were not confirmed.
         why: String,
@@ -100,7 +102,7 @@ pub enum HostError {
          `systemctl start calico-mesos-install-undo`."
     )]
     CutOff {
-        /// The confirmation timeout.
+        /// The time after which the host should have reverted the unconfirmed changes, formatted for the message.
         within: String,
         /// The error of the first attempt to connect.
         why: String,
@@ -112,7 +114,7 @@ pub enum HostError {
          `--timeout`.\nMore: docs/maintenance.md#when-a-run-stops"
     )]
     NotBack {
-        /// The reboot timeout.
+        /// How long the tool waited for the host to come back, formatted for the message.
         within: String,
         /// The result of the last attempt to connect.
         why: String,
@@ -132,9 +134,9 @@ pub enum HostError {
     /// A local file cannot be read.
     #[error("{what}")]
     Local {
-        /// The operation.
+        /// The message that says which operation failed on this machine.
         what: String,
-        /// The cause.
+        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },
@@ -153,12 +155,14 @@ impl HostError {
     }
 }
 
-/// The cause of [`HostError::Command`], without its help.
+/// Formats the first part of the message of [`HostError::Command`]: the command, its exit status and its output,
+/// without the help text.
 pub(super) fn command_cause(command: &str, status: i32, output: &Tail) -> String {
     format!("`{command}` exited with status {status}{output}")
 }
 
-/// The last lines of some output, under a title. Empty if there was no output.
+/// The last lines of a command's output or of a journal, formatted with a title for appending to an error message.
+/// Empty if there was no output.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Tail(String);
 

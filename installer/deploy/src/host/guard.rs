@@ -13,15 +13,16 @@ use super::HostError;
 /// Opens another session with a host.
 pub type Reconnect<'c> = dyn Fn() -> Result<Box<dyn Session>, TransportError> + Send + 'c;
 
-/// The time allowed for the host to revert unconfirmed changes after the confirmation timeout. A host that is still
-/// unreachable after that is reported as cut off.
+/// The extra time that a host gets to revert unconfirmed changes, once the timeout for confirming them has passed. If
+/// the host is still unreachable after that, the run fails with `HostError::CutOff`.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// The pauses between the first attempts to connect and confirm the changes. If these attempts all fail, the run waits
-/// until the host has reverted the changes, because more failed logins could get this machine banned.
+/// The pauses between the initial attempts to open the new connection that confirms the changes. If these attempts all
+/// fail, the run stops trying until the host has reverted the changes, because more failed logins could get this
+/// machine banned.
 const PAUSES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(5)];
 
-/// The pause between connection attempts once the confirmation timeout has passed.
+/// The pause between attempts to connect to the host, once the timeout for confirming the changes has passed.
 const LONGEST: Duration = Duration::from_secs(10);
 
 /// A running undo timer: the host reverts its changes unless they are confirmed in time.
@@ -71,7 +72,8 @@ fn try_confirm(reconnect: &Reconnect<'_>) -> Result<bool, String> {
         .and_then(|mut session| session.run(&Command::script(&script, [STATE_DIR])))
         .map_err(|error| error.explanation().headline().to_owned())?;
     match String::from_utf8_lossy(&output.stdout).trim() {
-        // Empty output means that the changes were already confirmed when a new connection took the lock.
+        // Empty output means that the changes are already confirmed, for example by another run when it took the host's
+        // lock.
         "" | "confirmed" if output.success() => Ok(true),
         "undone" => Ok(false),
         _ => Err("cannot determine whether the host kept the changes".to_owned()),

@@ -24,7 +24,7 @@ pub struct MemoryHosts {
     life: Mutex<Life>,
 }
 
-/// Whether the tool is killed in the middle of a run.
+/// Simulates killing the tool in the middle of a run: tracks whether and when that happens.
 #[derive(Debug, Default, PartialEq, Eq)]
 enum Life {
     #[default]
@@ -51,33 +51,35 @@ impl Life {
 pub struct Machine {
     /// The host's state.
     pub host: MemoryHost,
-    /// Whether connections to it fail.
+    /// Whether connections to this host fail.
     pub unreachable: bool,
     /// Whether reading the records of earlier runs fails.
     pub history_fails: bool,
-    /// The number of steps before the connection is lost; `None` for no limit.
+    /// How many more steps the host executes before it simulates a lost connection; `None` for no limit.
     pub steps_left: Option<usize>,
-    /// The executed actions.
+    /// The descriptions of the actions that were executed on this host, in order.
     pub done: Vec<String>,
     /// The queries that the host received.
     pub asked: Vec<Question>,
-    /// The result of each condition command that the host supports.
+    /// The shell commands that `Host::test` accepts on this host, each with the result that it returns.
     pub conditions: BTreeMap<String, bool>,
-    /// The number of opened sessions.
+    /// The number of sessions that have been opened with this host.
     pub connections: usize,
     /// How many times facts were gathered.
     pub gathered: usize,
-    /// Units that fail after facts are first gathered, each with its failed state. A unit reports that state until a
-    /// run waits for the unit to become healthy.
+    /// Units that fail during the run, each with the systemd state to report. The failure shows from the second fact
+    /// gathering on, and lasts until a run waits for the unit to become healthy.
     pub failing_units: BTreeMap<UnitName, String>,
     /// Whether the host simulates an election: its unresponsive services respond again as soon as a run waits for one
     /// of them.
     pub is_electing: bool,
-    /// The number of fact gatherings, after the first one, that report the host's settings as unreadable.
+    /// How many more fact gatherings report the host's settings as unreadable. The very first gathering is not
+    /// affected.
     pub unreadable: usize,
-    /// The holder of the lock.
+    /// The description of the run that holds this host's lock; `None` if the host is not locked.
     pub locked_by: Option<String>,
-    /// The result of a command that continued after its run lost the connection.
+    /// The result of a command that an earlier run left running when it lost its connection. The next run to lock the
+    /// host receives it.
     pub orphan: Option<String>,
 }
 
@@ -96,7 +98,7 @@ impl DerefMut for Machine {
 }
 
 impl MemoryHosts {
-    /// Hosts on which nothing was installed yet.
+    /// Creates in-memory hosts with these names, on which nothing is installed yet.
     pub fn new(names: impl IntoIterator<Item = HostName>) -> Self {
         let machine = |name: HostName| {
             let machine = Machine { host: MemoryHost::new(name.as_str()), ..Machine::default() };
@@ -105,8 +107,9 @@ impl MemoryHosts {
         Self { machines: names.into_iter().map(machine).collect(), life: Mutex::default() }
     }
 
-    /// Calls `run` and simulates killing the tool after `steps` steps: nothing reaches any host from then on. Writing a
-    /// receipt or a record counts as a step. Returns whether the run was cut short.
+    /// Calls `run`, and simulates killing the tool after `steps` steps: from then on, nothing reaches any host. Storing
+    /// the list of installed items (the receipt) or a run record also counts as a step. Returns whether the run was cut
+    /// short.
     pub fn kill_after(&self, steps: usize, run: impl FnOnce()) -> bool {
         *held(&self.life) = Life::Left(steps);
         run();

@@ -45,15 +45,15 @@ pub trait Connect: Sync {
 
 /// A connection to one host. A run that changes the host takes the host's lock first.
 pub trait Host: Send {
-    /// Takes the host's lock until the session closes, and gathers facts in the same round trip. Also returns the
-    /// result of any command that an earlier run left running when it lost its connection.
+    /// Takes the host's lock until the session closes, and gathers the host's facts (its current state) in the same
+    /// round trip. Also returns the result of any command that an earlier run left running when it lost its connection.
     ///
     /// # Errors
     /// [`HostError::Locked`] if another run holds the lock, or if an earlier run's command is still running. Also fails
     /// if the connection fails or the response is invalid.
     fn lock(&mut self, holder: &str, query: &FactsQuery) -> Result<(Facts, Option<String>), HostError>;
 
-    /// Gathers facts in one round trip.
+    /// Gathers the facts that `query` asks for, such as the host's packages, files and units, in one round trip.
     ///
     /// # Errors
     /// The connection failed, or the response is invalid.
@@ -87,8 +87,8 @@ pub trait Host: Send {
         None
     }
 
-    /// Deletes uploaded packages from the host. Keeps those in `needed`, and those that the record of an earlier run
-    /// refers to.
+    /// Deletes the package files that were uploaded to the host earlier. Keeps the packages whose digests are in
+    /// `needed`, and those that the record of an earlier run refers to.
     ///
     /// # Errors
     /// The connection failed, or the files cannot be deleted.
@@ -100,8 +100,9 @@ pub trait Host: Send {
     /// The receipt could not be written.
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError>;
 
-    /// Stores the receipt on the host, either now or together with the next change, which saves a round trip. In both
-    /// cases, the next change is made only after the receipt has been stored.
+    /// Stores the receipt, which lists what the tool installed, on the host. To save a round trip, the receipt may be
+    /// sent together with the next command that changes the host. That command runs only after the receipt has been
+    /// stored.
     ///
     /// # Errors
     /// The receipt could not be written.
@@ -109,7 +110,7 @@ pub trait Host: Send {
         self.keep(receipt)
     }
 
-    /// Stores the record of this run on the host, and removes the oldest records.
+    /// Stores the record of this run on the host, for a later `rollback`, and removes the oldest run records.
     ///
     /// # Errors
     /// The record could not be written.
@@ -145,9 +146,9 @@ pub trait Host: Send {
 /// A progress report from a running action.
 #[derive(Debug, Clone, Copy)]
 pub enum Progress<'a> {
-    /// The index of an upload among the actions, and the bytes sent so far.
+    /// The progress of an upload: the index of the upload action in its batch, and the number of bytes sent so far.
     Sent(usize, u64),
-    /// The bytes copied so far and the total size of one part of a backup.
+    /// The progress of copying one part of a backup: the number of bytes copied so far, and the part's total size.
     Copied(u64, u64),
     /// What the action is waiting for, and why it is still waiting.
     Waits(&'a str, &'a str),
@@ -156,7 +157,7 @@ pub enum Progress<'a> {
 /// The failure of one action in a batch.
 #[derive(Debug)]
 pub struct StepFailed {
-    /// The number of successful actions.
+    /// How many actions of the batch succeeded before one failed.
     pub done: usize,
     /// The error of the action that failed, which is the one at index `done`.
     pub error: HostError,
@@ -167,17 +168,17 @@ pub struct StepFailed {
 pub struct Cancel(Arc<AtomicBool>);
 
 impl Cancel {
-    /// Sets the flag.
+    /// Marks the run as interrupted.
     pub fn cancel(&self) {
         self.0.store(true, Ordering::SeqCst);
     }
 
-    /// Whether the flag is set.
+    /// Whether the run has been interrupted.
     pub fn is_cancelled(&self) -> bool {
         self.0.load(Ordering::SeqCst)
     }
 
-    /// The flag itself, for a signal handler to set.
+    /// Returns the shared atomic flag, so that a signal handler can set it to interrupt the run.
     pub fn flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.0)
     }

@@ -12,10 +12,11 @@ use transport::Command;
 
 use super::{Cancel, Connect, Host, HostError, Others, Progress};
 
-/// Runs a command that changes a host and must succeed.
+/// A function that runs a command on a host of type `H`. The command changes the host, and must succeed.
 type Invoke<H> = fn(&mut H, &Invocation) -> Result<(), HostError>;
 
-/// Gives `work` read-only access to a host and to the other hosts.
+/// Calls `work` with an `OnHost` through which it can query `host` and the other hosts. Any command that would change
+/// `host` fails.
 pub(crate) fn with_read_only_host<T>(
     host: &mut dyn Host,
     others: &dyn Connect,
@@ -28,7 +29,7 @@ pub(crate) fn with_read_only_host<T>(
     work(&mut on)
 }
 
-/// A host on which a procedure is being executed.
+/// The `OnHost` implementation through which a procedure, such as a drain, queries and changes a host.
 pub(super) struct ProcedureHost<'h, H: ?Sized> {
     host: &'h mut H,
     invoke: Invoke<H>,
@@ -37,7 +38,8 @@ pub(super) struct ProcedureHost<'h, H: ?Sized> {
     cancel: Cancel,
     progress: &'h mut dyn FnMut(Progress<'_>),
     begun: Instant,
-    /// The first error of an operation on the host.
+    /// The first error that occurred on the host. The procedure only sees `Stop::Host`, so the actual error is kept
+    /// here.
     error: Option<HostError>,
 }
 
@@ -62,7 +64,7 @@ impl<'h, H: Host + ?Sized> ProcedureHost<'h, H> {
         }
     }
 
-    /// Executes the procedure.
+    /// Runs `procedure` on this host, and converts the reason for an early stop into a `HostError`.
     pub(super) fn complete(mut self, procedure: &dyn Procedure) -> Result<(), HostError> {
         procedure.run(&mut self).map_err(|stop| match stop {
             Stop::Because(why) => HostError::Stopped(why),

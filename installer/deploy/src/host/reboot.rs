@@ -11,7 +11,8 @@ use super::error::{Tail, command_cause};
 use super::guard::pause;
 use super::{Cancel, HostError, Progress};
 
-/// The timeout for each command. A host that is shutting down does not always close its connections.
+/// The timeout for each command that is run during a reboot. It is needed because a host that is shutting down does not
+/// always close its connections.
 const ANSWER: Duration = Duration::from_secs(30);
 
 /// The minimum and maximum pause between connection attempts.

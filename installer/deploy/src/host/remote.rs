@@ -30,28 +30,28 @@ use transport::{Command, Connector, Output, Session, Upload};
 /// The timeout for reading something from the host.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(60);
 
-/// The timeout for an operator's condition command, which may have to download repository metadata.
+/// The timeout for the operator's `reboot --if` command, which may have to download repository metadata.
 const CONDITION_LIMIT: Duration = Duration::from_secs(5 * 60);
 
-/// The pause before retrying a command that found the host busy.
+/// The pause before retrying a command that another program on the host has blocked.
 const BUSY_PAUSE: Duration = Duration::from_secs(5);
 
 /// The maximum number of queries that a host runs at once. Each one occupies a few processes until it completes.
 const QUESTIONS: usize = 256;
 
-/// Prints the host's run records.
+/// The script that prints the records of earlier runs that are stored on the host.
 const HISTORY_SCRIPT: &str = include_str!("history.sh");
 
-/// Fetches packages from mirrors.
+/// The script with which a host downloads packages from its mirrors.
 const FETCH_SCRIPT: &str = include_str!("fetch.sh");
 
-/// Verifies an uploaded file.
+/// The script that checks the digest of a file that was uploaded to the host.
 const ARRIVED_SCRIPT: &str = include_str!("arrived.sh");
 
-/// The exit status of the verification script if the digest does not match.
+/// The exit status of `ARRIVED_SCRIPT` if the uploaded file does not have the expected digest.
 const ARRIVED_DAMAGED: i32 = 65;
 
-/// Connects to hosts through sessions.
+/// The `Connect` implementation for real hosts. It opens a session on each host through `connector`.
 pub struct RemoteHosts<C> {
     connector: C,
     run: String,
@@ -88,9 +88,10 @@ impl<C: Connector> Connect for RemoteHosts<C> {
 /// A host that is reached through a [`Session`].
 pub struct RemoteHost<'c> {
     connection: Connection<'c>,
-    /// Connects to the other hosts of the cluster.
+    /// Opens connections to the other hosts of the cluster, for procedures such as drains that must query them.
     others: Option<&'c dyn Connect>,
-    /// Set while the host has unconfirmed changes: the timer after which the host reverts them.
+    /// Set while the host has risky changes that a new connection must still confirm. The value tracks the timer after
+    /// which the host reverts those changes.
     armed: Option<Armed>,
     /// Partial uploads left by an earlier run: the number of bytes on the host, by file name.
     partial: BTreeMap<String, u64>,
@@ -123,7 +124,7 @@ impl<'c> RemoteHost<'c> {
         }
     }
 
-    /// Parses the host's response to a facts query.
+    /// Parses `answer`, the host's response to the facts `query`.
     fn read(&mut self, query: &FactsQuery, nonce: &Nonce, answer: &str) -> Result<Facts, HostError> {
         let facts = facts::parse(query, nonce, answer).map_err(HostError::Facts)?;
         if query.with_receipt {
@@ -138,8 +139,8 @@ impl<'c> RemoteHost<'c> {
         if output.success() { Ok(output) } else { Err(HostError::command(what, &output)) }
     }
 
-    /// Downloads the packages in `remotes` from mirrors where possible, using the host's package manager. Returns the
-    /// digests of those that arrived.
+    /// Makes the host download the packages that `remotes` would upload, using its package manager and its mirrors.
+    /// Returns the digests of the packages that arrived, which then need no upload.
     fn fetch(&mut self, remotes: &[Remote<'_>]) -> Result<BTreeSet<Digest>, HostError> {
         let uploads = remotes.iter().filter_map(|remote| match remote {
             Remote::Upload(upload) if !upload.mirrors.is_empty() => Some(*upload),
@@ -171,8 +172,8 @@ impl<'c> RemoteHost<'c> {
         Ok(arrived)
     }
 
-    /// Uploads a package file. If an earlier run left a partial upload, it is resumed, unless the partial file is
-    /// longer than the package.
+    /// Uploads a package file to the host. If an earlier run left a partial upload, continues at its end. A partial
+    /// file that is longer than the package is not used.
     fn upload(&mut self, upload: Transfer<'_>, progress: &mut dyn FnMut(u64)) -> Result<(), HostError> {
         let Transfer { package, digest, size, source, .. } = upload;
         let name = cached_name(digest);
@@ -210,8 +211,8 @@ impl<'c> RemoteHost<'c> {
         self.armed.take().map_or(Ok(()), |armed| armed.confirm(self.connection.again()))
     }
 
-    /// Runs a batch of steps with one script, that of `first`. `input` contains one record for each step, and the
-    /// script prints a line for each record that it completes.
+    /// Executes several steps with a single run of one script, the script of the step `first`. `input` is the script's
+    /// standard input, with one record for each step. The script prints a line for each record that it completes.
     fn records(&mut self, first: &ScriptRecord, input: Vec<u8>) -> Result<(), StepFailed> {
         let output = self.connection.work(first.what, &first.command.clone().stdin(input), false);
         let output = output.map_err(|error| StepFailed { done: 0, error: error.into() })?;
@@ -260,8 +261,9 @@ impl Host for RemoteHost<'_> {
         let Locked { left, output } = self.connection.lock(holder, &query.command(&nonce))?;
         let answered = Timestamp::now();
         let mut facts = self.read(query, &nonce, &output)?;
-        // The host may have waited for the lock before it read its clock, so the time of the request would distort the
-        // clock offset. Estimate the start from the time of the response instead.
+        // Measure the offset of the host's clock, which needs the local time at which the host started to gather facts.
+        // The time of the request is too early if the host had to wait for the lock. So compute the start backwards
+        // from the time of the response.
         let took = facts.clock_end.duration_since(facts.clock);
         facts.measure_clock(answered.checked_sub(took).unwrap_or(answered), answered);
         Ok((facts, left))
@@ -297,8 +299,8 @@ impl Host for RemoteHost<'_> {
         if self.cancel.is_cancelled() {
             return Err(HostError::Interrupted);
         }
-        // The condition may print any amount of output. Redirect it to standard error, of which the transport keeps
-        // only the end.
+        // The operator's command may print any amount of output. Redirect that output to standard error, of which the
+        // transport keeps only the end.
         let command =
             Command::script(r#"exec bash -c "$1" </dev/null >&2"#, [condition]).limit(CONDITION_LIMIT);
         let output = self.connection.run(&command)?;
@@ -378,8 +380,9 @@ impl Host for RemoteHost<'_> {
                 }
             };
             if let Err(error) = result {
-                // If earlier changes await confirmation, confirm them now. If that fails, they have probably broken the
-                // connection, so report that error instead of this step's.
+                // The step failed. If the host has risky changes that are not confirmed yet, confirm them now. If the
+                // confirmation also fails, those changes have probably broken the connection, so report the
+                // confirmation error instead of the step's error.
                 return Err(StepFailed { done, error: self.confirm().err().unwrap_or(error) });
             }
             done += count;
@@ -419,8 +422,8 @@ impl Host for RemoteHost<'_> {
             let text = base64::prelude::BASE64_STANDARD.decode(record).ok()?;
             Some(StoredRecord { run: run.to_owned(), text: String::from_utf8_lossy(&text).into_owned() })
         };
-        // Decode only the newest records, which are listed last. The limit does not affect a well-behaved host, which
-        // has at most `RECORDS` + 1.
+        // Decode only the newest run records, which the host lists last. A well-behaved host stores at most `RECORDS` +
+        // 1 records, so none of its records are dropped.
         let surplus = text.lines().count().saturating_sub(2 * RECORDS);
         let records: Option<Vec<_>> = text.lines().skip(surplus).map(decode).collect();
         records.ok_or(HostError::Facts(ParseFactsError::Incomplete))

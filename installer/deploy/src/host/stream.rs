@@ -26,13 +26,13 @@ const WRITE: &str = r#"umask 077
 [ "$3" != 0 ] || { mkdir -p -- "${1%/*}" && rm -f -- "$1"; } || exit
 exec dd of="$1" bs="$2" seek="$3" conv=notrunc status=none"#;
 
-/// The transfer of one file.
+/// The transfer of one file to or from a host, in chunks.
 pub(super) struct Stream<'s, 'c> {
     connection: &'s mut Connection<'c>,
     cancel: &'s Cancel,
-    /// The file on the host.
+    /// The path of the file on the host.
     path: &'s str,
-    /// The size of a chunk in bytes.
+    /// The current chunk size in bytes. It shrinks after repeated connection losses.
     chunk: u64,
 }
 
@@ -42,7 +42,8 @@ impl<'s, 'c> Stream<'s, 'c> {
         Self { connection, cancel, path, chunk: CHUNK.0 }
     }
 
-    /// Runs `make`, which creates the file and prints its size, then appends the file to `sink`.
+    /// Runs the command `make`, which creates the file on the host and prints its size. Then downloads the file and
+    /// appends it to `sink`.
     pub(super) fn download(
         &mut self,
         make: &Invocation,
@@ -56,7 +57,7 @@ impl<'s, 'c> Stream<'s, 'c> {
         self.read(size, sink, progress)
     }
 
-    /// Appends the file, which has `size` bytes, to `sink`.
+    /// Downloads the file of `size` bytes from the host in chunks, and appends it to `sink`.
     fn read(
         &mut self,
         size: u64,
@@ -105,7 +106,8 @@ impl<'s, 'c> Stream<'s, 'c> {
         Ok(())
     }
 
-    /// Runs `script` for the chunk at `position`, with at most one chunk of `input`, and returns its output.
+    /// Transfers the chunk at the byte offset `position` by running `script`, which is `READ` or `WRITE`. At most one
+    /// chunk of `input` is passed to the script. Returns the script's output.
     fn chunk(&mut self, script: &str, position: u64, input: &[u8]) -> Result<Vec<u8>, HostError> {
         if self.cancel.is_cancelled() {
             return Err(HostError::Interrupted);

@@ -15,8 +15,9 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from
 /// The maximum pause between health checks on a host that is so busy that the checks themselves are slow.
 const BUSY_PAUSE: Duration = Duration::from_secs(3);
 
-/// Whether a service is in a crash loop, given that it has crashed `crashes` times during `waited`. The thresholds are
-/// higher if `gives_up_on_crashes` is false, because the run may then still fix the cause by changing other hosts.
+/// Whether a service that has crashed `crashes` times during `waited` counts as being in a crash loop. If
+/// `gives_up_on_crashes` is false, more crashes and a longer wait are required, because the run may still fix the cause
+/// by changing other hosts.
 fn keeps_crashing(gives_up_on_crashes: bool, crashes: usize, waited: Duration) -> bool {
     let (enough, seconds) = if gives_up_on_crashes { (2, 10) } else { (8, 90) };
     crashes >= enough && waited >= Duration::from_secs(seconds)
@@ -33,7 +34,7 @@ impl Default for Reminder {
 }
 
 impl Reminder {
-    /// Whether a report is due. If so, schedules the next one.
+    /// Whether it is time to report the reason for the wait. If so, also schedules the next report.
     pub fn is_due(&mut self) -> bool {
         let now = Instant::now();
         (now >= self.0).then(|| self.0 = now + Duration::from_secs(20)).is_some()
@@ -90,8 +91,8 @@ pub fn await_healthy(
     }
 }
 
-/// Runs the unit's `rejoined` script, and returns why the unit has not rejoined its cluster yet. `None` if it has
-/// rejoined, or has no such script.
+/// Checks whether the unit has rejoined its cluster, by running the unit's `rejoined` script. Returns the reason if it
+/// has not rejoined yet. Returns `None` if it has, or if the unit has no such script.
 fn not_rejoined(host: &mut dyn Host, unit: &ManagedUnit) -> Result<Option<String>, HostError> {
     let Some(script) = &unit.rejoined else { return Ok(None) };
     Ok(match host.ask(&[Question::Script(script.to_string())], Duration::ZERO)?.pop() {
@@ -103,8 +104,8 @@ fn not_rejoined(host: &mut dyn Host, unit: &ManagedUnit) -> Result<Option<String
     })
 }
 
-/// Describes the program that occupies one of the unit's ports, if any. Any user can bind the port while the unit
-/// restarts.
+/// If another program is listening on one of the unit's ports, returns a description of that program. This can happen
+/// because any user can bind the port while the unit restarts.
 fn port_occupant(host: &mut dyn Host, unit: &ManagedUnit) -> Option<String> {
     let ports: Vec<PortRange> = unit.health.iter().filter_map(|check| PortRange::one(check.port)).collect();
     let query = FactsQuery { ports, units: vec![unit.name.clone()], ..FactsQuery::default() };

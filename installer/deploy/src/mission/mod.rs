@@ -1,4 +1,5 @@
-//! One mission for each command that changes hosts. A mission defines the goal of the command's run.
+//! The missions of the commands that change hosts. A mission is an implementation of [`Mission`], and defines what a
+//! command such as `apply` or `reset` is to achieve.
 
 mod converge;
 mod reboot;

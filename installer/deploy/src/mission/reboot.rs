@@ -23,20 +23,20 @@ use crate::run::{Mission, Run, RunError, Switches, Target};
 pub struct Reboot<'a> {
     cluster: &'a Cluster,
     options: RebootOptions,
-    /// The selected hosts, each with its boot ID before the reboot.
+    /// The hosts to reboot, each with the boot ID that it had before the reboot.
     boots: BTreeMap<HostName, String>,
     /// For each selected host, the number of ensembles (replicated services such as ZooKeeper) whose leader runs on
     /// that host.
     leads: BTreeMap<HostName, usize>,
     /// The boot ID of the machine that the tool runs on.
     own_boot: Option<String>,
-    /// A finding for each host on which the `--if` command failed.
+    /// A failed check result for each host on which the operator's `--if` command could not be evaluated.
     undecided: Vec<Finding>,
 }
 
 impl<'a> Reboot<'a> {
-    /// Reboots the `chosen` hosts. The run's other hosts are not rebooted; they matter only for checking that quorums
-    /// stay intact.
+    /// Creates the operation that reboots the `chosen` hosts. The run's other hosts are not rebooted; they matter only
+    /// for checking that quorums stay intact.
     pub fn new<'h>(
         cluster: &'a Cluster,
         chosen: impl IntoIterator<Item = (&'h DesiredHost, &'h Facts)>,

@@ -17,7 +17,7 @@ use services::apps::reset;
 
 use crate::run::{HostRun, Mission, Run, RunError, Switches, Target};
 
-/// Removes everything that earlier runs installed, as listed in each host's receipt.
+/// Removes everything that earlier runs installed. Each host lists those items in a file called its receipt.
 #[derive(Debug, Clone, Default)]
 pub struct Reset {
     /// Data directories to delete as well. Each is deleted on the hosts whose services use it or once used it. A
@@ -26,8 +26,9 @@ pub struct Reset {
 }
 
 impl Reset {
-    /// The directories in `purge` that apply to this host: the data directories of its current roles, and those of its
-    /// former roles. The latter are known only from the host's receipt.
+    /// Returns the directories in `self.purge` that apply to this host: the data directories of its current roles, and
+    /// of roles that it had earlier. The earlier roles' directories are known only from the host's receipt, which lists
+    /// what the tool installed.
     fn requested(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
         let was_used =
             |directory| facts.receipt.as_ref().is_some_and(|receipt| receipt.data.contains_key(directory));
@@ -38,7 +39,8 @@ impl Reset {
             .collect()
     }
 
-    /// The requested directories that are safe to delete.
+    /// Returns the data directories to delete on this host. Of those that the operator requested, top-level directories
+    /// and directories whose disk is not mounted are left out.
     fn data(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
         let mut data = self.requested(desired, facts);
         data.retain(|directory| !is_top_level(directory) && !is_unmounted(desired, facts, directory));
@@ -86,12 +88,12 @@ fn is_top_level(directory: &HostPath) -> bool {
 /// Whether the disk that should hold a data directory is not mounted. Deleting the directory would then remove only the
 /// mount point, not the data.
 fn is_unmounted(desired: &DesiredHost, facts: &Facts, directory: &HostPath) -> bool {
-    // Check only the directories of the host's current roles, because no mount information is gathered for those of
-    // former roles.
+    // Check for missing mounts only if the directory belongs to one of the host's current roles. No mount information
+    // is gathered for the directories of roles that the host no longer has.
     desired.data.contains(directory) && !facts.missing_mounts(directory).is_empty()
 }
 
-/// The warning that lists the persistent volumes of an agent that is reset.
+/// Builds the warning that lists the persistent volumes on an agent that is about to be reset.
 fn volumes(host: &mut HostRun<'_>) -> Option<Finding> {
     let (unit, facts) = (host.desired().unit_with_tasks()?, host.facts()?);
     let plan = host.steps().filter(|_| facts.is_ours(&unit.name))?;

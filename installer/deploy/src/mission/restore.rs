@@ -22,16 +22,18 @@ use crate::run::{HostRun, Members, Mission, Run, RunError, Switches, Target};
 /// Replaces the data of the cluster's services with a backup, and installs whatever is missing on the hosts.
 #[derive(Debug)]
 pub struct Restore<'a> {
-    /// The desired state of the hosts after the restore.
+    /// The operation of `apply`, which the restore uses to bring the hosts' packages and files in line with the
+    /// inventory.
     pub converge: Converge<'a>,
-    /// The backup, and how it maps onto the cluster.
+    /// The backup, with the logic that restores its data on the cluster's hosts.
     pub restoration: Restoration<'a>,
     /// The hosts that the operator has declared to be powered off.
     pub powered_off: BTreeSet<HostName>,
 }
 
 impl Restore<'_> {
-    /// Findings for the hosts that cannot take part in the restore.
+    /// Returns the check results that report hosts which cannot take part in the restore, for example because they are
+    /// unreachable or excluded by `--limit`.
     fn absent_hosts(&self, run: &Run<'_>) -> Vec<Finding> {
         let in_run: BTreeMap<&HostName, &HostRun<'_>> =
             run.hosts.iter().map(|host| (host.name(), host)).collect();
@@ -47,8 +49,9 @@ impl Restore<'_> {
         run.input().cluster.hosts.iter().filter_map(refusal).collect()
     }
 
-    /// Finds ensemble members that the backup lists, that are not part of this run, and that are still running. They
-    /// are detected by connecting to their ports from a current member.
+    /// Finds former members of replicated services, such as ZooKeeper, that are still running. A former member is one
+    /// that the backup lists but that is not part of this run. It counts as running if a current member can connect to
+    /// its port.
     fn running_former_members(&self, run: &mut Run<'_>) -> Vec<Finding> {
         let planned = run.hosts.iter().filter(|host| host.steps().is_some());
         let former = self.restoration.former_members(&planned.map(HostRun::name).collect());
@@ -72,8 +75,8 @@ impl Mission for Restore<'_> {
         }
     }
 
-    /// Drops the hosts that the operator declared powered off, but only if they really are unreachable. A reachable
-    /// host takes part regardless.
+    /// Removes from the run each host that the operator declared powered off and that really is unreachable. If such a
+    /// host is reachable after all, it takes part in the restore.
     fn choose_hosts(&self, run: &mut Run<'_>) -> Result<(), RunError> {
         run.refuse_any_locked()?;
         run.hosts.retain(|host| {

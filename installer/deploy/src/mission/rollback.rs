@@ -25,15 +25,16 @@ use serde::Serialize;
 
 use crate::run::{Histories, Mission, Run, RunError, Switches, Target};
 
-/// Returns hosts to their state after an earlier run. Hosts without a record of it are left unchanged.
+/// Returns hosts to their state after an earlier run. A host that has no record of that run is left unchanged.
 #[derive(Debug)]
 pub struct Rollback {
-    /// The run to return to.
+    /// The name of the earlier run whose resulting state is restored.
     pub run: RunName,
     targets: BTreeMap<HostName, Result<Target, RecordError>>,
     origins: BTreeMap<HostName, Origin>,
     absent: Vec<HostName>,
-    /// The packages of the local repository, which can be uploaded again.
+    /// The digests of the packages in the repository on this machine. These packages can be uploaded again to a host
+    /// that no longer has them.
     local: BTreeSet<Digest>,
 }
 
@@ -58,7 +59,7 @@ pub struct EarlierRun {
     pub cause: Option<String>,
 }
 
-/// Why there is no run to return to.
+/// Why `rollback` cannot find an earlier run to return to.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoTarget {
     /// No host has a record of the run.
@@ -87,7 +88,8 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
             packages.extend(built.map(|built| format!("{} {}", built.nevra.name, built.nevra.evr())));
         }
     }
-    // If only one host has records, count all of its runs: wrong records could then affect no other host.
+    // A run that only one host has recorded is normally not trusted. But if no other host has any records, trust all of
+    // that host's runs, because wrong records could then affect no other host.
     let is_alone = histories.values().filter(|records| !records.is_empty()).count() == 1;
     let error = |name: &RunName| {
         histories.iter().find_map(|(host, records)| {
@@ -113,9 +115,9 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
 }
 
 impl Rollback {
-    /// Prepares a rollback to the run named `to`. The default is the second most recent of the `runs` whose `counts` is
-    /// true. `histories` are the run records of the reachable hosts. A package that is missing on a host is uploaded
-    /// again if `repository` has the identical build.
+    /// Prepares a rollback to the run named `to`. Without `to`, picks the second most recent of `runs`, ignoring the
+    /// runs whose `counts` field is false. `histories` are the run records of the reachable hosts. A package that is
+    /// missing on a host is uploaded again if `repository` has the identical build.
     ///
     /// # Errors
     /// There is no such run.
@@ -141,9 +143,9 @@ impl Rollback {
         let earlier = histories.values().flatten().filter(|record| record.run.order() <= run.order());
         let policies =
             earlier.filter_map(|record| Some((&record.run, record.state.as_ref().ok()?.policy.as_ref()?)));
-        // Take the policy of the latest run. If that run's records differ, prefer a non-empty policy. This happens if
-        // that run was itself a rollback: the agents that did not apply the policy record the inventory's policy, which
-        // may be empty.
+        // Use the network policy of the most recent run up to the rollback target. If the hosts' records of that run
+        // differ, prefer a non-empty policy. They can differ if that run was itself a rollback: the agents that did not
+        // apply the policy then record the inventory's policy, which may be empty.
         let policy =
             policies.max_by_key(|(run, policy)| (run.order(), !policy.is_empty())).map(|(_, policy)| policy);
         let (mut targets, mut origins, mut absent) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
@@ -169,7 +171,7 @@ impl Rollback {
         Ok(Self { run, targets, origins, absent, local: local.into_keys().collect() })
     }
 
-    /// The hosts without a record of the run.
+    /// The hosts that have no record of the run to return to. The rollback leaves them unchanged.
     pub fn absent(&self) -> &[HostName] {
         &self.absent
     }
@@ -234,8 +236,9 @@ impl Mission for Rollback {
         self.origins.get(host)
     }
 
-    /// Checks only for changes that a rollback cannot make: changes to ensemble membership, and changes to files that
-    /// must stay the same while the ensemble's members run.
+    /// Runs only the checks for changes that a rollback cannot make. A rollback cannot change the members of a
+    /// replicated service such as ZooKeeper. It also cannot change files that must stay the same while those members
+    /// run.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
         let mut input = run.input();

@@ -1,4 +1,4 @@
-//! The operator's approval before any change.
+//! Asks the operator to approve the plans before the run changes anything.
 
 use super::{Run, RunError};
 use crate::event::Event;
@@ -35,7 +35,8 @@ pub enum Stopped<R> {
     Refused(RunError),
     /// The operator declined before any change.
     Operator(R),
-    /// The run stopped after making changes. Every host has a report, and the error is included in those reports.
+    /// The run stopped after it had made changes. Every host has been given a `HostReport`, and the error is included
+    /// in those reports.
     Incomplete(RunError),
 }
 

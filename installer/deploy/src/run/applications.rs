@@ -18,8 +18,8 @@ use services::components::{OnHost, Procedure, Stop};
 /// The pause between polls of the applications' state.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The number of polls after which a problem is reported as real. A single poll can be misleading, because tasks can
-/// start and exit while the hosts are being queried.
+/// The applications' state is polled up to this many times before a problem is reported. A single poll can be
+/// misleading, because tasks can start and exit while the hosts are being queried.
 const MAX_POLLS: usize = 3;
 
 /// The time allowed for agents to register with a new master.
@@ -34,8 +34,8 @@ impl Run<'_> {
         self.ask_services(Duration::ZERO, View::questions, View::of)
     }
 
-    /// Returns the problems that unfinished runs have left, followed by the failed checks and warnings about
-    /// applications.
+    /// Returns the current problems of the cluster's applications. The list starts with temporary changes that
+    /// interrupted runs have not undone, and continues with the failures and warnings of the application health checks.
     ///
     /// # Errors
     /// No threads are available.
@@ -87,8 +87,9 @@ impl Run<'_> {
         Ok(findings)
     }
 
-    /// Predicts which drains would be refused. Reports nothing if the applications' state cannot be queried, because
-    /// the run may repair the masters or Marathon before it drains an agent.
+    /// Predicts which of the planned agent drains would fail their preconditions, for example because other agents have
+    /// no room for the tasks. Reports nothing if the applications' state cannot be queried, because the run may repair
+    /// the masters or Marathon before it drains an agent.
     pub(super) fn refused_drains(&mut self) -> Result<Vec<Finding>, RunError> {
         // An interrupted run has left temporary changes that are not undone yet, so a prediction would be unreliable.
         if !self.interrupted.is_empty() {
@@ -120,8 +121,8 @@ impl Run<'_> {
                 Ok(resident) => host.resident = resident,
                 Err(Stop::Host) => {}
                 Err(Stop::Because(Explanation { cause, help })) => {
-                    // Only warn if the run starts or restarts another agent, because that agent may provide the missing
-                    // capacity before this host is drained.
+                    // If the run also starts or restarts another agent, report only a warning instead of a failure.
+                    // That agent may provide the missing capacity before this host is drained.
                     let is_sure = renewed.iter().all(|other| other == host.name());
                     let level = if is_sure { Level::Failed } else { Level::Warned };
                     return Some(Finding {
@@ -165,7 +166,8 @@ impl Run<'_> {
         }
     }
 
-    /// Queries the applications' state through the first host that has a drain step and has not failed.
+    /// Queries the state of the cluster's applications. The queries run on the first host that is to be drained and has
+    /// not failed.
     fn query_view(&mut self, pauses: bool) -> Option<View> {
         let (connect, cancel) = (self.options.connect, self.options.cancel);
         let is_well = |host: &&mut HostRun<'_>| host.report.as_ref().is_none_or(|it| it.error.is_none());
@@ -181,7 +183,8 @@ impl Run<'_> {
 }
 
 impl<'a> HostRun<'a> {
-    /// The host's drain procedure together with its connection, if the host has tasks to move.
+    /// Returns the procedure that drains this host, and the connection to run it on. Returns `None` if the plan has no
+    /// drain step, or if the host has no tasks.
     fn drain(&mut self) -> Option<(&dyn Procedure, &mut (dyn crate::host::Host + 'a))> {
         let tasks = self.desired().unit_with_tasks()?.tasks.as_ref()?;
         if self.facts()?.values.get(&tasks.listed_by).is_some_and(|list| list.trim() == "0") {

@@ -1,5 +1,5 @@
-//! The phases of a backup. A backup changes nothing on the hosts, so it updates neither their receipts nor their run
-//! records.
+//! Creates a backup of the cluster's data. A backup changes nothing on the hosts, so it does not update their records
+//! of installed items (receipts) or of earlier runs.
 
 use std::time::Duration;
 

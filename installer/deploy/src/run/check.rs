@@ -13,8 +13,8 @@ use planner::checks::{self, Input, Subject, Surroundings};
 use planner::plan::{HostPlan, PlanError};
 use repository::{PackageSet, VerifiedPackages};
 
-/// Which hosts run the extra queries of the checks, such as whether other hosts are reachable. These queries cost
-/// another round trip.
+/// Selects the hosts that run the extra queries needed by the preflight checks, such as whether other hosts are
+/// reachable. These queries cost another round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ask {
     /// Only hosts with pending changes. An unchanged host needs no queries, because its running services already show
@@ -25,7 +25,7 @@ pub enum Ask {
 }
 
 impl Run<'_> {
-    /// The findings of all checks.
+    /// Runs all preflight checks that the operator has not skipped, and returns their results.
     ///
     /// # Errors
     /// A package differs from what was built, or no threads are available.
@@ -52,7 +52,7 @@ impl Run<'_> {
         Ok(checks::run(&self.input(), &skip).into_iter().chain(self.unknown()).collect())
     }
 
-    /// Whether the operator has skipped a check.
+    /// Whether the operator has asked to skip the check named `check`.
     pub(crate) fn skips(&self, check: &str) -> bool {
         self.options.skip.contains(check)
     }
@@ -63,7 +63,8 @@ impl Run<'_> {
         self.options.adopt
     }
 
-    /// The cluster's existing problems, independent of any planned change.
+    /// Runs the checks of the cluster's current state, which do not depend on any planned change, and returns their
+    /// results.
     pub fn standing(&self) -> Vec<Finding> {
         checks::run_standing(&self.input()).into_iter().chain(self.unknown()).collect()
     }
@@ -86,8 +87,8 @@ impl Run<'_> {
         self.all_or_nothing(findings, operator)
     }
 
-    /// Excludes the hosts for which `findings` report a problem. Refuses to continue if a problem affects the whole
-    /// cluster, or if no host remains.
+    /// Excludes from the run each host for which `findings` report more than a warning. Refuses the whole run instead
+    /// if a failure affects the whole cluster, or if no host would remain.
     fn leave_out(&mut self, findings: Vec<Finding>, operator: &impl Operator) -> Result<(), RunError> {
         for finding in &findings {
             self.options.events.send(Event::Check(finding.clone()));
@@ -159,8 +160,8 @@ impl Run<'_> {
         self.hosts.iter().any(|host| host.steps().is_some())
     }
 
-    /// Refuses to continue if no host has a plan and some hosts belong to another cluster or were installed under
-    /// another name. Each of those hosts already has a report with the error.
+    /// Refuses the run if no host could be planned and at least one host is foreign. A host is foreign if it was
+    /// installed for another cluster or under another name. Each foreign host already has a report with its error.
     pub(crate) fn refuse_foreign_hosts(&self) -> Result<(), RunError> {
         let foreign = |host: &HostRun<'_>| match &host.plan {
             Some(Err(CannotPlan::Plan(error @ PlanError::ForeignHost { .. }))) => {
@@ -202,8 +203,8 @@ impl Run<'_> {
         looked.map(drop)
     }
 
-    /// Runs the extra queries of the checks, such as whether other hosts are reachable, concurrently on the hosts that
-    /// `ask` selects.
+    /// Runs the extra queries that the checks need, such as whether other hosts are reachable. The queries run
+    /// concurrently on the hosts that `ask` selects.
     fn ask(&mut self, ask: Ask) -> Result<(), RunError> {
         let surroundings = Surroundings::new(self.options.cluster, &self.all_facts());
         self.on_all(|host| {
@@ -230,7 +231,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The checks' input.
+    /// Collects the input of the checks: the cluster, and each host's desired state, current state and plan.
     pub(crate) fn input(&self) -> Input<'_> {
         let missing = self.hosts.iter().filter(|host| host.subject().is_none());
         Input {
@@ -242,7 +243,7 @@ impl Run<'_> {
 }
 
 /// Adds the RPM headers of the repository's packages to each `Question::Install` query. If a package file is not an
-/// RPM, its query is dropped; the installation itself fails later.
+/// RPM, the query that contains it is dropped. The problem then shows later, when the installation fails.
 fn add_headers(questions: &mut Vec<Question>, set: Option<&PackageSet>, verified: &VerifiedPackages) {
     let complete = |NewPackage { name, header }: &mut NewPackage| {
         let (Some(header), Some(built)) = (header, set.and_then(|set| set.find(name))) else { return true };
@@ -256,8 +257,8 @@ fn add_headers(questions: &mut Vec<Question>, set: Option<&PackageSet>, verified
 }
 
 impl HostRun<'_> {
-    /// The host's data as input to the checks. `None` if the host did not respond or was excluded, or if the repository
-    /// has no packages for it.
+    /// Returns this host's input to the checks. Returns `None` for a host that cannot be checked: it did not respond,
+    /// it was excluded from the run, or the repository has no packages for it.
     fn subject(&self) -> Option<Subject<'_>> {
         let plan = match self.plan.as_ref()? {
             Ok(plan) => Ok(plan),

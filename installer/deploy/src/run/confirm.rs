@@ -1,5 +1,6 @@
-//! Confirms the result of a run: facts are gathered again, and a new plan must be empty. The receipt and the run record
-//! are then stored on the host.
+//! Confirms the result of a run. The state of each host is read again, and a new plan for the host must be empty. Two
+//! files are then stored on the host: the receipt, which lists what the tool installed, and the run record for
+//! `rollback`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,16 +35,17 @@ struct Confirm<'x> {
     run: &'x str,
     events: Events,
     is_last_round: bool,
-    /// The roles whose services were started or restarted.
+    /// The roles whose services this run started or restarted on any host.
     started: BTreeSet<RoleName>,
 }
 
 impl Run<'_> {
-    /// Checks concurrently that each host has reached its desired state, and stores the receipt and the run record on
-    /// the host.
+    /// Checks, on all hosts concurrently, that each host has reached its desired state. If it has, stores the receipt
+    /// (the list of what the tool installed) and the run record on that host.
     pub(super) fn confirm(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
-        // Hosts are checked again if they depend on a role whose services were started. After an interrupt, leave that
-        // set of roles empty, so that the run does not wait for hosts that it did not change.
+        // Collect the roles whose services this run started, because hosts that depend on those roles are checked
+        // again. After an interrupt, leave the set empty, so that the run does not wait for hosts that it did not
+        // change.
         let started = match self.options.cancel.is_cancelled() {
             true => BTreeSet::new(),
             false => self.hosts.iter().flat_map(HostRun::started_roles).cloned().collect(),
@@ -62,13 +64,13 @@ impl Run<'_> {
 }
 
 impl Confirm<'_> {
-    /// Reports the result for one host, after gathering its facts again.
+    /// Checks whether one host has reached its desired state, and sets the host's report accordingly.
     fn host(&self, host: &mut HostRun<'_>) {
         // Skip unreachable hosts and hosts without a plan, which already have a report. Also skip hosts without a
         // target state, which the run leaves unchanged.
         let Some(target) = host.target.clone().filter(|_| host.steps().is_some()) else { return };
         let Executed { changes, failed, skipped } = std::mem::take(&mut host.executed);
-        // A host that already has changes counts as failed, even if the error is only an interrupt.
+        // If the run has already changed the host, any error makes the host count as failed, even an interrupt.
         let outcome = |error: &HostError| if changes > 0 { Outcome::Failed } else { outcome_of(error) };
         if let Some((step, error)) = failed {
             let why = format!("{step}: {}", with_help(&error));
@@ -98,16 +100,17 @@ impl Confirm<'_> {
         }
     }
 
-    /// Plans the host again. Returns `None` if the host matches its target, or else an error message that lists the
-    /// remaining steps. First waits for services that recover by themselves after a restart on another host.
+    /// Checks whether the host has reached `target`, by planning it again. Returns `None` if it has, or else an error
+    /// message that lists the remaining steps. Before giving up, waits for services that recover by themselves after a
+    /// restart on another host.
     fn left(
         &self,
         target: &Target,
         connected: &mut ConnectedHost<'_>,
         is_affected: bool,
     ) -> Result<Option<String>, HostError> {
-        // If the run will plan again to add or remove more ensemble members, gather all facts, because the checks of
-        // that plan need them.
+        // If the run will make another plan, to add or remove more members of a replicated service, gather the full set
+        // of facts. The checks of that next plan need them all.
         let query = if self.is_last_round { FactsQuery::confirming } else { FactsQuery::about };
         let mut polls = 0;
         loop {
@@ -132,7 +135,8 @@ impl Confirm<'_> {
         }
     }
 
-    /// Stores the receipt on the host and, if the host changed, the run record for a later rollback.
+    /// Stores the receipt, which lists what the tool installed, on the host. If the host changed, also stores the run
+    /// record for a later rollback.
     fn keep(
         &self,
         target: &Target,
@@ -150,15 +154,15 @@ impl Confirm<'_> {
         let mut receipt = Receipt { members: Some(self.members), origin: earlier, ..receipt };
         let is_new = before != Some(&receipt);
         receipt.origin = origin.clone();
-        // If the host was changed, its stored receipt is still marked as unconfirmed. Replace that receipt, even if the
-        // contents are otherwise the same.
+        // If the run changed the host, the receipt on the host is still the one that was stored before the changes, and
+        // is marked as unconfirmed. Replace that receipt, even if its contents are otherwise the same.
         let has_record = is_new || changes > 0;
         if has_record {
             host.keep_with_next_change(&receipt)?;
         } else if is_of_other_origin {
             host.keep(&receipt)?;
         }
-        // Update the facts too, because the run's next plan must see the new receipt.
+        // Also put the new receipt into the host's cached `facts`, because the run's next plan is computed from them.
         facts.receipt = Some(receipt);
         if has_record {
             host.remember(&StoredRecord::new(

@@ -18,13 +18,14 @@ pub enum RunError {
     /// A package differs from what was built.
     #[error(transparent)]
     Packages(RepositoryError),
-    /// The hosts' files could not be rendered for the ensemble members that currently exist.
+    /// The hosts' files could not be rendered with the current members of the replicated services, such as ZooKeeper.
     #[error("{0}")]
     Render(Diagnostics),
     /// Checks failed.
     #[error("checks failed, and nothing was changed")]
     Checks(Vec<Finding>),
-    /// Checks failed in an all-or-nothing run, which cannot continue without the affected hosts.
+    /// Checks failed in a run that needs all of its hosts, and therefore cannot continue by excluding the affected
+    /// ones.
     #[error("checks failed, and nothing was changed")]
     Whole(Vec<Finding>),
     /// The file of a backup cannot be written.

@@ -1,4 +1,4 @@
-//! Connects to all hosts concurrently and gathers their facts.
+//! Connects to all hosts concurrently and gathers their facts: the current state of their packages, files and units.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use planner::{ensemble, installed};
 /// The records of earlier runs, by host.
 pub type Histories = BTreeMap<HostName, Vec<RunRecord>>;
 
-/// Builds the facts query for a host.
+/// A function that builds, from a host's desired state, the query for the host's current state.
 pub(super) type Query = fn(&DesiredHost) -> FactsQuery;
 
 /// Connects to the hosts in `hosts` and gathers their facts.
@@ -57,7 +57,8 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
 }
 
 impl ConnectedHost<'_> {
-    /// Gathers the facts about `desired` again, replacing the stored ones.
+    /// Reads the host's current state again, and replaces `self.facts` with it. `query` determines from `desired` what
+    /// is read.
     pub(super) fn gather(
         &mut self,
         query: Query,
@@ -70,7 +71,7 @@ impl ConnectedHost<'_> {
         Ok(())
     }
 
-    /// Refreshes the facts about `paths` only, leaving all other facts unchanged.
+    /// Reads the current state of the files at `paths` again. The rest of `self.facts` is left unchanged.
     pub(super) fn gather_files(
         &mut self,
         paths: &[HostPath],
@@ -86,8 +87,8 @@ impl ConnectedHost<'_> {
 }
 
 impl HostRun<'_> {
-    /// The state that the mission wants for this host. `None` if it is the same as the inventory's, or if the host is
-    /// not connected.
+    /// Returns the state that `mission` wants for this host, if that state differs from the inventory's, as in a
+    /// rollback. Returns `None` if it is the same, or if the host is not connected.
     fn changed_target(&self, mission: &dyn Mission) -> Option<Arc<DesiredHost>> {
         let desired = mission.desired(&self.inventory)?;
         (self.connection.is_ok() && !Arc::ptr_eq(&desired, &self.inventory)).then_some(desired)
@@ -102,7 +103,8 @@ fn read_policy(host: &mut dyn Host, facts: &mut Facts, desired: &DesiredHost) ->
     Ok(())
 }
 
-/// Adds the facts that are derived from the host's desired state, and sends the facts event.
+/// Completes the `facts` that were just gathered from a host with the values that also depend on its `desired` state,
+/// such as certificate expiry times. Then sends `Event::Facts`.
 fn receive(facts: &mut Facts, desired: &DesiredHost, events: &Events) {
     facts.derive_data(desired);
     facts.derive_expiries(desired);
@@ -133,8 +135,9 @@ impl Run<'_> {
         Ok(histories?.into_iter().flatten().collect())
     }
 
-    /// If the hosts were installed with a different host order or certificate revocation list than the inventory
-    /// produces, switches the run to the installed one. Reordering the inventory thus does not change the hosts.
+    /// Adapts the run's cluster description to what is installed on the hosts. The hosts may have been installed with a
+    /// different host order or certificate revocation list than the inventory produces now. The run then uses the
+    /// installed order or list, so that reordering the inventory does not change the hosts.
     pub(super) fn use_installed_cluster(&mut self) -> Result<(), RunError> {
         let RunOptions { cluster, render, .. } = self.options;
         let answered: Vec<_> =
@@ -153,20 +156,24 @@ impl Run<'_> {
         self.render()
     }
 
-    /// Decides which ensemble members the next plan uses; members join and leave in rounds, with one plan for each
-    /// round. Renders the hosts with those members and with the units of roles that the hosts no longer have. Then
-    /// gathers facts again from hosts whose desired state changed.
+    /// Decides which members each replicated service, such as ZooKeeper, has in the next plan. Members join and leave
+    /// in rounds, with one plan for each round.
+    ///
+    /// Then renders the hosts' desired state with those members, including the units of roles that the hosts no longer
+    /// have. Finally, gathers facts again from the hosts whose desired state changed.
     pub(super) fn advance_round(&mut self) -> Result<(), RunError> {
         self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()))
     }
 
-    /// Switches to the ensemble members of `round`, and renders the hosts' desired state again if necessary.
+    /// Uses the members that `round` chooses for each replicated service, and renders the hosts' desired state again if
+    /// necessary.
     fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
         if self.set_round(round) { self.render() } else { Ok(()) }
     }
 
-    /// Switches to the ensemble members of `round`, and updates the former roles and the host that applies the network
-    /// policy. Returns whether any of them changed, in which case the hosts must be rendered again.
+    /// Updates three inputs of the hosts' desired state: the members of the replicated services (from `round`), the
+    /// roles that were removed from hosts, and the agent that applies the network policy. Returns whether any input
+    /// changed, in which case the desired state must be rendered again.
     fn set_round(&mut self, round: ensemble::Round) -> bool {
         let cluster = self.options.cluster;
         let former = |host: &HostRun<'_>| {
@@ -207,8 +214,9 @@ impl Run<'_> {
         asked.map(drop)
     }
 
-    /// Gathers facts again from hosts for which the mission wants a different state than the inventory. The earlier
-    /// facts are not enough, because they cover only what the inventory's desired state contains.
+    /// Gathers facts again from each host for which `mission` wants a state other than the inventory's, as a rollback
+    /// does. The facts gathered so far are not enough, because they cover only the items in the inventory's desired
+    /// state.
     pub(super) fn gather_for_mission(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         if let Members::Replaced(ensembles) = mission.members() {
             self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()).replacing(ensembles))?;

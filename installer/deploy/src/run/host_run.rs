@@ -23,37 +23,40 @@ use repository::{PackageSet, RepositoryError};
 /// The maximum length of a reported error, in characters.
 const ERROR_LIMIT: usize = 8000;
 
-/// The help text for queries that got no response.
+/// The help text that is shown when a setting or another value could not be read from a host.
 pub(super) const UNKNOWN_REMEDY: &str = "Check with `status` that the queried services are healthy; if they \
      are, the host may be overloaded. Then run the command again.";
 
 /// A host of a run, with everything learned about it.
 pub struct HostRun<'a> {
-    /// The host in the resolved cluster.
+    /// The host's entry in the cluster description, with its roles and variables resolved.
     pub resolved: &'a ClusterHost,
-    /// The connection with the host's facts, or why the host cannot be used.
+    /// The connection to the host and the state that was read from it, or the error that makes the host unusable.
     pub connection: Result<ConnectedHost<'a>, HostError>,
-    /// The plan, or why there is none; `None` before planning.
+    /// The host's plan, or the reason why the host could not be planned; `None` before planning.
     pub plan: Option<Result<HostPlan, CannotPlan>>,
     /// The pending queries about other hosts and services, to be run on this host.
     pub(super) questions: Vec<Question>,
-    /// The responses to the latest queries; `None` if the host was not queried.
+    /// The queries that were last run on this host, each with its response; `None` if the host was not queried.
     pub(super) answers: Option<Vec<(Question, Answer)>>,
     /// The result for this host; `None` until it is known.
     pub report: Option<HostReport>,
-    /// The desired state according to the inventory.
+    /// The host's desired state according to the inventory.
     pub(super) inventory: Arc<DesiredHost>,
-    /// The desired state according to the mission; `None` before planning and for hosts that are left unchanged.
+    /// The state that the current command wants for the host. It can differ from `inventory`, for example in a
+    /// rollback. `None` before planning, and for a host that is left unchanged.
     pub(super) target: Option<Target>,
     /// The result of executing the plan.
     pub(super) executed: Executed,
     /// The number of changes that this run made to the host before the current plan. A run can execute several plans.
     pub(super) earlier: usize,
-    /// The host's steps, if they are deferred to the run's next plan.
+    /// The host's plan, if it is postponed until the run plans again. A run plans several times when the members of a
+    /// replicated service change in stages.
     pub(super) deferred: Option<HostPlan>,
     /// The settings whose current value could not be read, each with the cause. The plan leaves them unchanged.
     pub(super) unknown: Vec<String>,
-    /// Why the host's plan would stop before its end even if no step fails, according to a simulation of the run.
+    /// If a simulation of the run shows that some of this host's steps would be skipped even though no step fails, the
+    /// message that explains why.
     pub(super) stops_early: Option<String>,
     /// The tasks that the host's drain cannot move to other agents, because their persistent volumes are on this host.
     pub(super) resident: Vec<String>,
@@ -61,7 +64,7 @@ pub struct HostRun<'a> {
 
 /// A connected host.
 pub struct ConnectedHost<'a> {
-    /// The connection.
+    /// The connection through which the host is queried and changed.
     pub host: Box<dyn Host + 'a>,
     /// The host's current state.
     pub facts: Facts,
@@ -84,7 +87,8 @@ pub enum CannotPlan {
 }
 
 impl ConnectedHost<'_> {
-    /// Waits for a service that recovers by itself to become healthy.
+    /// Reports that the run is waiting for the service in `wait`, and waits until that service is healthy. The service
+    /// is expected to recover without intervention.
     pub(super) fn await_healthy(
         &mut self,
         name: &HostName,
@@ -100,7 +104,7 @@ impl ConnectedHost<'_> {
 }
 
 impl<'a> HostRun<'a> {
-    /// A host before planning.
+    /// Creates the state of a host that has not been planned yet.
     pub(super) fn new(
         resolved: &'a ClusterHost,
         inventory: Arc<DesiredHost>,
@@ -130,38 +134,39 @@ impl<'a> HostRun<'a> {
     }
 
     /// The host's desired state. Before planning, this is the state in the inventory. After planning, it is the state
-    /// that the run's mission chose.
+    /// that the command chose, which can be different, as in a rollback.
     pub fn desired(&self) -> &Arc<DesiredHost> {
         self.target.as_ref().map_or(&self.inventory, |target| &target.desired)
     }
 
-    /// The package set for the host.
+    /// The built packages that match the host's distribution. `None` before planning, or if the host gets no packages
+    /// from the tool's repository.
     pub fn packages(&self) -> Option<&PackageSet> {
         self.target.as_ref()?.packages.as_deref()
     }
 
-    /// The host's facts, if it responded.
+    /// The state that was read from the host; `None` if the host did not respond.
     pub fn facts(&self) -> Option<&Facts> {
         self.connection.as_ref().ok().map(|connected| &connected.facts)
     }
 
-    /// The plan, if there is one.
+    /// The host's plan; `None` before planning, or if the host could not be planned.
     pub fn steps(&self) -> Option<&HostPlan> {
         self.plan.as_ref()?.as_ref().ok()
     }
 
-    /// The host's pending steps, including those deferred to a later plan, or why they are unknown. `None` before
-    /// planning.
+    /// Returns the steps that the host still needs to reach its desired state, including steps that are postponed to a
+    /// later plan. The inner error says why the host could not be planned. Returns `None` before planning.
     pub fn drift(&self) -> Option<Result<&HostPlan, &CannotPlan>> {
         Some(self.plan.as_ref()?.as_ref().map(|plan| self.deferred.as_ref().unwrap_or(plan)))
     }
 
-    /// The number of changes that are known to be pending. A setting whose value cannot be read is not counted,
-    /// although `apply` may write that setting after starting its service.
+    /// The number of changes that the host is known to need to match its desired state. A setting whose value cannot be
+    /// read is not counted, although `apply` may write that setting after starting its service.
     ///
     /// # Errors
-    /// The host has no plan. Also fails if the count is zero but a setting is unreadable, because the host may then
-    /// still have drift.
+    /// The host has no plan. Also fails if no change is known but a setting is unreadable, because that setting may
+    /// still differ.
     pub fn known_drift(&self) -> Result<usize, String> {
         let (Some(plan), Some(facts)) = (self.drift(), self.facts()) else {
             return Err("the host has no plan".to_owned());
@@ -174,23 +179,24 @@ impl<'a> HostRun<'a> {
         if changes == 0 && !unknown.is_empty() { Err(unknown.join("; ")) } else { Ok(changes) }
     }
 
-    /// Describes the settings that could not be read, which may hide drift that the plan does not show. `None` if all
-    /// settings were read.
+    /// Describes the host's settings that could not be read. They may differ from the inventory although the plan has
+    /// no step for them. Returns `None` if all settings were read.
     pub(super) fn unknown_drift(&self) -> Option<String> {
         (!self.unknown.is_empty()).then(|| self.unknown.join("; "))
     }
 
-    /// The plan and the package set, if there are both.
+    /// Returns the host's plan and the built packages for its distribution; `None` if either is missing.
     pub(super) fn plan_with_packages(&mut self) -> Option<(&mut HostPlan, &PackageSet)> {
         Some((self.plan.as_mut()?.as_mut().ok()?, self.target.as_ref()?.packages.as_deref()?))
     }
 
-    /// Whether the plan has steps.
+    /// Whether the host has a plan with at least one step.
     pub(super) fn is_busy(&self) -> bool {
         self.steps().is_some_and(|plan| !plan.steps.is_empty())
     }
 
-    /// The roles whose services were started or restarted, if the execution changed the host.
+    /// The roles whose services this run has started or restarted on the host. Empty if executing the plan changed
+    /// nothing.
     pub(super) fn started_roles(&self) -> impl Iterator<Item = &RoleName> {
         self.starting_roles().filter(|_| self.executed.changes > 0)
     }
@@ -221,14 +227,18 @@ impl<'a> HostRun<'a> {
         units.filter(move |unit| self.facts().is_some_and(|facts| !is_up(facts, unit)))
     }
 
-    /// Whether the host's services may need time to settle after execution. That is the case if the host's plan has
-    /// steps, if its services depend on one of the `started` roles, or if one of its settings could not be read.
+    /// Whether the host's services may need time to become healthy after the plans were executed. Any one of these is
+    /// enough:
+    ///
+    /// - the host's plan has steps;
+    /// - a service of the host depends on one of the `started` roles;
+    /// - one of the host's settings could not be read.
     pub(super) fn is_affected(&self, started: &BTreeSet<RoleName>) -> bool {
         self.is_busy() || self.steps().is_some() && (self.needs(started) || !self.unknown.is_empty())
     }
 
-    /// The files that the plan writes, if the plan only writes files that no service reads. `None` if the run may have
-    /// affected the host's services in any way, for example by starting a role that they depend on.
+    /// If the host's plan only writes files that no service reads, returns the paths of those files. Returns `None` if
+    /// the run may have affected the host's services in any way, for example by starting a role that they depend on.
     pub(super) fn inert_files(&self, started: &BTreeSet<RoleName>) -> Option<Vec<model::HostPath>> {
         self.steps().filter(|_| !self.needs(started) && self.unknown.is_empty())?.inert_files(self.desired())
     }
@@ -252,13 +262,13 @@ impl<'a> HostRun<'a> {
         PlannedHost { desired: self.desired(), plan: self.steps() }
     }
 
-    /// Adds the ensemble members on this host to `peers`, if the host responded. If the mission leaves the host
-    /// unchanged, its members count as healthy.
+    /// Adds the quorum members that run on this host, such as a ZooKeeper server, to `peers`, along with their health.
+    /// Does nothing if the host did not respond. If `mission` leaves the host unchanged, its members count as healthy.
     pub(super) fn add_to(&self, peers: &mut Peers, mission: &dyn Mission) {
         let Some(facts) = self.facts() else { return };
         let desired = mission.desired(&self.inventory);
-        // Evaluate health only if the host runs a quorum member. Only quorum members become peers, and most hosts run
-        // none.
+        // Compute which units are unhealthy only if the host runs a quorum member. `peers` records only quorum members,
+        // and most hosts run none.
         let member = desired.as_ref().filter(|desired| desired.units.iter().any(|unit| unit.quorum));
         let unhealthy = member.map(|desired| plan::unhealthy(desired, facts)).unwrap_or_default();
         peers.add(self.resolved.address, desired.as_ref().unwrap_or(&self.inventory), &unhealthy);
@@ -276,7 +286,8 @@ impl<'a> HostRun<'a> {
         };
         let facts = &connected.facts;
         let plan = match mission.desired(&self.inventory) {
-            // The host is left unchanged and counts as a healthy member of its roles.
+            // The command leaves this host unchanged. With an empty plan, the host's services count as healthy for the
+            // hosts that depend on them.
             None => Ok(HostPlan::new(self.resolved.name.clone(), Vec::new())),
             Some(desired) => {
                 mission.packages(&self.resolved.name, facts).map_err(CannotPlan::from).and_then(|packages| {
@@ -342,8 +353,8 @@ impl<'a> HostRun<'a> {
         Some(HostTask { plan, intent, needed, state })
     }
 
-    /// The receipt to store on the host while its plan is executed. It lists everything in the old receipt and
-    /// everything that the plan installs, and is marked as unconfirmed.
+    /// Builds the receipt (the list of what the tool installed) to store on the host while its plan is executed. It
+    /// combines the host's old receipt with everything that the plan installs, and is marked as unconfirmed.
     fn intent(&self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<Receipt> {
         let facts = self.facts()?;
         let receipt = self.target.as_ref().and_then(|target| mission.receipt(cluster, target, facts));
@@ -357,7 +368,8 @@ impl<'a> HostRun<'a> {
         Some(Receipt { unconfirmed: true, begun_by: intent.begun_by.or(run), ..intent })
     }
 
-    /// Runs the pending queries on a connected host, after sleeping there for `pause`, and stores the responses.
+    /// Runs the queries in `self.questions` on the host, after sleeping there for `pause`, and stores the responses in
+    /// `self.answers`. Does nothing if the host is not connected.
     pub(super) fn ask(&mut self, pause: Duration) -> Result<(), HostError> {
         let questions = std::mem::take(&mut self.questions);
         let Ok(connected) = &mut self.connection else { return Ok(()) };
@@ -398,7 +410,7 @@ impl<'a> HostRun<'a> {
         (self.plan, self.target, self.deferred) = (None, None, None);
     }
 
-    /// Reports that the host has not joined its ensemble.
+    /// Marks the host as skipped, because it could not join its replicated service, such as ZooKeeper or etcd.
     pub(super) fn report_not_joined(&mut self) {
         let changes = self.report.take().map_or(0, |report| report.changes.saturating_sub(self.earlier));
         let why = "the host has not joined its ensemble, because the existing members are not ready to add \
@@ -423,7 +435,7 @@ impl<'a> HostRun<'a> {
     }
 }
 
-/// The outcome for an error.
+/// Maps an error on a host to the host's outcome: skipped, unreachable or failed.
 pub fn outcome_of(error: &HostError) -> Outcome {
     match error {
         HostError::Interrupted | HostError::Locked { .. } => Outcome::Skipped,
@@ -432,7 +444,7 @@ pub fn outcome_of(error: &HostError) -> Outcome {
     }
 }
 
-/// The error with its causes, and a link to the troubleshooting guide.
+/// Formats an error with its causes. For an unreachable host, adds a link to the troubleshooting guide.
 pub(super) fn with_help(error: &HostError) -> String {
     let more = match error.is_unreachable() {
         true => "\nMore: docs/troubleshooting.md#a-host-cannot-be-reached",

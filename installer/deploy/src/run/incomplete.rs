@@ -1,4 +1,5 @@
-//! Reporting for a run that stops after it has changed something. Such a run is never reported as refused.
+//! Creates the host reports for a run that stops after it has already changed something. Such a run is never reported
+//! as refused, because a refusal means that nothing was changed.
 
 use facts::finding::Finding;
 use model::diagnostic::with_causes;

@@ -1,4 +1,5 @@
-//! The later plans of a run. A run needs several plans if ensemble members must join or leave in stages.
+//! Handles runs that need more than one plan. That is the case if the members of a replicated service, such as
+//! ZooKeeper, must join or leave in stages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,9 +11,10 @@ use model::HostName;
 use planner::plan;
 
 impl Run<'_> {
-    /// While the current plan repairs the ensemble members that stay, defers the steps of hosts whose members leave.
+    /// Postpones the steps of hosts that are leaving a replicated service, if the current plan must first repair the
+    /// members that stay.
     ///
-    /// Nothing is deferred if any member's host has no plan. The checks then see the steps that stop the leaving
+    /// Nothing is postponed if the host of any member has no plan. The checks then see the steps that stop the leaving
     /// members, and refuse the run.
     pub(super) fn defer_leaving(&mut self) {
         let is_member = |host: &&HostRun<'_>| host.inventory.units.iter().any(|unit| unit.quorum);
@@ -22,10 +24,10 @@ impl Run<'_> {
     }
 
     /// Returns a warning for each plan that will follow the current one, with that plan's steps. The operator thus sees
-    /// the whole membership change before approving it.
+    /// all stages of adding or removing a replicated service's members before approving the run.
     ///
     /// # Errors
-    /// The hosts cannot be rendered with the ensemble members of a later plan.
+    /// The hosts' desired state cannot be rendered with the members of a later plan.
     pub(crate) fn later_plans(&self) -> Result<Vec<Finding>, RunError> {
         let (cluster, mut found) = (self.options.cluster, Vec::new());
         let mut now: BTreeMap<HostName, Arc<DesiredHost>> =

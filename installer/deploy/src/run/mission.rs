@@ -21,36 +21,43 @@ use services::apps::volumes::{Owners, Threat};
 pub struct Target {
     /// The host's packages, files, units and settings.
     pub desired: Arc<DesiredHost>,
-    /// The package set for the host; `None` if no package comes from a repository.
+    /// The built packages that match the host's distribution; `None` if the host gets no package from the tool's
+    /// repository.
     pub packages: Option<Arc<PackageSet>>,
 }
 
 /// How a command changes the membership of ensembles, which are replicated services such as ZooKeeper and etcd.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Members {
-    /// No member joins or leaves.
+    /// No member joins or leaves any replicated service.
     Kept,
-    /// Members join and leave in rounds, each with its own plan, until the membership matches the inventory.
+    /// Members join and leave in stages, until the membership matches the inventory. The run makes a separate plan for
+    /// each stage.
     Changed,
-    /// The listed ensembles switch to the listed members in a single plan, regardless of their current members.
+    /// Each of the given replicated services gets the given members in a single plan, regardless of its current
+    /// members.
     Replaced(Ensembles),
 }
 
 /// Flags that adapt the behavior of a run to its command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Switches {
-    /// Whether the run continues without the hosts that a check excludes. Otherwise the whole run is refused.
+    /// Whether the run continues without the hosts that a failed check excludes. If not, such a check refuses the whole
+    /// run.
     pub leaves_hosts_out: bool,
-    /// Whether a step that is needed only because the tool was updated gives the update as its reason.
+    /// Whether the plan points out the steps that are needed only because this tool was updated, by giving the update
+    /// as their reason.
     pub explains_updates: bool,
     /// Whether `rollback` can revert an unfinished run of this command. If not, the operator must repeat the command to
     /// complete the run.
     pub can_be_taken_back: bool,
-    /// Whether the run first undoes the temporary changes left by interrupted runs.
+    /// Whether the run starts by undoing the temporary changes that interrupted runs have left, such as a scaled-down
+    /// application.
     pub finishes_interrupted_runs: bool,
-    /// Whether the mission changes what is installed. Otherwise the hosts' receipts and run records are left unchanged.
+    /// Whether the command changes what is installed on the hosts. If not, the run does not update the hosts' lists of
+    /// installed items (receipts) or their run records.
     pub installs: bool,
-    /// Whether the mission kills tasks on purpose, in which case agents are not drained first.
+    /// Whether the command kills Mesos tasks on purpose. If so, agents are not drained beforehand.
     pub ends_tasks: bool,
     /// Whether a package may be missing on the operator's machine, provided that it has already been uploaded to the
     /// host that needs it.
@@ -71,9 +78,10 @@ impl Default for Switches {
     }
 }
 
-/// The goal of a run.
+/// The goal of a run. Each command that changes hosts, such as `apply` or `reset`, implements this trait to define the
+/// hosts' desired state, their plans and the checks.
 pub trait Mission: Sync {
-    /// The mission's switches, which are the same throughout a run.
+    /// The flags that adapt the run to this command. They stay the same throughout a run.
     fn switches(&self) -> Switches;
 
     /// Decides which hosts take part in the run, before any host is planned. By default all hosts take part, and a
@@ -85,24 +93,26 @@ pub trait Mission: Sync {
         Ok(())
     }
 
-    /// How the mission changes ensemble membership.
+    /// How this command changes the members of replicated services such as ZooKeeper. By default, it does not change
+    /// them.
     fn members(&self) -> Members {
         Members::Kept
     }
 
-    /// The state that the mission wants for a host, given the host's state in the `inventory`. `None` leaves the host
-    /// unchanged.
+    /// Returns the state that this command wants for a host, given the host's desired state according to the
+    /// `inventory`. `None` leaves the host unchanged.
     fn desired(&self, inventory: &Arc<DesiredHost>) -> Option<Arc<DesiredHost>> {
         Some(Arc::clone(inventory))
     }
 
-    /// The package set for a host; `None` if no package comes from a repository.
+    /// Returns the built packages that match a host's distribution; `None` if the host gets no package from the tool's
+    /// repository.
     ///
     /// # Errors
     /// The repository has no packages for such a host.
     fn packages(&self, host: &HostName, facts: &Facts) -> Result<Option<Arc<PackageSet>>, RepositoryError>;
 
-    /// The plan that leads to `target`.
+    /// Computes the steps that take a host from its current state, `facts`, to `target`.
     ///
     /// # Errors
     /// The host cannot be planned.
@@ -118,7 +128,7 @@ pub trait Mission: Sync {
         self.plan(target, facts)
     }
 
-    /// Orders the plans across hosts.
+    /// Builds the dependency graph that determines in which order the steps of all hosts are executed.
     fn order(&self, hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
         rollout::graph(hosts, rollout)
     }
@@ -129,8 +139,8 @@ pub trait Mission: Sync {
         Some(plan::receipt(&target.desired, facts, target.packages.as_deref(), cluster))
     }
 
-    /// The tool version and inputs that produced a host's desired state. `None` if they are the running tool and the
-    /// current inventory.
+    /// The tool version and the inputs from which a host's desired state was produced. A rollback returns those of the
+    /// earlier run. `None` stands for the running tool version and the current inventory.
     fn origin(&self, _host: &HostName) -> Option<&Origin> {
         None
     }
@@ -141,14 +151,15 @@ pub trait Mission: Sync {
     /// The plans must not be executed.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError>;
 
-    /// How `plan` endangers the host's persistent volumes. By default `None` for a command that kills tasks on purpose,
-    /// because the operator requested that.
+    /// Returns how executing `plan` endangers the host's persistent volumes, if it does. By default, a command that
+    /// kills tasks on purpose reports no danger, because the operator asked for the tasks to be killed.
     fn threat(&self, plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
         plan::threat(plan, desired).filter(|_| !self.switches().ends_tasks)
     }
 
-    /// Returns the hosts whose tasks are lost unless those hosts take part in the run, such as the powered-off hosts of
-    /// a restore. Also returns which applications had volumes on each agent, if the mission knows that from a backup.
+    /// Returns two values for predicting the loss of persistent volumes. The first lists the hosts whose tasks are lost
+    /// if the run continues without those hosts, such as the powered-off hosts of a restore. The second says which
+    /// applications had volumes on each agent, if that is known from a backup.
     fn abandoned_hosts(&self) -> (Vec<&HostName>, Option<&Owners>) {
         (Vec::new(), None)
     }

@@ -42,22 +42,24 @@ use planner::ensemble::{Peers, Round};
 use planner::plan::{self, HostPlan, PlanError};
 use repository::VerifiedPackages;
 
-/// Renders the desired state of the hosts, given the members of each ensemble.
+/// A function that renders the desired state of the hosts, given the members of each replicated service, such as
+/// ZooKeeper.
 pub type Render = dyn Fn(&Cluster, &Ensembles) -> Result<Vec<Arc<DesiredHost>>, Diagnostics> + Sync;
 
 /// The parameters of a run.
 pub struct RunOptions<'a> {
-    /// The cluster.
+    /// The cluster that the inventory describes.
     pub cluster: &'a Cluster,
-    /// An empty cell for the cluster as it is installed on the hosts. If that cluster differs from `cluster`, the run
-    /// stores it here and uses it instead of `cluster`. The caller owns the cell because the run's hosts and its
-    /// mission borrow from it.
+    /// An empty cell that the run may fill. If the cluster that is installed on the hosts differs from `cluster`, the
+    /// run stores the installed one here and uses it instead. The caller owns the cell, because the run's hosts and its
+    /// `Mission` borrow from it.
     pub installed: &'a OnceLock<Cluster>,
-    /// Renders the hosts' desired state again, once the run knows which ensemble members actually exist.
+    /// The function that renders the hosts' desired state again, once the run knows which members each replicated
+    /// service actually has.
     pub render: &'a Render,
-    /// Connects to hosts.
+    /// Opens the connections to the hosts.
     pub connect: &'a dyn Connect,
-    /// The run's name, which identifies its backups and records on hosts.
+    /// The run's unique name, under which the hosts store the run's file backups and its run record.
     pub name: &'a str,
     /// The description of this run that is written to each host's lock. `None` for read-only runs, which take no locks.
     pub lock: Option<&'a str>,
@@ -65,27 +67,28 @@ pub struct RunOptions<'a> {
     pub forks: usize,
     /// Whether hosts installed under another name or for another cluster are taken over.
     pub adopt: bool,
-    /// The names of skipped checks.
+    /// The names of the checks that the operator chose to skip.
     pub skip: BTreeSet<&'a str>,
-    /// The flag that interrupts the run.
+    /// The flag that is set when the operator interrupts the run.
     pub cancel: &'a Cancel,
-    /// The event channel.
+    /// The channel to which the run sends its events, for display and logging.
     pub events: Events,
 }
 
-/// A run with the state of its hosts, in the order of the cluster.
+/// One execution of a command on the hosts of a cluster, with the state of each host.
 pub struct Run<'a> {
     options: RunOptions<'a>,
-    /// The hosts.
+    /// The hosts that take part in the run, in the cluster's host order.
     pub hosts: Vec<HostRun<'a>>,
-    /// The ensemble members for the current plan, with which the hosts' desired state is rendered.
+    /// The members that each replicated service, such as ZooKeeper, has in the current plan. The hosts' desired state
+    /// is rendered with these members.
     round: Round,
     /// The roles that hosts still have installed, but no longer have in the inventory. They are included when the
     /// hosts' desired state is rendered.
     former_roles: FormerRoles,
     /// The host chosen to apply the network policy, if it differs from the cluster's default.
     policy_host: Option<policy::PolicyHost>,
-    /// How many more plans the run may execute to add or remove ensemble members.
+    /// How many more plans the run may execute to add or remove members of replicated services, such as ZooKeeper.
     rounds_left: usize,
     verified: VerifiedPackages,
     /// The changes left by interrupted runs that this run has yet to undo.
@@ -95,8 +98,8 @@ pub struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Connects to all hosts and gathers their facts, with a lock on each unless the run is read-only. An unreachable
-    /// or locked host does not affect the others.
+    /// Starts a run: connects to all hosts and gathers their facts (their current state). Unless the run is read-only,
+    /// it also locks each host. An unreachable or locked host does not affect the others.
     ///
     /// # Errors
     /// Other runs hold the locks of all hosts, or no threads are available.
@@ -120,11 +123,12 @@ impl<'a> Run<'a> {
         Ok(run)
     }
 
-    /// Completes the run after facts were gathered.
+    /// Executes the remaining phases of the run after [`Run::gather`]: planning, checks, approval, execution and
+    /// confirmation.
     ///
     /// # Errors
-    /// The run was refused before any change, or is [incomplete](Stopped::Incomplete). Errors on single hosts are in their reports
-    /// instead.
+    /// The run was refused before any change, or is [incomplete](Stopped::Incomplete). Errors on single hosts are in
+    /// their reports instead.
     pub fn complete<O: Operator>(
         &mut self,
         mission: &dyn Mission,
@@ -155,9 +159,9 @@ impl<'a> Run<'a> {
                     self.announce();
                 } else {
                     self.agree(operator)?;
-                    // Each round executes one plan. Allow two more rounds for each host that is waiting to join an
-                    // ensemble, because the existing members may have to restart before the host joins. Without a
-                    // limit, a member that reports a false state could cause endless rounds.
+                    // Limit the number of further plans, so that a member of a replicated service that reports a false
+                    // state cannot make the run plan forever. Allow two plans for each host that is waiting to join
+                    // such a service, because the existing members may have to restart before the host joins.
                     self.rounds_left = match mission.members() {
                         Members::Changed => 2 * self.round.waiting().len(),
                         Members::Kept | Members::Replaced(_) => 0,
@@ -191,7 +195,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Chooses and plans the hosts.
+    /// Decides which hosts take part in the run, and computes a plan for each of them.
     fn plan_round(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         mission.choose_hosts(self)?;
         self.gather_for_mission(mission)?;
@@ -207,8 +211,8 @@ impl<'a> Run<'a> {
         self.simulate(mission)
     }
 
-    /// Prepares another plan if more ensemble members can join or leave now. Returns whether the run continues with
-    /// that plan.
+    /// Prepares another plan if more members can now join or leave a replicated service, such as ZooKeeper. Returns
+    /// whether the run continues with that plan.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         let members_wait = !self.round.waiting().is_empty()
             && mission.members() != Members::Kept
@@ -226,8 +230,8 @@ impl<'a> Run<'a> {
         Ok(true)
     }
 
-    /// Reports the hosts that were waiting for a later plan to join their ensemble, when the run will make no further
-    /// plan.
+    /// Called when the run will make no further plan. Marks as skipped each host that was still waiting for a later
+    /// plan to join a replicated service.
     fn report_waiting(&mut self) {
         let waiting = self.round.waiting();
         // Hosts without a plan already have the reason in their reports.
@@ -235,7 +239,7 @@ impl<'a> Run<'a> {
         self.hosts.iter_mut().filter(waits).for_each(HostRun::report_not_joined);
     }
 
-    /// The event channel.
+    /// The channel to which the run sends its events.
     pub fn events(&self) -> &Events {
         &self.options.events
     }
@@ -252,9 +256,11 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Refuses to continue if no host could be planned and the repository is missing packages, which is an operator
-    /// error. If other hosts could be planned, a host without packages only fails by itself: hosts report their own
-    /// distribution and architecture, so one host must not stop the run.
+    /// Refuses the run if no host could be planned and the package repository is missing packages. That is an operator
+    /// error.
+    ///
+    /// If at least one host could be planned, the run continues, and only the hosts without packages fail. Hosts report
+    /// their own distribution and architecture, so one host's report must not be able to stop the run.
     ///
     /// # Errors
     /// The repository has no packages for the hosts, or a package is missing.
@@ -277,7 +283,7 @@ impl<'a> Run<'a> {
     /// Verifies the packages of all plans. With `only_sent`, verifies only the packages that will be uploaded. This
     /// must happen before any host is changed, and before the checks send the packages' RPM headers to hosts.
     fn verify_packages(&mut self, only_sent: bool) -> Result<(), RunError> {
-        // `[packages] keys` is the same for all hosts.
+        // Take the package signing keys from the first host, because `[packages] keys` is the same for all hosts.
         let first = self.hosts.first().map(|host| Arc::clone(&host.inventory));
         let keys = first.as_ref().map(|inventory| inventory.keys.as_slice()).unwrap_or_default();
         let with_sets = self.hosts.iter_mut().filter_map(HostRun::plan_with_packages);
@@ -298,7 +304,7 @@ impl<'a> Run<'a> {
         Ok(execute(&graph, &tasks, *forks, cancel, events)?)
     }
 
-    /// Reports the hosts whose plan was not executed.
+    /// Creates a report for each host that has none yet because its plan was not executed.
     fn report_rest(&mut self) {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
             let (outcome, error) = match host.steps().map_or(0, HostPlan::changes) {

@@ -10,10 +10,10 @@ use model::diagnostic::few;
 use policy::Applied;
 use services::apps::store;
 
-/// The name of the check that warns when a run has no agent to apply the policy.
+/// The name of the check that warns when a run includes no agent that can apply the network policy.
 const CHECK: &str = "policy-host";
 
-/// The agent that applies the policy in a run.
+/// The agent that applies the cluster's network policy in this run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct PolicyHost {
     pub(super) name: HostName,
@@ -23,8 +23,9 @@ pub(super) struct PolicyHost {
 }
 
 impl Run<'_> {
-    /// Chooses the agent that applies the network policy: the first reachable agent that has applied a policy before,
-    /// or else the first reachable agent. Returns `None` if the cluster's default host can be used as it is.
+    /// Chooses the agent that applies the network policy. Among the reachable agents, the first one that has applied a
+    /// policy before is preferred. If there is none, the first reachable agent is chosen. Returns `None` if the
+    /// cluster's default choice of agent needs no change.
     pub(super) fn choose_policy_host(&self) -> Option<PolicyHost> {
         let cluster = self.options.cluster;
         let role = cluster.role_of_policy()?;
@@ -46,9 +47,9 @@ impl Run<'_> {
         (!is_as_rendered).then_some(PolicyHost { name, inherited })
     }
 
-    /// Follows up on the warning that `--limit` excludes every agent that could apply the network policy. If the
-    /// cluster's stored policy can be read, the warning is removed from `problems`. If that policy differs from the
-    /// inventory's, a failure is added instead, which refuses the run.
+    /// Handles the warning in `problems` that `--limit` excludes every agent that could apply the network policy. This
+    /// function tries to read the policy that the cluster currently has, and removes the warning if that succeeds. If
+    /// the cluster's policy differs from the inventory's, it also adds a failure, which refuses the run.
     ///
     /// An agent that is in the run but unreachable is not handled here: it already fails the run, and must not block
     /// the other hosts.

@@ -19,18 +19,20 @@ use planner::plan::{Action, PlanError};
 use services::apps::unfinished::{self, CHECK, Change, Record};
 use services::components::Undo;
 
-/// After undoing an interrupted drain: the timeout for the restarted agent to become healthy, and the separate timeout
-/// for the tasks of the applications that were scaled back up.
+/// The timeout for each of the two waits after an interrupted drain is undone. The first wait is for the restarted
+/// agent to become healthy. The second is for the tasks of the applications that were scaled back up.
 const RETURN: Duration = Duration::from_secs(60);
 
 impl Run<'_> {
-    /// A finding for each temporary change that the hosts have a record of.
+    /// Returns a check result for each temporary change that is recorded on the hosts and has not been undone, such as
+    /// an application that a drain scaled down.
     pub fn unfinished(&self) -> Vec<Finding> {
         self.unfinished_except(|_| false)
     }
 
-    /// Like `unfinished`, but for `verify`. If `verify` holds the hosts' locks, it is going to launch test tasks, and
-    /// removes any leftover test tasks while doing so. Leftover test tasks are not reported in that case.
+    /// Like `unfinished`, but for the `verify` command. Test tasks left by an earlier run are not reported if this run
+    /// holds the hosts' locks. `verify` takes the locks only to launch its own test tasks, and removes the leftover
+    /// ones when it does.
     pub(super) fn unfinished_for_verify(&self) -> Vec<Finding> {
         self.unfinished_except(|record| {
             self.options.lock.is_some() && matches!(record.change, Change::Probes(_))
@@ -60,8 +62,8 @@ impl Run<'_> {
         findings
     }
 
-    /// Whether another run currently holds the lock of the host `name`, so that the host's temporary changes may still
-    /// be in use.
+    /// Whether another run currently holds the lock of the host `name`. If so, that run may still need the temporary
+    /// changes that are recorded for the host.
     fn is_in_use(&self, name: &HostName) -> bool {
         self.hosts.iter().filter(|host| host.name() == name).any(|host| match &host.connection {
             Ok(connected) => self.options.lock.is_none() && connected.facts.is_locked,
@@ -75,8 +77,9 @@ impl Run<'_> {
             return Vec::new();
         }
         self.interrupted = self.unfinished();
-        // A drain depends on the state of all applications. If this run drains an agent but `--limit` excludes all
-        // Marathon hosts, query those hosts anyway for records of scaled-down applications.
+        // A drain depends on the state of all applications, and the Marathon hosts store the records of scaled-down
+        // applications. So if this run drains an agent, read those records even if `--limit` excludes all Marathon
+        // hosts.
         let sees_all = self.hosts.iter().any(|host| unfinished::is_trusted(host.resolved));
         if !sees_all && self.hosts.iter().any(|host| host.own_record().is_some()) {
             let mut ask = ask_any(self.options.cluster, self.options.connect);
@@ -98,7 +101,8 @@ impl Run<'_> {
         warnings
     }
 
-    /// Reports what [`Run::finish_interrupted`] would undo, as a pending change.
+    /// For a dry run: warns about the temporary changes that [`Run::finish_interrupted`] would undo, and counts them as
+    /// pending changes.
     pub(super) fn preview_interrupted(&mut self, mission: &dyn Mission, operator: &impl Operator) {
         let warnings = self.find_interrupted(mission);
         operator.warned(&warnings);
@@ -112,8 +116,8 @@ impl Run<'_> {
         mission: &dyn Mission,
         operator: &O,
     ) -> Result<(), Stopped<O::Refusal>> {
-        // Remove the records of stopped agents that are running again. A run leaves such a record if it is killed just
-        // after restarting a drained agent.
+        // Remove each record which says that a drain stopped an agent, if that agent is running again. A run leaves
+        // such a record if it is killed just after restarting a drained agent.
         self.remove_records(|host| host.records().flatten().find(|record| host.is_undone(record)))?;
         let warnings = self.find_interrupted(mission);
         if warnings.is_empty() {
@@ -138,8 +142,8 @@ impl Run<'_> {
         }
     }
 
-    /// A drain stores a record on the host that its agent is stopped. Removes those records from the hosts whose agents
-    /// this run has started again.
+    /// Removes the records that this run's drains stored on their hosts. Such a record says that the agent is stopped,
+    /// so it is removed only from hosts where the run has started the agent again.
     pub(super) fn remove_own_records(&mut self) -> Result<(), RunError> {
         self.remove_records(|host| host.own_record().filter(|_| host.executed.is_done()))
     }
@@ -150,14 +154,16 @@ impl Run<'_> {
         }
         let removed = self.on_all(|host| {
             if let (Some(record), Ok(connected)) = (of(host), &mut host.connection) {
-                // Ignore errors: the record of a stopped unit has no effect while that unit is running.
+                // Ignore errors. A leftover record which says that the agent is stopped has no effect while the agent
+                // is running.
                 let _ = connected.host.ask(&[record.remove()], Duration::ZERO);
             }
         });
         removed.map(drop)
     }
 
-    /// Undoes the changes in `self.interrupted`, leaving only the findings for those that could not be undone.
+    /// Undoes the temporary changes that are listed in `self.interrupted`. Afterwards, that list contains only the
+    /// changes that could not be undone.
     fn undo(&mut self, operator: &impl Operator) -> Result<(), RunError> {
         for owner in owners(&self.interrupted) {
             if self.options.cancel.is_cancelled() {
@@ -182,8 +188,9 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Undoes the temporary changes of the interrupted run that held the lock of the host `owner`. The inner error is
-    /// `Some` with the reason if undoing failed, or `None` if that run is in fact still in progress.
+    /// Undoes the temporary changes of the interrupted run that held the lock of the host `owner`. Returns
+    /// `Ok(Err(Some(reason)))` if undoing failed. Returns `Ok(Err(None))` if the other run turns out to be still in
+    /// progress.
     fn undo_on(
         &mut self,
         owner: &HostName,
@@ -292,15 +299,16 @@ impl HostRun<'_> {
         texts.map(|text| Record::read(text)).filter(move |record| !record.as_ref().is_ok_and(is_forged))
     }
 
-    /// Whether `record` is about a stopped unit that no longer needs to be started, because it is running again or was
-    /// removed.
+    /// Whether the change in `record` no longer needs to be undone. That is the case only for the record of a stopped
+    /// unit, once the unit is running again or has been removed.
     fn is_undone(&self, record: &Record) -> bool {
         let Change::Stopped { unit } = &record.change else { return false };
         let now = self.facts().and_then(|facts| facts.units.get(unit));
         now.is_none_or(|now| now.is_running() || !now.is_enabled())
     }
 
-    /// The record that the host's drain step stores while the agent is stopped. `None` if the plan has no drain step.
+    /// Returns the record that this host's drain step stores to note that it has stopped the agent. Returns `None` if
+    /// the host's plan has no drain step.
     fn own_record(&self) -> Option<Record> {
         self.steps()?.steps.iter().find_map(|step| match &step.action {
             Action::Drain(drain) => {
@@ -311,7 +319,8 @@ impl HostRun<'_> {
     }
 }
 
-/// The hosts that `findings` are about. Each of them was locked by an interrupted run when it made a temporary change.
+/// Returns the hosts that `findings` are about. Each finding reports a temporary change, and its host is the one whose
+/// lock the interrupted run held when it made that change.
 fn owners(findings: &[Finding]) -> BTreeSet<HostName> {
     findings.iter().filter_map(|finding| finding.host.clone()).collect()
 }

@@ -1,4 +1,4 @@
-//! Handling of settings and facts that could not be read from a host.
+//! Handles settings and other values that could not be read from a host.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use facts::finding::{Finding, Level};
 use planner::plan;
 
 impl Run<'_> {
-    /// Removes the steps that were planned only because a setting could not be read.
+    /// Removes from each host's plan the steps that were planned only because a setting's current value could not be
+    /// read. Those settings are listed in the host's `unknown` field instead.
     pub(super) fn drop_unreadable_settings(&mut self) {
         let starting: BTreeSet<RoleName> =
             self.hosts.iter().flat_map(HostRun::starting_roles).cloned().collect();
@@ -24,7 +25,7 @@ impl Run<'_> {
         }
     }
 
-    /// A warning for each host with unknown settings or facts.
+    /// Returns a warning for each host on which a setting or another value could not be read.
     pub(super) fn unknown(&self) -> impl Iterator<Item = Finding> {
         self.hosts.iter().filter_map(|host| {
             let facts = host.facts()?;

@@ -1,5 +1,5 @@
-//! Verifies that a cluster works. Hosts are checked against the facts gathered from them, and services against what
-//! they report about each other.
+//! Verifies that a cluster works. Each host is checked against the state that was read from it. Services are checked
+//! against what they report about each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,17 +24,17 @@ const RECENT: Duration = Duration::from_secs(60);
 /// heartbeats. The services' default election timeouts are a few seconds.
 const ELECTION: Duration = Duration::from_secs(10);
 
-/// The time allowed for an ensemble member to recover after its process exits, which a leader does when it loses its
-/// connection. This covers the restart by systemd: the longest `RestartSec` of the units is 20 s.
+/// The time allowed for a member of a replicated service to recover after its process exits. A leader exits when it
+/// loses its connection. The time covers the restart by systemd: the longest `RestartSec` of the units is 20 s.
 const RECOVERY: Duration = Duration::from_secs(40);
 
-/// The pause between rounds of queries.
+/// The pause before the services are queried again, while `verify` waits for a failing check to pass.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The maximum number of times that the checks are repeated to confirm a failure that was seen only once.
 const REPEATS: usize = 3;
 
-/// Builds the queries for a host.
+/// A function that builds the queries to run on a host.
 type Questions = fn(&Cluster, &ClusterHost, &DesiredHost) -> Vec<Question>;
 
 /// Builds a step that waits at most `limit` for `unit` to become healthy. The step fails early if the service keeps
@@ -44,8 +44,9 @@ pub(super) fn brief_wait(unit: &ManagedUnit, limit: Duration) -> AwaitHealthy {
     AwaitHealthy { unit: unit.name.clone(), managed: Payload::new(brief) }
 }
 
-/// The unit that `wait` waits for. `None` if that unit is being removed from the host: the wait is then part of the
-/// removal, so it does not indicate that the unit is unhealthy.
+/// Returns the unit that the step `wait` waits for, if the unit is part of the host's desired state. Returns `None` if
+/// the unit is being removed from the host. The wait is then part of the removal, and does not indicate that the unit
+/// is unhealthy.
 fn staying<'h>(host: &'h HostRun<'_>, wait: &AwaitHealthy) -> Option<&'h ManagedUnit> {
     host.desired().units.iter().find(|unit| unit.name == wait.unit)
 }
@@ -55,9 +56,10 @@ fn is_up(host: &HostRun<'_>, _: &HostPlan, unit: &UnitName) -> bool {
 }
 
 impl Run<'_> {
-    /// Verifies all hosts, which must already be planned for `mission`. First waits for services that were just
-    /// started. If all services are healthy, also waits for checks that may fail briefly after a change, for example
-    /// during an election.
+    /// Runs the `verify` checks on all hosts, which must already be planned for `mission`.
+    ///
+    /// Before the checks, waits for services that were just started. If all services are healthy but a check fails,
+    /// keeps repeating that check for a while if it may fail briefly after a change, for example during an election.
     ///
     /// # Errors
     /// No threads are available. Hosts that cannot be queried are reported as findings.
@@ -98,22 +100,24 @@ impl Run<'_> {
         }
     }
 
-    /// Waits for running ensemble members to become healthy, because an ensemble's state is unknown until its leader
-    /// election finishes. Does not wait for an ensemble with stopped members, because it may recover only after this
-    /// run has started them.
+    /// Waits for the running members of replicated services, such as ZooKeeper, to become healthy. The state of such a
+    /// service is unknown until its leader election finishes. A service with stopped members is not waited for, because
+    /// it may recover only after this run has started them.
     pub(crate) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
         self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))?;
-        // If an ensemble appears to have no majority, the plan restarts all its members at once. An election in
-        // progress looks the same, so first wait for it to finish.
+        // If a replicated service appears to have no majority, the plan restarts all its members at once. A leader
+        // election in progress looks like a missing majority, so wait for any election to finish before the plan is
+        // used.
         let is_restarted =
             |_: &HostRun<'_>, plan: &HostPlan, unit: &UnitName| plan.restarts().any(|name| name == unit);
         self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_restarted).map(drop)
     }
 
-    /// Waits for the unhealthy services that `which` selects, and then plans all hosts again. A service gets its full
-    /// timeout if its own role, or a role that it depends on, was just started. Otherwise, only quorum members are
-    /// waited for, and only briefly.
+    /// Waits for the unhealthy services that `which` selects, and then plans all hosts again.
+    ///
+    /// If a service's own role, or a role that it depends on, was just started, the wait can last for the service's
+    /// full timeout. Among the other services, only quorum members are waited for, and only briefly.
     fn await_started(
         &mut self,
         mission: &dyn Mission,
@@ -142,9 +146,12 @@ impl Run<'_> {
         }
     }
 
-    /// The unhealthy units to wait for next: those that `which` selects, that are not in `awaited`, and that can
-    /// recover. A unit can recover if each role that it depends on is healthy on some host. If a service stays down,
-    /// the run thus waits only for that service, and not again for each service that depends on it.
+    /// Returns the unhealthy units to wait for next. The candidates are the units that `which` selects, except those
+    /// already in `awaited`.
+    ///
+    /// A candidate is returned only if it can recover, meaning that each role that it depends on is healthy on some
+    /// host. If a service stays down, the run thus waits only for that service, and not again for each service that
+    /// depends on it.
     fn next_to_await(
         &self,
         awaited: &BTreeSet<UnitName>,
@@ -174,7 +181,8 @@ impl Run<'_> {
         self.gather_again(mission, is_in_doubt)
     }
 
-    /// Gathers facts again from the hosts that match `is_in_doubt`, and plans all hosts again if any match.
+    /// Reads the current state again from the hosts for which `is_in_doubt` is true. If there is any such host, then
+    /// plans all hosts again.
     fn gather_again(
         &mut self,
         mission: &dyn Mission,
@@ -193,8 +201,8 @@ impl Run<'_> {
         self.plan_again(mission)
     }
 
-    /// Waits for quorum members that are unhealthy but running or starting, because they may recover by themselves.
-    /// This includes members that the plan restarts. Returns whether any member was waited for.
+    /// Waits for the unhealthy members of quorum services, if their units are running or starting, because they may
+    /// recover by themselves. This includes members that the plan restarts. Returns whether any member was waited for.
     pub(crate) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         self.await_unhealthy(
             mission,
@@ -209,7 +217,8 @@ impl Run<'_> {
         self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_up)
     }
 
-    /// Waits at most `limit` for the unhealthy quorum members in `which`. Returns whether there were any.
+    /// Waits at most `limit` for the unhealthy quorum members that the predicate `which` selects. Returns whether any
+    /// member was waited for.
     fn await_unhealthy(
         &mut self,
         mission: &dyn Mission,
@@ -251,7 +260,7 @@ impl Run<'_> {
         Ok(has_waited)
     }
 
-    /// Plans all hosts after some have sent new facts.
+    /// Plans all hosts again, after the current state of some hosts has been read anew.
     pub(super) fn plan_again(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         self.hosts.iter_mut().for_each(HostRun::reset_plan);
         self.advance_round()?;
@@ -294,7 +303,8 @@ impl Run<'_> {
     }
 }
 
-/// The checks based on the host's own facts: it is reachable, its services are healthy, and it matches the inventory.
+/// Runs the `verify` checks that need only the state read from the host itself. They check that the host is reachable,
+/// that its services are healthy, and that it matches the inventory.
 fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
     let check = |name: &str, ok, seen: String| Finding::proof(name, Some(host.name()), ok, seen);
     let connected = match &host.connection {
@@ -315,8 +325,8 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
             None => (true, "packages, files and units match the inventory".to_owned()),
         },
         Some(Ok(plan)) => {
-            // For a step that writes a setting, or that results from an unreadable value, also show the step's reason.
-            // A setting's name alone does not explain what is wrong.
+            // List the pending steps. Add the reason to a step that writes a setting, because the setting's name alone
+            // does not explain what is wrong. Also add it to a step that was planned because a value could not be read.
             let needs_reason = |step: &Step| {
                 matches!(step.action, Action::Set(_)) || step.unknown(&connected.facts).is_some()
             };

@@ -1,4 +1,5 @@
-//! Refusals for all-or-nothing runs, which cannot leave a host out.
+//! Checks for runs that need all of their hosts, such as a backup. If one host has a problem, the whole run is refused
+//! instead of continuing without that host.
 
 use super::{Operator, Run, RunError};
 use crate::event::Event;
@@ -16,7 +17,7 @@ impl Run<'_> {
         })
     }
 
-    /// Shows the findings, and refuses to continue if one is worse than a warning.
+    /// Shows the check results in `findings`, and refuses the run if any result is worse than a warning.
     pub(super) fn all_or_nothing(
         &self,
         findings: Vec<Finding>,
