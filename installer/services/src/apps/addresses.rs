@@ -21,11 +21,12 @@ pub(super) const HELD: &str = "addresses-held";
 /// moment, so etcd may have responded before the endpoint existed.
 const NEW: Duration = Duration::from_secs(15);
 
-/// The maximum number of findings of one kind.
+/// The maximum number of duplicate addresses that are reported, and separately, the maximum number of addresses without
+/// a Calico endpoint.
 const MOST: usize = 20;
 
-/// Checks that Calico has an endpoint for each running task whose address is in the IP pool, and that no address is
-/// assigned twice.
+/// Runs two checks on task addresses. Each running task whose address is in Calico's IP pool must have a Calico
+/// endpoint. No address may be assigned twice.
 pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> {
     let declared = &proof.cluster.policy;
     let Some(endpoints) = view.endpoints.as_ref().filter(|_| declared.host.is_some()) else {
@@ -70,7 +71,7 @@ fn has_unknown_host(proof: &Proof<'_>, endpoint: &Endpoint) -> bool {
     proof.cluster.host(&endpoint.host).is_none()
 }
 
-/// The tasks and endpoints that hold one address.
+/// The Marathon tasks and the Calico endpoints that use one IP address.
 #[derive(Default)]
 struct Holders<'a> {
     tasks: Vec<&'a Task>,

@@ -11,7 +11,7 @@ use policy::Kind;
 /// Docker's built-in networks, in which a container has no Calico address.
 const BUILT_IN: [&str; 3] = ["bridge", "host", "none"];
 
-/// The warnings about a definition in a cluster.
+/// Returns warnings about settings in the definition `app` that are unlikely to work as intended in `cluster`.
 pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     let (id, json) = (app.id(), app.json());
     let mut warnings = Vec::new();
@@ -49,7 +49,8 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     warnings
 }
 
-/// The Docker networks of a definition, in the syntax of any Marathon version.
+/// Returns the names of the Docker networks that an app definition uses, apart from Docker's built-in networks. The
+/// syntax of every Marathon version is recognized.
 pub fn networks(app: &Value) -> impl Iterator<Item = &str> {
     let parameters = items(&app["container"]["docker"]["parameters"]).iter();
     let parameters = parameters.filter(|one| one["key"] == "net" || one["key"] == "network");

@@ -20,19 +20,19 @@ pub const LOCK: Duration = Duration::from_secs(25);
 /// A request that can be sent to any Marathon instance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Call {
-    /// The method.
+    /// The HTTP method.
     pub method: &'static str,
-    /// The path.
+    /// The path of the request's URL, including any query string.
     pub path: String,
-    /// The body, as JSON; empty if there is none.
+    /// The request body as JSON text; empty if the request has no body.
     pub body: String,
 }
 
-/// A response that reports an error or is invalid; the text contains request and response.
+/// A Marathon response that reports an error or is invalid. The error message shows both the request and the response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("Marathon's response to {asked}: {answered}")]
 pub struct ApiError {
-    /// Method and path.
+    /// The HTTP method and path of the request.
     asked: String,
     /// The status and message of the response.
     answered: String,
@@ -113,14 +113,15 @@ impl Call {
         Self { method: "POST", path: format!("/v2/apps{id}/restart{}", query(force)), body: "{}".to_owned() }
     }
 
-    /// Requests the apps below a group. The response may include other apps too. This does not use `/v2/groups/ID`,
-    /// because Marathon interprets that path differently if the ID ends in `apps` or `versions` (GroupsResource.scala
-    /// of 1.1.5).
+    /// Requests the apps in a group and its subgroups. The response may include other apps too. The endpoint
+    /// `/v2/groups/ID` is avoided, because Marathon interprets that path differently if the ID ends in `apps` or
+    /// `versions` (GroupsResource.scala of 1.1.5).
     pub fn apps_below(group: &str) -> Self {
         Self::get(&format!("/v2/apps?id={}/", group.trim_end_matches('/')))
     }
 
-    /// Removes an app with its tasks, even during a deployment, because Marathon defaults to `force` for this request.
+    /// Removes an app with its tasks. This works even during a deployment, because Marathon defaults to `force` for
+    /// this request.
     pub fn remove(id: &str) -> Self {
         Self { method: "DELETE", path: format!("/v2/apps{id}"), body: String::new() }
     }
@@ -180,7 +181,8 @@ fn query(force: bool) -> &'static str {
     if force { "?force=true" } else { "" }
 }
 
-/// Marathon's error message, with the details for an invalid definition.
+/// Extracts the message from a Marathon error response. If Marathon rejected a definition, its per-field errors are
+/// appended.
 fn message(json: &Value) -> String {
     let mut text = json["message"].as_str().map_or_else(|| json.to_string(), ToOwned::to_owned);
     for detail in json["details"].as_array().into_iter().flatten() {
@@ -191,14 +193,15 @@ fn message(json: &Value) -> String {
     text
 }
 
-/// The properties of a Marathon instance.
+/// What a Marathon instance reports about itself at `/v2/info`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Info {
-    /// The version string, as reported.
+    /// Marathon's version string, exactly as Marathon reports it.
     pub version: String,
-    /// The version parsed as a [`Version`], which determines the format of apps.
+    /// Marathon's version, parsed as a [`Version`]; `None` if it cannot be parsed. The version determines the format of
+    /// app definitions.
     pub kind: Option<Version>,
-    /// The leader's `host:port`.
+    /// The `host:port` of the elected Marathon leader.
     pub leader: Option<String>,
 }
 
@@ -316,12 +319,13 @@ impl AppState {
         !self.deploying && self.running == self.instances
     }
 
-    /// Whether a task with the app's current definition failed through its own fault.
+    /// Whether a task failed because of the app itself, and not because its agent was lost or rebooted. A failure from
+    /// before the last change to the app's definition does not count.
     pub fn has_failed(&self) -> bool {
         self.has_failed
     }
 
-    /// Whether a task has failed or has not passed its health checks, in which case its output may show why.
+    /// Whether a task of the app has failed or has not passed its health checks. The task's output may then show why.
     pub fn has_trouble(&self) -> bool {
         self.has_failed || self.unready > 0
     }

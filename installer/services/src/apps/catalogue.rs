@@ -10,10 +10,10 @@ use data::template::Template;
 use model::diagnostic::{Diagnostic, Diagnostics, Document, Explanation, Source, suggestion};
 use model::{ContainerizerName, Version};
 
-/// The directory of the samples.
+/// The directory, among the tool's data files, that contains the sample applications.
 const DIRECTORY: &str = "templates/apps";
 
-/// All samples with their templates.
+/// All sample applications, with the templates for their Marathon definitions.
 #[derive(Debug, Clone)]
 pub struct Catalogue {
     pub(super) samples: Vec<Sample>,
@@ -121,7 +121,7 @@ impl Catalogue {
         super::probe_command(&self.probe)
     }
 
-    /// All samples, in file order.
+    /// All sample applications, in the order in which `apps.toml` lists them.
     pub fn iter(&self) -> impl Iterator<Item = &Sample> {
         self.samples.iter()
     }
@@ -172,7 +172,7 @@ impl Catalogue {
     }
 }
 
-/// A name selects no sample; the text contains the reason and a suggestion.
+/// The error for a name that matches no usable sample application. The message gives the reason and a suggestion.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct UnknownSample(Explanation);

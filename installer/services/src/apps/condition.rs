@@ -13,7 +13,8 @@ use model::diagnostic::{few, shortened};
 /// How long after a task failure its application is reported as failing.
 const RECENT: Duration = Duration::from_secs(120);
 
-/// The grace period after a change, during which an application may be missing tasks.
+/// For this long after an application is changed or scaled, its missing or unhealthy tasks are treated as still
+/// starting.
 const STARTING: Duration = Duration::from_secs(60);
 
 /// Substrings of launch failure messages that indicate a host problem rather than a bad definition.
@@ -40,11 +41,11 @@ pub enum Condition {
     Replaced,
 }
 
-/// What keeps a task from being launched.
+/// The reason why Marathon cannot launch a task.
 pub(super) enum Obstacle {
     /// The application's definition requires something that no agent can provide.
     Definition(String),
-    /// A cluster problem, which may be temporary.
+    /// The cause is in the cluster, such as a disconnected agent, and may be temporary.
     Cluster(String),
     /// The task is waiting for a persistent volume that its agent no longer has.
     Volume(String),
@@ -57,7 +58,8 @@ impl std::fmt::Display for Condition {
 }
 
 impl View {
-    /// The condition of an application, with its cause.
+    /// Classifies `app` as running, waiting, stuck and so on. Also returns a description of the cause, if there is a
+    /// problem.
     pub fn condition(&self, app: &App) -> (Condition, Option<String>) {
         let unknown_tasks: Vec<&Task> = self.unknown_tasks(app).collect();
         if !unknown_tasks.is_empty() {
@@ -133,7 +135,8 @@ impl View {
         }
     }
 
-    /// What keeps the missing tasks of an application from being launched.
+    /// Returns the reason why Marathon cannot launch the tasks that `app` is missing. Returns `None` if no task is
+    /// missing, or if no reason is known.
     pub(super) fn obstacle(&self, app: &App) -> Option<Obstacle> {
         let master = self.master.as_ref().filter(|_| app.missing() > 0)?;
         if let Some(task) = app.tasks.iter().find(|task| self.misses_volume(task)) {
@@ -191,7 +194,7 @@ impl View {
         agents.any(|agent| !agent.active && task.slave_id.as_ref() == Some(&agent.id))
     }
 
-    /// The tasks that Marathon lists as running, and that the master does not know.
+    /// Returns the tasks of `app` that Marathon lists as running, but that the Mesos master has no record of.
     pub(super) fn unknown_tasks<'a>(&'a self, app: &'a App) -> impl Iterator<Item = &'a Task> {
         let is_unknown = |task: &Task| self.master.as_ref().is_some_and(|it| !it.tasks.contains(&task.id));
         app.tasks.iter().filter(move |task| task.is_running() && is_unknown(task))

@@ -16,9 +16,9 @@ pub struct AppDefinition(Value);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{app} has {}:\n{}", quantity(.wrong.len(), "error"), .wrong.join("\n"))]
 pub struct BadDefinition {
-    /// The app's name in messages.
+    /// How the error message refers to the app or group, such as `the app /shop/web`.
     pub(super) app: String,
-    /// The errors, each as `path: message`.
+    /// The validation errors, each formatted as `path: message`, where `path` is the location in the JSON definition.
     pub(super) wrong: Vec<String>,
 }
 
@@ -29,24 +29,24 @@ impl AppDefinition {
         format!("/{}", parts_of_id(id).join("/"))
     }
 
-    /// The ID of the app's group.
+    /// The ID of the Marathon group that directly contains the app. Empty for an app in the root group.
     pub fn group(&self) -> String {
         self.id().rsplit_once('/').map_or("", |(group, _)| group).to_owned()
     }
 
-    /// The definition.
+    /// The app definition as JSON.
     pub fn json(&self) -> &Value {
         &self.0
     }
 
-    /// The definition with another number of instances.
+    /// Returns the app definition with its `instances` field set to `instances`.
     #[must_use]
     pub fn with_instances(mut self, instances: u64) -> Self {
         self.0["instances"] = instances.into();
         self
     }
 
-    /// The keys that Marathon ignores, such as comments.
+    /// The top-level keys of this definition that Marathon ignores, such as keys that serve as comments.
     pub(super) fn ignored_keys(&self) -> impl Iterator<Item = &str> {
         unknown_keys(&self.0)
     }
@@ -80,12 +80,12 @@ impl AppDefinition {
         Ok(self)
     }
 
-    /// The definition on a single line.
+    /// Formats the app definition as JSON on a single line.
     pub fn to_line(&self) -> String {
         self.0.to_string()
     }
 
-    /// The definition, formatted for people.
+    /// Formats the app definition as indented JSON.
     pub fn to_text(&self) -> String {
         format!("{:#}\n", self.0)
     }
@@ -120,7 +120,8 @@ fn unknown_keys(app: &Value) -> impl Iterator<Item = &str> {
     given.map(|(key, _)| key.as_str()).filter(|key| !KEYS.contains(key))
 }
 
-/// Splits an ID into its components, resolving it like a path as Marathon does (`PathId.canonicalPath`).
+/// Splits an app or group ID into its components. `.` and `..` are resolved as in a file path, which is what Marathon
+/// does (`PathId.canonicalPath`).
 pub(super) fn parts_of_id(id: &str) -> Vec<&str> {
     let mut parts = Vec::new();
     for part in id.split('/') {
@@ -202,7 +203,8 @@ impl Validator {
             }
         }
         for key in ["env", "labels"] {
-            // Values must be strings. In `env`, Marathon 1.2 and later also accept an object that refers to a secret.
+            // The values in `env` and `labels` must be strings. In `env`, Marathon 1.2 and later also accept an object
+            // that refers to a secret.
             let is_wrong = |value: &Value| !(value.is_string() || key == "env" && value.is_object());
             for (name, value) in
                 app[key].as_object().into_iter().flatten().filter(|(_, value)| is_wrong(value))
@@ -325,7 +327,7 @@ impl Validator {
     }
 }
 
-/// The valid keys of an app, in all supported versions.
+/// The top-level keys of an app definition that at least one supported Marathon version accepts.
 pub(super) const KEYS: [&str; 41] = [
     "acceptedResourceRoles",
     "args",

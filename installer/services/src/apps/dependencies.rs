@@ -22,7 +22,8 @@ pub struct Dependencies(Vec<(String, String)>);
 pub struct Cycle(Vec<String>);
 
 impl Dependencies {
-    /// Notes that the app or group `id` depends on `needed`, which is absolute or relative to `id`.
+    /// Records that the app or group `id` depends on the app or group `needed`. `needed` is an absolute ID, or an ID
+    /// relative to `id`.
     pub(super) fn add(&mut self, id: &str, needed: &str) {
         let needed = if needed.starts_with('/') { needed.to_owned() } else { format!("{id}/{needed}") };
         self.0.push((as_prefix(id), as_prefix(&needed)));
@@ -55,7 +56,8 @@ impl Dependencies {
     }
 }
 
-/// Normalizes an ID to the form `shop/db/`, which is a prefix of the normalized IDs of all apps below it.
+/// Normalizes an app or group ID to the form `shop/db/`. In this form, a group's ID is a string prefix of the ID of
+/// every app in the group.
 fn as_prefix(id: &str) -> String {
     parts_of_id(id).into_iter().flat_map(|part| [part, "/"]).collect()
 }

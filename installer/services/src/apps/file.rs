@@ -23,21 +23,22 @@ pub(super) const STATUS: [&str; 11] = [
     "versionInfo",
 ];
 
-/// The content of the operator's files.
+/// The Marathon apps and groups that were read from the operator's definition files.
 #[derive(Debug, Default)]
 pub struct Definitions {
-    /// The apps, each with its full ID.
+    /// The app definitions. Each app's ID includes the IDs of the groups that enclose it in the file.
     pub apps: Vec<AppDefinition>,
-    /// The IDs of the groups.
+    /// The IDs of the Marathon groups that the files define.
     pub groups: Vec<String>,
     /// The dependencies of the apps and of their groups.
     pub dependencies: Dependencies,
-    /// A note for each key that Marathon ignores, such as a comment.
+    /// Notes for the operator, one for each key in the files that Marathon ignores, such as a key that serves as a
+    /// comment.
     pub notes: Vec<String>,
 }
 
 impl Definitions {
-    /// Adds the content of a file.
+    /// Adds the apps and groups from the parsed JSON of one definition file.
     ///
     /// # Errors
     /// Returns the errors in all of the file's apps and groups.
@@ -138,8 +139,8 @@ pub(super) fn put_below(id: &mut Value, parent: &str) {
     }
 }
 
-/// Whether an unknown key of a group can be treated as a comment. A key that resembles a real group or app key cannot:
-/// Marathon would ignore it like any unknown key, although it was probably meant to have an effect.
+/// Whether an unknown key in a group definition can be treated as a harmless comment. That is not the case if the key
+/// resembles a real group or app key. Such a key was probably meant to have an effect, but Marathon would ignore it.
 fn is_comment(key: &str) -> bool {
     closest(key, ["apps", "groups", "pods", "scaleBy"].into_iter().chain(KEYS.iter().copied())).is_none()
 }

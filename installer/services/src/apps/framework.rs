@@ -15,8 +15,8 @@ pub(super) const CHECK: NamedCheck = NamedCheck {
     about: "Marathon is registered on the elected master with its configured role and user",
 };
 
-/// Compares the inventory's Marathon options with those registered on the master. Returns `None` if there is nothing to
-/// compare.
+/// Checks that the Mesos role and user in the inventory's Marathon options match those that the master has registered
+/// for Marathon. Returns `None` if there is nothing to compare.
 pub(super) fn finding(cluster: &Cluster, master: &Master) -> Option<Finding> {
     let vars = &cluster.with_role("marathon").next()?.vars;
     let name = vars.get("marathon_framework_name")?.as_str()?;

@@ -22,7 +22,7 @@ const CONTAINERS: &str = "containers-known";
 const APPLICATIONS: &str = "applications";
 const VOLUMES: &str = "volumes-in-use";
 
-/// The checks of applications.
+/// The names and descriptions of the application health checks.
 pub const CHECKS: &[NamedCheck] = &[
     framework::CHECK,
     NamedCheck { name: TASKS, about: "the elected master knows every task that Marathon lists as running" },
@@ -46,10 +46,11 @@ pub const CHECKS: &[NamedCheck] = &[
 /// The time allowed for agents to register with a new master, and for Marathon to learn about their tasks.
 const SETTLES: Duration = Duration::from_secs(60);
 
-/// The maximum number of applications that get an individual warning.
+/// The maximum number of check results that are reported about individual applications, and separately, about their
+/// volumes.
 const MOST_WARNINGS: usize = 20;
 
-/// The queries to run on a host.
+/// Returns the queries that the application health checks need from `host`. Empty if the cluster has no Marathon.
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let mut questions = View::questions(cluster, host, desired);
     questions.extend(containers_question(host, desired));
@@ -63,8 +64,8 @@ fn containers_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Ques
     host.has("mesos-agent").then(|| Question::Script(list.script.to_string()))
 }
 
-/// How long after a change the failed check in `finding` may take to pass by itself. `None` if the check is not from
-/// this module, or if waiting does not help.
+/// If the failed check in `finding` may pass later without intervention, returns how long that can take after a change
+/// to the cluster. Returns `None` if waiting does not help, or if the check is not from this module.
 pub fn settles_within(finding: &Finding) -> Option<Duration> {
     let name = finding.name.as_str();
     ([TASKS, CONTAINERS, addresses::HELD].contains(&name) || name == APPLICATIONS && finding.fails())
@@ -159,7 +160,7 @@ fn containers_known(asked: &Asked<'_>, master: &Master, live: &BTreeSet<&str>) -
 fn applications(view: &View) -> Vec<Finding> {
     let finding = |app: &App| {
         let (condition, cause) = view.condition(app);
-        // Other checks report lost tasks and volumes.
+        // Skip an app whose problem is a lost task or a lost volume, because other checks report those.
         if matches!(condition, Condition::Lost | Condition::Replaced) {
             return None;
         }
@@ -195,9 +196,13 @@ fn unfinished_recovery(app: &str) -> Finding {
     .with_remedy(format!("Run `apps recover INVENTORY {app}` again."))
 }
 
-/// Reports three kinds of unused volumes: those of lost tasks, those that their agent no longer has, and orphaned
-/// volumes of a running application, which no instance is waiting for. The help texts never suggest deleting data,
-/// because the tool cannot know which data is still wanted.
+/// Reports the persistent volumes of `app` that no task is using. There are three kinds:
+///
+/// - the volume of a task that was lost with its agent;
+/// - a volume that its agent no longer has;
+/// - an orphaned volume of a running application, which is a volume that no instance is waiting for.
+///
+/// The help texts never suggest deleting data, because the tool cannot know which data is still wanted.
 fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     let finding = |task: &Task, level: Level, state: String, help: String| {
         let host = cluster.host(&task.host);

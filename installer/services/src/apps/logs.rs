@@ -29,7 +29,7 @@ pub enum Stream {
 }
 
 impl Stream {
-    /// The name of the stream's file in the sandbox.
+    /// The name of the file in the task's sandbox that this stream is written to.
     pub fn name(self) -> &'static str {
         match self {
             Self::Stdout => "stdout",
@@ -38,21 +38,22 @@ impl Stream {
     }
 }
 
-/// One run of a task. A task with volumes keeps its ID when it is launched again.
+/// One launch of a Mesos task. The task ID alone does not identify a launch, because a task with persistent volumes
+/// keeps its ID when it is launched again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskRun {
     /// The task's ID.
     pub task: String,
     /// The agent that runs or ran the task.
     pub host: String,
-    /// Whether this run of the task has exited.
+    /// Whether this launch of the task has exited.
     pub is_over: bool,
-    /// How many times the task was launched again under the same ID after this run.
+    /// How many newer launches have the same task ID as this one.
     later: usize,
 }
 
-/// The query for the completed tasks that a master knows. The master is queried because Marathon keeps only an
-/// application's last failure.
+/// Builds the query for the completed tasks that the Mesos master on `host` knows. Marathon cannot provide them,
+/// because it keeps only an application's last failure.
 pub fn exited_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
     master_question(host, desired, STATE)
 }
@@ -90,9 +91,9 @@ struct Status {
     timestamp: f64,
 }
 
-/// The task runs whose output is shown for an application: first the run that exited last, then the live runs. A task
-/// that was killed on purpose is included only if there is no other run to show. `exited` are the responses to
-/// [`exited_question`].
+/// Selects the task launches whose output is shown for an application: the launch that exited most recently, followed
+/// by those that are running or starting. A task that was killed on purpose is included only if there is nothing else
+/// to show. `exited` are the masters' responses to [`exited_question`].
 pub fn runs(app: &App, exited: &[Answer]) -> Vec<TaskRun> {
     let mut dead: Vec<(bool, f64, String, String)> = Vec::new();
     if let Some(failure) = &app.last_task_failure {
@@ -129,30 +130,30 @@ pub fn runs(app: &App, exited: &[Answer]) -> Vec<TaskRun> {
     last.into_iter().chain(live).filter(|run| is_plain(&run.task) && !run.task.contains('/')).collect()
 }
 
-/// A cursor in one output stream of a task.
+/// Reads the stdout or stderr file of one task incrementally, remembering the position between reads.
 #[derive(Debug, Clone)]
 pub struct Reader {
-    /// The run.
+    /// The task launch whose output is read.
     pub run: TaskRun,
-    /// The output.
+    /// Which output of the task is read: stdout or stderr.
     pub stream: Stream,
     /// The read position as `logs.sh` printed it: the sandbox, the file's inode, and the offset in the file.
     position: String,
-    /// A partial line whose terminator has not been written yet.
+    /// The start of a line that the task has not finished writing. It is kept until the line's end arrives.
     pending: Vec<u8>,
 }
 
 /// The output that a task has written since the last read.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Lines {
-    /// The lines, without their terminators.
+    /// The lines of output, without their line terminators.
     pub lines: Vec<String>,
-    /// Whether earlier output was skipped because there was too much.
+    /// Whether some output before these lines was skipped, because the task wrote too much since the last read.
     pub has_gap: bool,
 }
 
 impl Reader {
-    /// The readers of both outputs of a run.
+    /// Creates two readers for a task launch: one for its stdout, and one for its stderr.
     pub fn both(run: &TaskRun) -> [Self; 2] {
         [Stream::Stdout, Stream::Stderr].map(|stream| Self {
             run: run.clone(),
@@ -162,7 +163,8 @@ impl Reader {
         })
     }
 
-    /// The query for the next output: the last `lines` lines on the first call, and only new output afterwards.
+    /// Builds the query that reads more of the task's output on its agent. The first query reads the last `lines`
+    /// lines, and later queries read only new output.
     pub fn question(&self, lines: u32) -> Question {
         let numbers = [self.run.later, lines as usize, MOST_BYTES].map(|number| number.to_string());
         let arguments = ["/etc/mesos-slave/work_dir", &self.run.task, self.stream.name(), &self.position];
@@ -171,8 +173,8 @@ impl Reader {
         )
     }
 
-    /// Consumes the response. Returns `None` if the agent has no such output. With `is_last`, a partial final line is
-    /// returned too.
+    /// Processes the agent's response to [`Reader::question`], and returns the new complete lines. If `is_last` is set,
+    /// an unfinished final line is returned too. Returns `None` if the agent does not have the task's output.
     pub fn take(&mut self, answer: &Answer, is_last: bool) -> Option<Lines> {
         let Answer::Bytes(bytes) = answer else { return None };
         let (head, data) = bytes.split_at(bytes.iter().take(200).position(|byte| *byte == b'\n')?);

@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::view::{Agent, App, Resources, Task};
 
-/// Why other agents cannot take over all tasks of `app` that are about to be killed, or `None` if they can. `ended`
-/// selects the tasks to be killed.
+/// Checks whether other agents can take over the tasks of `app` that are about to be killed. `ended` selects those
+/// tasks. Returns the reason if the agents cannot take them all, and `None` if they can.
 pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent]) -> Option<String> {
     let (here, elsewhere): (Vec<&Task>, Vec<&Task>) = app.live_tasks().partition(|task| ended(task));
     let instances = usize::try_from(app.instances).ok()?;
@@ -27,8 +27,9 @@ pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent
     })
 }
 
-/// Why none of `agents` can accept another task of `app`, regardless of whether they are active. `None` if one can.
-/// `all` lists every agent, so that the app's existing tasks can be counted for its constraints.
+/// Checks whether any of the candidate `agents`, active or not, can accept another task of `app`. Returns the reason if
+/// none can, and `None` otherwise. `all` lists every agent of the cluster, and is used to count the app's existing
+/// tasks against its constraints.
 pub(super) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> Option<String> {
     let live: Vec<&Task> = app.live_tasks().collect();
     let rules = rules_beside(app, &live, all);
@@ -61,8 +62,8 @@ pub(crate) fn unknown_constraints(app: &App) -> impl Iterator<Item = String> {
     app.constraints.iter().filter(|words| Rule::read(words).is_none()).map(|words| words.join(" "))
 }
 
-/// How many of `needed` new tasks can be placed on the active agents that `is_open` accepts. The `staying` tasks keep
-/// running, and count for the app's constraints.
+/// Simulates placing `needed` new tasks of `app`, and returns how many fit. Only the active agents for which `is_open`
+/// is true can take tasks. The `staying` tasks keep running, and count against the app's constraints.
 fn places(
     app: &App,
     staying: &[&Task],
@@ -113,7 +114,7 @@ fn rules(app: &App) -> Vec<Rule<'_>> {
     rules
 }
 
-/// Describes the resources and constraints that a task needs.
+/// Describes, for a message, the resources and placement constraints of one task of `app`.
 fn needs(app: &App) -> String {
     let rules: String = rules(app).iter().map(|rule| format!(", {}", rule.text)).collect();
     format!("{}{rules}", Resources::of(app))
@@ -124,7 +125,8 @@ struct Rule<'a> {
     text: String,
     field: &'a str,
     demand: Demand,
-    /// For each value of the constraint's field, the number of tasks on agents with that value.
+    /// The number of the app's tasks for each value of the constraint's field. For the field `hostname`, for example,
+    /// this is the number of tasks on each agent.
     tasks: BTreeMap<&'a str, usize>,
 }
 
@@ -132,12 +134,12 @@ struct Rule<'a> {
 enum Demand {
     Like(regex::Regex),
     Unlike(regex::Regex),
-    /// At most this many tasks may run on agents with the same value.
+    /// At most this many tasks may run on agents that have the same value in the constraint's field.
     AtMost(usize),
-    /// All tasks must run on agents with the same value.
+    /// All tasks must run on agents that have the same value in the constraint's field.
     Together,
-    /// Tasks are spread evenly over the field's values. No value gets a second task until this many distinct values
-    /// have a task.
+    /// Tasks are spread evenly over the values of the constraint's field (`GROUP_BY`). No value gets a second task
+    /// until this many distinct values have a task.
     Spread(usize),
 }
 

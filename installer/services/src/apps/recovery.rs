@@ -28,14 +28,14 @@ use model::diagnostic::Explanation;
 
 const FORMAT: Format = Format(1);
 
-/// A task with its volumes.
+/// A Marathon task with its agent and the IDs of its persistent volumes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holder {
     /// The task's ID.
     pub task: String,
-    /// The task's agent.
+    /// The host name of the agent that has the task's volumes.
     pub host: String,
-    /// The IDs of its volumes, sorted by their paths in the container.
+    /// The IDs of the task's persistent volumes, sorted by their paths in the container.
     volumes: Vec<String>,
 }
 
@@ -68,15 +68,15 @@ pub struct Recovery {
     pub app: String,
     /// The application's instance count before the recovery stops any task.
     instances: u64,
-    /// The tasks whose data is recovered.
+    /// The old tasks, whose volumes contain the data to recover.
     pub sources: Vec<Holder>,
     /// For each task in `sources`, the task that receives its data. Empty until Marathon has launched all receiving
     /// tasks.
     pub targets: Vec<Holder>,
-    /// Tasks whose volumes are released without recovering their data. If they stayed, Marathon could stop or start one
-    /// of them in place of a task in `targets`.
+    /// Tasks whose volumes are released without recovering their data. If Marathon kept these tasks, it could stop or
+    /// start one of them instead of a task that receives recovered data.
     released: Vec<Holder>,
-    /// The IDs of the tasks that keep running.
+    /// The IDs of the application's other tasks, which the recovery leaves running.
     untouched: BTreeSet<String>,
 }
 
@@ -87,9 +87,9 @@ pub enum Step {
     Record(Recovery),
     /// Sends a request to Marathon.
     Send(Call),
-    /// Waits for the described event.
+    /// Waits before the application is examined again. The text describes what is being waited for.
     Wait(&'static str),
-    /// Copies the data of all source volumes into their target volumes.
+    /// Copies the data to recover from each old volume into the volume that receives it.
     Transfer,
     /// Removes the stored recovery record, because no step is left.
     Finish,
@@ -123,8 +123,8 @@ impl Recovery {
         }
         let is_new = |task: &Task| !self.untouched.contains(&task.id) && !task.local_volumes.is_empty();
         if self.targets.is_empty() {
-            // A task that has failed also counts as launched, because a task that crashes on an empty volume is rarely
-            // seen running.
+            // Find the new tasks that Marathon has launched on replacement volumes. Include a task that has already
+            // failed, because a task that crashes on an empty volume is rarely seen running.
             let has_failed = |task: &Task| {
                 app.last_task_failure.as_ref().is_some_and(|it| it.task_id.as_ref() == Some(&task.id))
             };
@@ -167,8 +167,8 @@ impl Recovery {
         } else if !is_running {
             Step::Transfer
         } else if self.is_lowered(app) && !app.is_deploying() {
-            // Another replica has exited, and Marathon has started the task that should receive the data in its place.
-            // Scale back up, so that this task can be stopped again.
+            // The task that should receive the data was stopped, but Marathon has started it again to replace another
+            // replica that exited. Scale the app back up, so that the receiving task can be stopped once more.
             Step::Send(Call::scale(&self.app, self.instances, false))
         } else if self.is_lowered(app) || app.instances < targets.len() as u64 {
             Step::Wait("the task on the replacement volume to stop")
@@ -188,14 +188,15 @@ impl Recovery {
         Some(app.instances) == self.instances.checked_sub(self.targets.len() as u64)
     }
 
-    /// One transfer for each volume to recover. Empty while the tasks that receive the data are not known yet.
+    /// Returns one copy operation for each volume to recover. Returns none while the tasks that receive the data are
+    /// not known yet.
     pub fn transfers(&self) -> impl Iterator<Item = Transfer<'_>> {
         self.sources.iter().zip(&self.targets).flat_map(|(from, to)| {
             from.volumes.iter().zip(&to.volumes).map(move |(old, new)| Transfer { from, to, old, new })
         })
     }
 
-    /// Whether all tasks that got data are running.
+    /// Whether all tasks that received recovered data are running again.
     pub fn is_back(&self, app: &App) -> bool {
         self.targets
             .iter()
@@ -232,7 +233,8 @@ impl Recovery {
         Command::script(r#"[ ! -e "$1" ] || head -c 1000000 -- "$1""#, [record_path(app)])
     }
 
-    /// The command that stores the record durably, so that it survives a power loss.
+    /// Builds the command that stores this recovery's record on a host. The record is synced to disk, so that it
+    /// survives a power loss.
     pub fn store(&self) -> Command {
         const STORE: &str = r#"umask 077 && mkdir -p -- "${1%/*}" && printf %s "$2" | dd of="$1.new" conv=fsync status=none &&
 mv -fT -- "$1.new" "$1" && dd if=/dev/null conv=fsync status=none 1<"${1%/*}""#;
@@ -251,8 +253,8 @@ fn record_path(app: &str) -> String {
     format!("{STATE_DIR}/{RECOVERIES}/{}.json", app.trim_start_matches('/').replace('/', "_"))
 }
 
-/// Chooses for each source task a candidate that will receive its data, on the same agent where possible. `None` if
-/// there are too few suitable candidates.
+/// For each task in `sources`, picks the task from `candidates` that will receive its data. A candidate on the same
+/// agent is preferred. Returns `None` if there are too few suitable candidates.
 fn paired(sources: &[Holder], mut candidates: Vec<Holder>) -> Option<Vec<Holder>> {
     candidates
         .retain(|it| it.is_valid() && sources.iter().all(|source| source.volumes.len() == it.volumes.len()));

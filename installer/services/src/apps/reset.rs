@@ -7,7 +7,8 @@ use model::diagnostic::{commas, quantity, shortened};
 
 use super::volumes::CHECK;
 
-/// Prints the directories of all volumes. Those that Marathon has released are included, since their data can still be recovered.
+/// The script that prints the directory of each persistent volume on an agent. Volumes that Marathon has released are
+/// included, since their data can still be recovered.
 const LIST: &str = r#"read -r work 2>/dev/null </etc/mesos-slave/work_dir
 for volume in "${work:-/var/lib/mesos}"/volumes/roles/*/*; do
     if [ -d "$volume" ]; then printf '%s\n' "$volume"; fi
@@ -18,8 +19,8 @@ pub fn question() -> Question {
     Question::Script(LIST.to_owned())
 }
 
-/// Builds a warning that lists the volumes in `answer`, or `None` if there are none. `is_deleted` reports whether the
-/// run deletes a path.
+/// Builds a warning that lists the persistent volumes in `answer`, the agent's response to [`question`]. Returns `None`
+/// if the agent has no volumes. `is_deleted` reports whether the run deletes a path.
 pub fn finding(host: &HostName, answer: &Answer, is_deleted: impl Fn(&str) -> bool) -> Option<Finding> {
     let warning = |seen: String| Finding::new(CHECK, Some(host), Level::Warned, seen);
     if let Answer::Failed { .. } = answer {

@@ -1,4 +1,4 @@
-//! Renders samples for a cluster and a version of Marathon.
+//! Renders the definitions of the sample applications for a particular cluster and Marathon version.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,7 +16,7 @@ use model::{ContainerizerName, Version};
 /// The default address pool of containers, which is Calico's own default.
 const POOL: &str = "192.168.0.0/16";
 
-/// The renderer of samples.
+/// Renders the sample applications for one cluster and one Marathon version.
 #[derive(Debug)]
 pub struct Samples<'a> {
     catalogue: &'a Catalogue,
@@ -26,14 +26,14 @@ pub struct Samples<'a> {
     agents: BTreeMap<ContainerizerName, String>,
 }
 
-/// A rendered sample.
+/// A sample application whose templates were rendered for a cluster.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Rendered {
     /// The sample's name.
     pub name: String,
-    /// The sample's apps.
+    /// The definitions of the Marathon apps that make up the sample.
     pub apps: Vec<AppDefinition>,
-    /// The commands that allow connections between the sample's apps, if it needs any.
+    /// The network policy commands that allow connections between the sample's apps; `None` if the sample needs none.
     pub policy: Option<String>,
 }
 
@@ -78,8 +78,8 @@ impl Pool {
     }
 }
 
-/// The DNS domain of the apps. Mesos-DNS derives its labels from the framework's name (records/labels/labels.go of
-/// 0.6.0).
+/// Returns the DNS domain under which Mesos-DNS publishes Marathon's apps, by default `marathon.mesos`. Mesos-DNS
+/// derives the leading labels from the framework's name (records/labels/labels.go of 0.6.0).
 pub(super) fn domain(cluster: &Cluster) -> String {
     let text =
         |name: &str, or| cluster.hosts.iter().find_map(|host| host.vars.get(name)?.as_str()).unwrap_or(or);

@@ -26,7 +26,8 @@ pub(crate) struct Endpoint {
     pub(crate) host: String,
 }
 
-/// The query for the endpoints of all hosts.
+/// Builds the query that reads the Calico endpoints of all hosts from etcd. Returns `None` if `host` is not one of the
+/// hosts that run this query.
 pub(super) fn endpoints_question(
     cluster: &Cluster,
     host: &ClusterHost,
@@ -35,12 +36,14 @@ pub(super) fn endpoints_question(
     question(cluster, host, desired, HOSTS)
 }
 
-/// The endpoints of all hosts, or `None` if no host reported them.
+/// Extracts the Calico endpoints of all hosts from the responses in `proof`. Returns `None` if no host could read them
+/// from etcd.
 pub(super) fn endpoints(proof: &Proof<'_>) -> Option<Vec<Endpoint>> {
     values(proof, HOSTS).map(endpoints_among)
 }
 
-/// Extracts the endpoints from etcd's response for a hosts directory. Empty if the directory does not exist.
+/// Extracts the Calico endpoints from etcd's response for the directory `/calico/v1/host`. Empty if that directory does
+/// not exist.
 pub(super) fn endpoints_in(answer: &str) -> Vec<Endpoint> {
     values_in(answer, HOSTS).map(endpoints_among).unwrap_or_default()
 }
@@ -70,7 +73,8 @@ pub fn policy_questions(cluster: &Cluster, host: &ClusterHost, desired: &Desired
         .collect()
 }
 
-/// The network policy. `None` if no host reported it, or if Calico has not stored one yet.
+/// Extracts the network policy that is stored in etcd from the responses in `proof`. Returns `None` if no host could
+/// read it, or if Calico has not stored a policy yet.
 pub fn policy(proof: &Proof<'_>) -> Option<Stored> {
     let mut profiles = json!({});
     for (key, value) in values(proof, PROFILES)? {
@@ -90,8 +94,10 @@ pub fn policy(proof: &Proof<'_>) -> Option<Stored> {
     .ok()
 }
 
-/// The query that reads all keys below an etcd directory, if `host` should run it. It runs on every etcd member. With
-/// an external etcd, it runs on the first Calico node instead, through that node's local etcd relay.
+/// Builds the query that reads all keys below an etcd directory. Returns `None` if `host` should not run it.
+///
+/// Normally, every host with an etcd member runs the query. If etcd is external to the cluster, only the first Calico
+/// node runs it, through the local relay that forwards to etcd.
 fn question(
     cluster: &Cluster,
     host: &ClusterHost,
@@ -121,7 +127,8 @@ struct Node {
     nodes: Vec<Node>,
 }
 
-/// The values below a directory with their relative paths, from the first host that responded.
+/// Returns the values below an etcd directory, each with its key relative to that directory. They come from the first
+/// host in `proof` that could read the directory.
 fn values(proof: &Proof<'_>, directory: &str) -> Option<Vec<(String, String)>> {
     proof.hosts.iter().find_map(|asked| {
         let answer = asked.answer(&question(proof.cluster, asked.host, asked.desired, directory)?);

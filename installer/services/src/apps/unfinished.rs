@@ -26,33 +26,33 @@ const FORMAT: Format = Format(1);
 
 const FUNCTIONS: &str = include_str!("unfinished.sh");
 
-/// The last line of a script that has succeeded.
+/// The line that the scripts of this module print last if they have succeeded.
 pub const DONE: &str = "succeeded";
 
-/// A temporary change.
+/// The stored record of a temporary change to the cluster. It lets a later run undo the change if this run is killed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     format: u32,
-    /// The host whose lock was held by the run that made the change. A run may undo the change only while it holds this
-    /// host's lock.
+    /// The run that made the change was holding this host's lock. Another run may undo the change only while it holds
+    /// the same lock.
     pub host: HostName,
-    /// The change.
+    /// The temporary change that has to be undone.
     #[serde(flatten)]
     pub change: Change,
 }
 
-/// What has to be undone.
+/// A temporary change to the cluster that has to be undone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "change", rename_all = "kebab-case")]
 pub enum Change {
     /// A drain has scaled applications down. The record is stored on the drained agent and on the Marathon hosts.
     Scaled {
-        /// The applications.
+        /// The applications that the drain has scaled down.
         apps: Vec<Scaled>,
     },
     /// A drain has stopped the agent. The record is stored on that agent.
     Stopped {
-        /// The agent's unit.
+        /// The systemd unit of the stopped agent.
         unit: UnitName,
     },
     /// `verify` has launched test tasks. The record is stored on one Marathon host.
@@ -63,32 +63,34 @@ pub enum Change {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Scaled {
     pub(crate) id: String,
-    /// The number of instances before the drain.
+    /// The application's instance count before the drain scaled it down.
     pub(crate) instances: u64,
-    /// The instance counts that the application may have after the scale-down. The exact count is not known in advance:
-    /// Marathon subtracts the number of tasks that it kills, and one of those tasks may be restarting at that moment.
+    /// The range of instance counts that the application may have after the scale-down. The exact count is not known in
+    /// advance: Marathon subtracts the number of tasks that it kills, and one of those tasks may be restarting at that
+    /// moment.
     pub(crate) lowered: RangeInclusive<u64>,
-    /// Marathon's version of the application before the drain.
+    /// The application's `version` in Marathon before the drain, which is the timestamp of its last change.
     pub(crate) version: String,
 }
 
-/// The Docker images and groups that are created for test tasks, and that must be removed in addition to the Marathon
-/// applications.
+/// What `verify` creates for its test tasks besides their Marathon applications, and must remove afterwards: Docker
+/// images, netgroups and networks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leftovers {
-    /// The agents that have the probe image.
+    /// The agents on which the Docker image for the test tasks was created.
     pub(crate) images: BTreeSet<HostName>,
     /// The temporary netgroups and networks, each with an agent that can remove it.
     pub(crate) groups: BTreeSet<(HostName, Group)>,
 }
 
-/// Whether the records stored on a host are trusted to describe cluster-wide changes. Only Marathon hosts are trusted:
-/// with a forged record, an agent could otherwise have applications changed without knowing Marathon's password.
+/// Whether the records of temporary changes on `host` may be trusted when they describe changes to the whole cluster.
+/// Only Marathon hosts are trusted. Otherwise, an agent could forge a record, and so have applications changed without
+/// knowing Marathon's password.
 pub fn is_trusted(host: &ClusterHost) -> bool {
     host.has("marathon")
 }
 
-/// The query that lists all records on a host.
+/// Builds the query that lists all records of temporary changes that are stored on a host.
 pub fn list() -> Question {
     script(&Command::new("list_records"))
 }
@@ -99,7 +101,7 @@ pub fn listed(answer: &Answer) -> Option<Vec<Record>> {
     Some(text.lines().filter_map(|line| Record::read(line).ok()).collect())
 }
 
-/// Checks the response to a script from this module.
+/// Checks from a host's response whether one of this module's scripts has succeeded.
 ///
 /// # Errors
 /// The script failed. The error is the last line of its output.
@@ -118,7 +120,7 @@ pub(crate) fn script(command: &Command) -> Question {
 }
 
 impl Record {
-    /// The record of a change by the run that holds the lock of `host`.
+    /// Creates the record of `change`. `host` is the host whose lock the run holds while it makes the change.
     pub fn new(host: &HostName, change: Change) -> Self {
         Self { format: FORMAT.0, host: host.clone(), change }
     }
@@ -138,7 +140,7 @@ impl Record {
         })
     }
 
-    /// The stored form: one line.
+    /// Serializes the record as one line of JSON, the form in which hosts store it.
     pub fn to_text(&self) -> String {
         // Serialization cannot fail: all keys are strings.
         serde_json::to_string(self).unwrap_or_default()
@@ -158,7 +160,8 @@ impl Record {
         script(&Command::new("store_record").args([self.file(), self.to_text()]))
     }
 
-    /// The query that removes this record. The record of a stopped unit is kept until that unit is running again.
+    /// Builds the query that removes this record from a host. If the record says that a unit was stopped, the query
+    /// removes it only once that unit is running again.
     pub fn remove(&self) -> Question {
         script(&match &self.change {
             Change::Stopped { unit } => Command::new("remove_if_started").args([&self.file(), unit.as_str()]),
@@ -172,7 +175,8 @@ impl Record {
         apps.iter().any(|app| app.id == id && app.lowered.contains(&instances))
     }
 
-    /// The finding for this record. It is only a warning if the run that wrote it is still in progress (`is_running`).
+    /// Builds the check result that reports this record's change as not undone. The result is a failure, unless
+    /// `is_running` says that the run which made the change is still in progress. It is then only a warning.
     pub fn finding(&self, is_running: bool) -> Finding {
         let seen = match &self.change {
             Change::Scaled { apps } => {

@@ -18,11 +18,12 @@ use super::volumes::{blocks_deployment, blocks_restart, directory};
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, few, shortened};
 
-/// The keys that a single-app request cannot unset.
+/// The keys of an app definition that Marathon's request for updating a single app cannot remove.
 const STICKY_KEYS: [&str; 7] =
     ["acceptedResourceRoles", "args", "cmd", "container", "ipAddress", "residency", "user"];
 
-/// The fields that are maps with keys of the operator's choice. Marathon adds no default entries to them.
+/// The fields of an app definition that are maps whose keys the operator chooses freely. Marathon adds no default
+/// entries to these maps.
 const MAPS: [&str; 2] = ["env", "labels"];
 
 /// Marathon's defaults for the keys that are missing from a definition (AppDefinition.scala of 1.1.5).
@@ -53,8 +54,8 @@ fn defaults(app: &Value) -> Map<String, Value> {
     all
 }
 
-/// Whether `key` with this `value` is a default that Marathon itself fills in within an app's nested objects, such as a
-/// health check.
+/// Whether Marathon itself could have added `key` with this `value` as a default. This applies to the nested objects of
+/// an app, such as a health check.
 fn is_added(key: &str, value: &Value) -> bool {
     let defaults = json!({
         "discovery": [{"ports": []}], "extract": [true], "gracePeriodSeconds": [300], "httpStatusCodesForReady": [[200]],
@@ -73,15 +74,15 @@ fn is_same(one: &Value, other: &Value) -> bool {
 
 /// An update to an application that already exists in Marathon.
 pub struct Update<'a> {
-    /// The definition in the file.
+    /// The app definition from the operator's file.
     pub wanted: &'a AppDefinition,
     /// The application as Marathon reports it.
     pub current: &'a Value,
 }
 
 impl Update<'_> {
-    /// The wanted definition, with Marathon's defaults filled in for missing keys. A default is added only if the
-    /// current app has that key, which shows that this Marathon version supports it.
+    /// Returns the definition from the operator's file, with Marathon's defaults filled in for missing keys. A default
+    /// is added only if the deployed app has that key, which shows that this Marathon version supports it.
     fn whole(&self) -> Map<String, Value> {
         let mut whole = defaults(self.wanted.json());
         whole.retain(|key, _| !self.current[key].is_null());
@@ -96,9 +97,12 @@ impl Update<'_> {
         whole
     }
 
-    /// If the app already has the same URIs as the definition's `uris`, converts them to `fetch` entries. Each entry
-    /// for a file that is not an archive keeps its current `extract` flag. For such a file the flag has no effect, and
-    /// its value depends on how the app was created (Formats.scala), so a difference must not restart the tasks.
+    /// Converts the definition's `uris` to `fetch` entries, if the deployed app already fetches the same URIs. Returns
+    /// `None` otherwise.
+    ///
+    /// For a file that is not an archive, the entry keeps the deployed app's `extract` flag. The flag has no effect on
+    /// such a file, and its value depends on how the app was created (Formats.scala). A different value must therefore
+    /// not restart the tasks.
     fn unchanged_fetch(&self) -> Option<Value> {
         const ARCHIVES: [&str; 7] = [".tgz", ".tar.gz", ".tbz2", ".tar.bz2", ".txz", ".tar.xz", ".zip"];
         let (uris, fetch) = (self.wanted.json()["uris"].as_array()?, self.current["fetch"].as_array()?);
@@ -114,15 +118,15 @@ impl Update<'_> {
         self.whole().get("instances")?.as_f64().map(|count| count as u64)
     }
 
-    /// Whether anything other than the number of instances changes, which restarts the tasks.
+    /// Whether the update restarts the app's tasks. It does if it changes anything other than the number of instances.
     pub fn restarts(&self) -> bool {
         self.key_changes()
             .iter()
             .any(|change| change.path != "instances" || !matches!(change.edit, Edit::Replaced(..)))
     }
 
-    /// The requests that stop tasks before the update itself is sent. After each request, Marathon keeps the
-    /// application locked until those tasks have stopped.
+    /// Returns the requests that stop the app's surplus tasks, to be sent before the update itself. After each request,
+    /// Marathon keeps the application locked until those tasks have stopped.
     pub fn scale_down(&self, force: bool) -> Vec<Call> {
         let (id, app) = (self.wanted.id(), App::deserialize(self.current).unwrap_or_default());
         let live = app.live_tasks().count() as u64;
@@ -158,7 +162,8 @@ impl Update<'_> {
         self.difference().into_iter().chain(stopped).collect()
     }
 
-    /// The keys that must be removed, but that a single-app request would keep.
+    /// Returns the keys in `STICKY_KEYS` that the deployed app has but the new definition does not. A request for this
+    /// app alone cannot remove them.
     fn sticky_keys(&self) -> impl Iterator<Item = &'static str> {
         let whole = self.whole();
         STICKY_KEYS
@@ -166,15 +171,15 @@ impl Update<'_> {
             .filter(move |key| !whole.contains_key(*key) && !is_added(key, &self.current[key]))
     }
 
-    /// The request that updates only this application. `None` if such a request cannot remove all keys that must be
-    /// removed; use [`Update::in_group`] then.
+    /// Builds the Marathon request that updates only this application. Returns `None` if the update removes a key that
+    /// this kind of request cannot remove. Use [`Update::in_group`] in that case.
     pub fn alone(&self, force: bool) -> Option<Call> {
         let call = Call::put(&self.wanted.id(), &Value::Object(self.whole()), force);
         self.sticky_keys().next().is_none().then_some(call)
     }
 
-    /// Builds a request that replaces all applications of this application's group, with the other applications
-    /// unchanged. `group` is the response to [`Call::apps_below`].
+    /// Builds a Marathon request that updates this application by replacing its whole group. The group's other
+    /// applications are sent unchanged. `group` is the response to [`Call::apps_below`].
     ///
     /// Returns `None` if that response does not include this application. Such a response is not safe to use, because
     /// the request removes every application that it does not list.
@@ -226,7 +231,9 @@ impl Update<'_> {
                 && (["cpus", "mem", "disk"].iter().any(differs) || self.key_changes().iter().any(is_of_ports))
     }
 
-    /// Why the update would be rejected, would never finish, or would separate a task from its volume.
+    /// Returns the reason why the update must not be sent, or `None` if it is safe. There are three kinds of reason:
+    /// Marathon would reject the update, the deployment would never finish, or a task could be separated from its
+    /// volume.
     pub fn obstacle(&self) -> Option<Explanation> {
         if self.changes_reservation() {
             let why = "Marathon cannot change an application's persistent volumes, or the cpus, mem, disk \
@@ -256,14 +263,14 @@ impl Update<'_> {
     }
 }
 
-/// A key that differs between the definition and the application.
+/// A key whose value differs between the operator's definition and the app that is deployed in Marathon.
 struct KeyChange {
-    /// The key and its parents, joined by dots.
+    /// The key's path within the app definition, with dots between the levels, such as `container.docker.image`.
     path: String,
     edit: Edit,
 }
 
-/// How a key changes, with its values as they are displayed.
+/// How a key of the app definition changes. The strings are the values, formatted for display.
 enum Edit {
     Added(String),
     Removed,

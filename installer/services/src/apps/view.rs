@@ -1,8 +1,8 @@
 //! A snapshot of the applications: Marathon's desired state, the tasks known to the elected master, and the addresses
 //! that Calico routes.
 //!
-//! The snapshot takes one request each to Marathon, the master and etcd, plus one for volumes, regardless of the number
-//! of tasks. Only the fields that the tool evaluates are kept.
+//! The number of requests does not depend on the number of tasks. The snapshot takes one request each to Marathon, the
+//! master and etcd, plus one for volumes. Only the fields that the tool evaluates are kept.
 
 mod app;
 mod master;
@@ -49,20 +49,22 @@ pub struct View {
     pub apps: Vec<App>,
     /// The elected master; `None` unless exactly one elected master responded.
     pub master: Option<Master>,
-    /// The time on Marathon's host.
+    /// The time on the queried Marathon host when the snapshot was taken.
     pub now: Option<Timestamp>,
     /// Calico's endpoints on all hosts; `None` unless etcd was queried and responded.
     pub(crate) endpoints: Option<Vec<Endpoint>>,
-    /// The IDs of the volumes on each registered agent; empty unless a master was queried for them and responded.
+    /// Maps the host name of each registered agent to the IDs of its persistent volumes. Empty unless a master was
+    /// queried for the volumes and responded.
     pub(crate) volumes: BTreeMap<String, BTreeSet<String>>,
     /// Whether Marathon runs without a Mesos role, in which case it cannot reserve persistent volumes.
     pub(crate) has_no_role: bool,
-    /// The applications with an unfinished `apps recover`.
+    /// The IDs of the applications for which an `apps recover` command was started but has not finished.
     pub(crate) recovering: BTreeSet<String>,
 }
 
 impl View {
-    /// The queries to run on a host. Empty unless the host runs Marathon or a master.
+    /// Returns the queries to run on `host` to build the snapshot. Empty unless the host runs Marathon or a Mesos
+    /// master.
     pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
         let clock = host.has("marathon").then(|| Question::Script(CLOCK.to_owned()));
         let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
@@ -119,7 +121,8 @@ impl View {
         self.apps.iter().flat_map(|app| &app.tasks).any(|task| task.id == id && task.is_running())
     }
 
-    /// The time elapsed since a Marathon timestamp.
+    /// How long before the snapshot the Marathon timestamp `time` was. Returns `None` if the snapshot's time is
+    /// unknown, or if `time` is invalid.
     pub fn since(&self, time: &str) -> Option<Duration> {
         let passed = self.now?.duration_since(time.parse().ok()?);
         // Treat a timestamp in the future as zero elapsed time, because the Marathon leader's clock can be ahead of the
@@ -187,7 +190,7 @@ pub(crate) fn app_of(task: &str) -> Option<String> {
     (!app.is_empty()).then(|| format!("/{}", app.replace('_', "/")))
 }
 
-/// The maximum number of tasks accepted from one agent.
+/// The maximum number of task IDs in an agent's response. A longer list is rejected as invalid.
 const MOST_TASKS: usize = 5000;
 
 /// Parses a host's task list, which is a count followed by the task IDs. Returns `None` if the host could not list its

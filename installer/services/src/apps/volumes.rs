@@ -32,14 +32,14 @@ pub const DEFAULT_DIRECTORY: &str = "/var/lib/mesos";
 
 const LIST: &str = include_str!("volumes.sh");
 
-/// Prints the time at which the agent got its ID.
+/// The script that prints when the Mesos agent got its current agent ID, as a Unix timestamp.
 const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
 
-/// How long Marathon may list a volume that the agent has not created yet. This is slightly more than the 20 s after
-/// which a reservation times out.
+/// For this long after Marathon creates a volume ID, the agent may not have the volume yet, so it is not reported as
+/// missing. This is slightly more than the 20 s after which a reservation times out.
 const RESERVING: Duration = Duration::from_secs(25);
 
-/// The applications that have volumes on each agent.
+/// Maps each agent's host name to the IDs of the applications that have persistent volumes on that agent.
 pub type Owners = BTreeMap<String, BTreeSet<String>>;
 
 /// How a run endangers the volumes of an agent.
@@ -47,16 +47,19 @@ pub type Owners = BTreeMap<String, BTreeSet<String>>;
 pub enum Threat {
     /// The agent's tasks are lost, because the agent reboots or gets a new agent ID without being drained first.
     Undrained,
-    /// The agent is removed permanently, or moves to another work directory.
+    /// The agent is removed permanently, or moves to another work directory. In both cases, its volumes are left
+    /// behind.
     Left,
-    /// A restore resets Marathon's state to this time, so Marathon forgets the tasks that were created later, and the
-    /// exits that happened later. The master reports such an exit again only if the task's agent still has the same ID
-    /// (`_reconcileTasks` in master.cpp of 0.28.2). Otherwise the task counts as lost.
+    /// A restore resets Marathon's state to the given time. Marathon then forgets the tasks that were created after
+    /// that time, and the task exits that happened after it.
+    ///
+    /// The master reports such an exit to Marathon again only if the task's agent still has the same agent ID
+    /// (`_reconcileTasks` in master.cpp of 0.28.2). Otherwise, the task counts as lost.
     Forgotten(Timestamp),
 }
 
 impl View {
-    /// The applications that have volumes on each agent.
+    /// Returns, for each agent, the IDs of the applications that have persistent volumes on it.
     pub fn owners(&self) -> Owners {
         let mut owners = Owners::new();
         for app in &self.apps {
@@ -89,7 +92,7 @@ pub fn missed(host: &HostName, saved: &Owners, answers: &[Answer], is_accepted: 
     (!whose.is_empty()).then(|| loss(host, seen, remedy, is_accepted))
 }
 
-/// Extracts the application ID from a volume ID.
+/// Extracts the application ID from the ID of a persistent volume. For example, `shop_db#data#UUID` gives `/shop/db`.
 fn owner(id: &str) -> Option<String> {
     Some(format!("/{}", id.split_once('#')?.0.replace('_', "/")))
 }
@@ -106,9 +109,10 @@ pub fn left_by_removal(cluster: &Cluster, app: &Value) -> Vec<String> {
     App::deserialize(app).unwrap_or_default().tasks.iter().flat_map(of_task).collect()
 }
 
-/// Reports the applications that lose volumes because a restore continues without the agent `host`. `known` lists the
-/// applications with volumes on each agent from two sources: the backup, and the running Marathon. An entry is `None`
-/// if its source is unavailable.
+/// Reports the applications that lose volumes because a restore continues without the agent `host`.
+///
+/// `known` says which applications have volumes on each agent. Its first entry comes from the backup, and its second
+/// from the running Marathon. An entry is `None` if that information is unavailable.
 pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: bool) -> Option<Finding> {
     let apps = known.into_iter().flatten().filter_map(|owners| owners.get(host.name.as_str())).flatten();
     let apps: BTreeSet<&String> = apps.collect();
@@ -135,9 +139,9 @@ fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Findi
     }
 }
 
-/// Why an application can be neither changed nor removed, or `None` if it can. The cause is a lost task: a deployment
-/// would wait forever for that task to exit (`StoppingBehavior` of Marathon 1.1.5). Only lost tasks with volumes
-/// matter, because Marathon stops listing other lost tasks.
+/// Returns the reason why Marathon can neither change nor remove `app`, or `None` if it can. The reason is always a
+/// lost task, because a deployment would wait forever for that task to exit (`StoppingBehavior` of Marathon 1.1.5).
+/// Only lost tasks with volumes matter, because Marathon stops listing other lost tasks.
 pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
     let app = App::deserialize(app).ok()?;
     let task = app.tasks.iter().find(|task| task.has_lost_volumes())?;
@@ -192,9 +196,11 @@ impl Task {
 }
 
 impl App {
-    /// The tasks with volumes to stop when the app is scaled down to `instances`: those with the newest volumes. The
-    /// tool chooses them itself, because Marathon would stop the tasks that started last (ScalingProposition.scala of
-    /// 1.1.5). After a restart, those can be the tasks with the oldest volumes.
+    /// Returns the tasks to stop when an app with persistent volumes is scaled down to `instances`. These are the tasks
+    /// with the newest volumes.
+    ///
+    /// The tool chooses the tasks itself, because Marathon would stop the tasks that started last
+    /// (ScalingProposition.scala of 1.1.5). After a restart, those can be the tasks with the oldest volumes.
     pub(super) fn surplus(&self, instances: u64) -> Vec<&Task> {
         let mut tasks: Vec<&Task> = self.live_tasks().filter(|task| !task.local_volumes.is_empty()).collect();
         tasks.sort_by_key(|task| task.volumes_created());
@@ -210,16 +216,17 @@ pub(super) fn directory(cluster: &Cluster, agent: Option<&ClusterHost>, volume: 
 }
 
 impl Threat {
-    /// The queries for an agent's volumes, its tasks, and the time at which it got its agent ID. These queries work
-    /// even while the masters are down.
+    /// Builds three queries for an agent: for its persistent volumes, for its tasks, and for the time at which it got
+    /// its agent ID. These queries work even while the masters are down.
     pub fn questions(desired: &DesiredHost) -> Vec<Question> {
         let tasks = desired.facts.iter().filter(|fact| fact.name.as_str() == "mesos_agent_tasks");
         let scripts = [LIST.to_owned()].into_iter().chain(tasks.map(|fact| fact.script.to_string()));
         scripts.chain([ID_SINCE.to_owned()]).map(Question::Script).collect()
     }
 
-    /// Reports the applications that would lose volumes on a host, given its responses. The finding is only a warning
-    /// if the operator has accepted the loss (`is_accepted`).
+    /// Reports the applications that would lose persistent volumes on `host` through this threat. `answers` are the
+    /// host's responses to [`Threat::questions`]. The result is a failure, or only a warning if the operator has
+    /// accepted the loss (`is_accepted`).
     pub fn finding(self, host: &HostName, answers: &[Answer], is_accepted: bool) -> Option<Finding> {
         let volumes = answers.first().and_then(Answer::text);
         let tasks = answers.get(1).and_then(task_names);

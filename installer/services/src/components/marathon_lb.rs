@@ -1,4 +1,4 @@
-//! Verifies that marathon-lb serves the applications of its groups.
+//! Verifies that marathon-lb serves the applications whose `HAPROXY_GROUP` labels assign them to it.
 //!
 //! Source: `config()` and `get_apps()` of marathon-lb 1.3.1. A backend's name consists of the application's ID and
 //! service port, as in `shop_web_20005`. An application without running tasks has no backend.
@@ -36,7 +36,8 @@ impl Component for MarathonLb {
         }]
     }
 
-    /// Requests the applications with their tasks, and the configuration of HAProxy.
+    /// Returns the queries for `host`. A Marathon host is asked for the applications with their tasks, and a
+    /// marathon-lb host for its HAProxy configuration.
     fn questions(&self, _: &Cluster, host: &ClusterHost) -> Vec<Question> {
         apps_question(host).into_iter().chain(config(host)).collect()
     }
@@ -89,8 +90,8 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
     }
 }
 
-/// Whether marathon-lb must have a backend for the application: the application is in one of the load balancer's
-/// `groups`, and has a port and a task.
+/// Whether marathon-lb must have a backend for `app`. That requires the application to be in one of the load balancer's
+/// `groups`. The application must also have a port and at least one task.
 fn is_served(app: &Value, groups: &[&str]) -> bool {
     let labels = app["labels"].as_object();
     // Match both the label `HAPROXY_GROUP` and the labels for single ports, such as `HAPROXY_0_GROUP`.
@@ -103,9 +104,9 @@ fn is_served(app: &Value, groups: &[&str]) -> bool {
     let some = |list: &Value| list.as_array().is_some_and(|items| !items.is_empty());
     let has_port =
         some(&app["ports"]) || some(&app["portDefinitions"]) || some(&app["ipAddress"]["discovery"]["ports"]);
-    // Two kinds of applications may have no backend under their own name, so skip them. With health checks, all tasks
-    // may be unhealthy. With `HAPROXY_DEPLOYMENT_GROUP`, marathon-lb merges the application with others under another
-    // name.
+    // Skip two kinds of applications that may have no backend under their own name. An application with health checks
+    // has no backend if all its tasks are unhealthy. An application with the label `HAPROXY_DEPLOYMENT_GROUP` is merged
+    // with others under another name.
     let settled = !some(&app["healthChecks"]) && app["labels"]["HAPROXY_DEPLOYMENT_GROUP"].is_null();
     let has_address = |task: &Value| app["ipAddress"].is_null() || some(&task["ipAddresses"]);
     in_group

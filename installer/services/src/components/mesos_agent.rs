@@ -68,17 +68,17 @@ impl Component for MesosAgent {
 #[derive(Debug, Default)]
 pub struct Drains(Mutex<()>);
 
-/// Moves the tasks of one agent.
+/// The drain of one Mesos agent: the procedure that moves the agent's tasks to other agents.
 struct Move {
     host: HostName,
     address: IpAddr,
     unit: UnitName,
-    /// Scripts that list the tasks that the agent's restart would kill. If there are no scripts, the restart kills all
-    /// of the agent's tasks.
+    /// Scripts that each print a list of tasks that would be killed by restarting the agent. An empty vector means that
+    /// the restart kills all of the agent's tasks.
     lists: Vec<String>,
-    /// The script that lists all tasks of the agent.
+    /// The script that prints the IDs of all tasks that run on this agent.
     tasks: String,
-    /// Whether the agent comes back with its volumes.
+    /// Whether the agent will rejoin the cluster after the drain, with its persistent volumes intact.
     returns: bool,
     /// Whether the host is about to reboot. If so, the agent leaves the cluster even if it has no tasks. Tasks that
     /// cannot run on other agents then stay down until this agent is back.
@@ -87,7 +87,8 @@ struct Move {
     access: Access,
 }
 
-/// The tasks of an agent that is being drained.
+/// The tasks that run on an agent that is being drained, with their applications classified by whether the tasks can
+/// move.
 #[derive(Default)]
 struct Load {
     tasks: BTreeSet<String>,
@@ -97,7 +98,8 @@ struct Load {
     /// The Marathon applications that the agent's tasks belong to. Tasks of other frameworks are not included;
     /// relaunching them is left to those frameworks.
     apps: Vec<App>,
-    /// The applications whose tasks cannot all run on other agents, each with the reason.
+    /// The IDs of the applications whose tasks on this agent cannot all be placed on other agents, each with the
+    /// reason.
     pinned: Vec<(String, String)>,
     /// The applications with persistent volumes on this agent. Their tasks cannot move, and restart when the agent is
     /// back.
@@ -168,8 +170,9 @@ impl Move {
         self.load(tasks, &self.access.view(on)?)
     }
 
-    /// The tasks that a drain would kill. If the agent's restart would kill any task, these are all of the agent's
-    /// tasks. Otherwise no drain is needed, and the set is empty.
+    /// Returns the IDs of the tasks that the drain must move. If restarting the agent would kill no task, no drain is
+    /// needed, and the set is empty. Otherwise, the set contains all of the agent's tasks, because a drain kills them
+    /// all.
     fn tasks_to_kill(&self, on: &mut dyn OnHost) -> Result<BTreeSet<String>, Stop> {
         let scripts: Vec<_> = self.lists.iter().chain([&self.tasks]).cloned().map(Question::Script).collect();
         let lists: Option<Vec<_>> = on.ask(&scripts, Duration::ZERO)?.iter().map(task_names).collect();
@@ -231,7 +234,8 @@ impl Move {
         agent.hostname == self.host.as_str() || agent.pid.contains(&format!("@{}:", self.address))
     }
 
-    /// Reports that the drain is waiting for `apps`, or fails if it has timed out.
+    /// Called on each poll while the drain waits for `apps` to have a ready task on another agent. Reports the wait to
+    /// the operator, or fails if the drain's timeout has passed since `begun`.
     fn await_serving(&self, on: &mut dyn OnHost, apps: &[&str], begun: Duration) -> Result<(), Stop> {
         if on.elapsed() >= begun + self.within {
             let why = format!(
@@ -266,8 +270,8 @@ impl Move {
         moved
     }
 
-    /// The record that the drain has stopped the agent, which lets a later run start the agent if this run is killed.
-    /// After a successful drain, this run removes the record once its later steps have started the agent.
+    /// Builds the record which says that this drain has stopped the agent. If this run is killed, a later run finds the
+    /// record and starts the agent. Otherwise, this run removes the record once it has started the agent again.
     fn stopped(&self) -> Record {
         Record::new(&self.host, Change::Stopped { unit: self.unit.clone() })
     }

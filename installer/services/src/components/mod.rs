@@ -25,15 +25,15 @@ use model::{HostName, RoleName};
 
 /// A component, such as the Mesos agent, that needs custom code in addition to its role file.
 pub trait Component: Sync {
-    /// The role of the component.
+    /// The name of the role that installs this component, such as `mesos-agent`.
     fn role(&self) -> &'static str;
 
-    /// The component's checks.
+    /// The names and descriptions of the `verify` checks that this component implements.
     fn proofs(&self) -> &'static [NamedCheck] {
         &[]
     }
 
-    /// The component's queries for a host.
+    /// Returns the queries that this component's `verify` checks need from a host.
     fn questions(&self, _cluster: &Cluster, _host: &ClusterHost) -> Vec<Question> {
         Vec::new()
     }
@@ -46,8 +46,8 @@ pub trait Component: Sync {
     /// Returns the procedure that moves the service's tasks to other hosts.
     ///
     /// `lists` are scripts that list tasks in the format of [`Tasks::listed_by`](config::desired::Tasks::listed_by). If
-    /// all of them list no tasks, nothing has to be moved. `returns` means that the service comes back with its
-    /// volumes. Tasks with a volume then wait for the service instead of moving.
+    /// none of the scripts lists a task, nothing has to be moved. `returns` is true if the service will come back with
+    /// its persistent volumes. Tasks with a volume then wait for the service instead of moving.
     fn move_tasks(
         &self,
         _on: &ServiceOnHost<'_>,
@@ -67,11 +67,11 @@ pub trait Component: Sync {
 /// A service on a host of a cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct ServiceOnHost<'a> {
-    /// The cluster.
+    /// The cluster that the host belongs to.
     pub cluster: &'a Cluster,
     /// The host's desired state.
     pub desired: &'a DesiredHost,
-    /// The unit of the service.
+    /// The systemd unit that runs the service.
     pub unit: &'a ManagedUnit,
 }
 
@@ -97,7 +97,7 @@ pub trait Procedure: Send + Sync {
     fn dry_run(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop>;
 }
 
-/// What a procedure can do on its host.
+/// The operations that a procedure, such as a drain, can perform on its own host and on other hosts.
 pub trait OnHost {
     /// Runs queries on the host after a pause.
     ///
@@ -116,8 +116,8 @@ pub trait OnHost {
         pause: Duration,
     ) -> Result<Vec<Answer>, Stop>;
 
-    /// Sends a request that records or undoes one of the procedure's changes. It can go to any host, and is sent even
-    /// if the operator has interrupted the run.
+    /// Sends `request` to any host of the cluster, to record or undo one of the procedure's temporary changes. Unlike
+    /// other queries, it is sent even if the operator has interrupted the run.
     fn undo_on_other(&mut self, host: &HostName, request: Question, pause: Duration) -> Option<Answer> {
         self.ask_other(host, &[request], pause).ok()?.pop()
     }
@@ -155,9 +155,10 @@ pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {
     ALL.iter().copied().filter(|component| cluster.has(component.role()))
 }
 
-/// The display name of a role's service, if it is etcd, ZooKeeper or Mesos. These services are known to have the limits
-/// that the tool assumes for their kind of ensemble. Returns `None` for other roles, whose ensembles may be less
-/// restricted.
+/// Returns the display name of a role's service if that service is etcd, ZooKeeper or Mesos, and `None` otherwise.
+///
+/// The tool assumes limits on how the members of a replicated service can change. These three services are known to
+/// have those limits. Other replicated services may be less restricted.
 pub fn with_known_limits(role: &RoleName) -> Option<&'static str> {
     let known = [("etcd", "etcd"), ("zookeeper", "ZooKeeper"), ("mesos-master", "Mesos")];
     known.into_iter().find(|(name, _)| *name == role.as_str()).map(|(_, service)| service)

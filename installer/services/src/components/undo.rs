@@ -15,22 +15,25 @@ use facts::{Answer, HttpRequest, Question, http_answer};
 use model::diagnostic::few;
 use model::{HostName, UnitName};
 
-/// Stops and starts an agent.
+/// The shell script that stops or starts the systemd unit of a Mesos agent.
 pub(super) const AGENT_UNIT: &str = include_str!("agent_unit.sh");
 
-/// The number of attempts to scale an application back, and the pause between them.
+/// How many times the tool tries to restore an application's instance count after a drain. `PAUSE` is the delay between
+/// attempts.
 const ATTEMPTS: usize = 5;
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The maximum number of an application's definition versions that are read from Marathon. Marathon keeps 25 by
-/// default.
+/// The maximum number of earlier versions of an application that are read from Marathon's version history. Marathon
+/// keeps 25 by default.
 const VERSIONS: usize = 50;
 
-/// Marathon's statuses for an unknown application and for an invalid definition.
+/// The HTTP status with which Marathon reports an unknown application. `INVALID` is the status for an invalid
+/// definition.
 const UNKNOWN: u16 = 404;
 pub(super) const INVALID: u16 = 422;
 
-/// Runs a query on a host after a pause, even in an interrupted run. An unreachable host gives [`Answer::Nothing`].
+/// A function that runs a query on a host after a pause, even if the run was interrupted. For an unreachable host, it
+/// returns [`Answer::Nothing`].
 pub type Ask<'a> = dyn FnMut(&HostName, Question, Duration) -> Answer + 'a;
 
 /// Undoes temporary changes in a cluster.
@@ -43,14 +46,15 @@ pub struct Undo {
 /// The result of undoing the changes of an interrupted run.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Undone {
-    /// The applications that were scaled up again.
+    /// The IDs of the applications that were scaled back up to their instance counts from before the drain.
     pub apps: Vec<String>,
-    /// The applications that were left alone, because someone has scaled or removed them meanwhile.
+    /// The IDs of the applications that were not scaled back up, because someone has scaled or removed them since the
+    /// drain.
     pub kept: Vec<String>,
 }
 
 impl Undo {
-    /// Creates an instance for the Marathon hosts of `cluster`.
+    /// Creates an `Undo` that sends its requests through the Marathon hosts of `cluster`.
     pub fn new(cluster: &Cluster) -> Self {
         let marathons = cluster.with_role("marathon").filter_map(|marathon| {
             let port = marathon.port("marathon_port")?;
@@ -59,16 +63,16 @@ impl Undo {
         Self { marathons: marathons.collect() }
     }
 
-    /// The hosts that store a copy of `record`. The host that the record is about comes first. A record of scaled
-    /// applications is also stored on all Marathon hosts.
+    /// Returns the hosts that store a copy of `record`, starting with `record.host`. If the record is about scaled-down
+    /// applications, all Marathon hosts follow.
     fn holders<'a>(&'a self, record: &'a Record) -> impl Iterator<Item = &'a HostName> {
         let is_shared = matches!(record.change, Change::Scaled { .. });
         let others = self.marathons.iter().map(|(host, _)| host);
         [&record.host].into_iter().chain(others.filter(move |host| is_shared && **host != record.host))
     }
 
-    /// Stores a record on the host that it is about. A record of scaled applications must also be stored on at least
-    /// one Marathon host.
+    /// Stores the record of a temporary change on `record.host`. A record about scaled-down applications is also stored
+    /// on the Marathon hosts, and the call fails unless at least one of them has stored it.
     pub(super) fn record(&self, record: &Record, ask: &mut Ask<'_>) -> Result<(), String> {
         let (mut stored, mut error) = (Vec::new(), None);
         for host in self.holders(record) {
@@ -90,8 +94,8 @@ impl Undo {
         }
     }
 
-    /// Returns the records on the Marathon hosts, which are the [trusted](unfinished::is_trusted) hosts, and whether
-    /// all of those hosts responded.
+    /// Reads the records of temporary changes from all Marathon hosts, which are the [trusted](unfinished::is_trusted)
+    /// hosts. Returns the records, and whether all of those hosts responded.
     pub fn trusted_records(&self, ask: &mut Ask<'_>) -> (Vec<Record>, bool) {
         let (mut records, mut is_complete) = (Vec::new(), true);
         for (host, _) in &self.marathons {
@@ -125,8 +129,9 @@ impl Undo {
             Change::Probes(leftovers) => self.remove_probes(leftovers, ask),
             Change::Stopped { .. } => Ok(()),
         });
-        // A record that only the agent has normally means that the run was killed while it stored or removed the
-        // copies, so there is nothing to undo. That is certain only if all Marathon hosts have responded.
+        // `own` now holds the records that the agent has but no Marathon host has. Normally, the run was then killed
+        // while it stored or removed the copies, so there is nothing to undo. But if a Marathon host did not respond,
+        // it may have a copy, so fail.
         if !own.is_empty() && !is_complete {
             result =
                 result
@@ -205,8 +210,9 @@ impl Undo {
         (status < 300).then_some(true)
     }
 
-    /// Whether the drain's scale-down to `now` instances is the only change of the instance count since the drain was
-    /// recorded, according to Marathon's version history.
+    /// Checks in Marathon's version history that nobody else has scaled the application since the drain was recorded.
+    /// Returns `true` if the only change of the instance count is the drain's own scale-down to `now`. Returns `None`
+    /// if a request fails.
     fn is_scaled_once(&self, app: &Scaled, now: u64, ask: &mut Ask<'_>) -> Option<bool> {
         let path = format!("{}/versions", app.id);
         let (_, json) = self.call(&Call::app(&path), Duration::ZERO, ask)?;

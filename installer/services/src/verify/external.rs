@@ -14,17 +14,18 @@ use facts::{HttpRequest, Question};
 use model::HostPath;
 use model::diagnostic::commas;
 
-/// The number of hosts that query each external service. Several hosts do so, because a single host may be unable to
-/// reach the service.
+/// How many of the cluster's hosts query each external service, which is a service that the tool does not install. More
+/// than one host does so, because a single host may be unable to reach the service.
 const QUERYING_HOSTS: usize = 2;
 
-/// The external services with their roles.
+/// Returns each service that the cluster uses but the tool does not install, as its role and its list of members.
 fn all(cluster: &Cluster) -> impl Iterator<Item = (&Role, &Ensemble)> {
     let external = cluster.ensembles.iter().filter(|(_, ensemble)| ensemble.external);
     external.filter_map(|(name, ensemble)| Some((cluster.roles.get(name.as_str())?, ensemble)))
 }
 
-/// Whether `host` is one of the first [`QUERYING_HOSTS`] hosts that use the service, and therefore queries it.
+/// Whether `host` queries the external service of `role`. Only the first [`QUERYING_HOSTS`] hosts that use the service
+/// do so.
 fn asks(cluster: &Cluster, role: &Role, host: &ClusterHost) -> bool {
     let uses = |host: &&ClusterHost| {
         cluster.roles_of(host).flat_map(|other| &other.needs).any(|need| {
@@ -36,8 +37,8 @@ fn asks(cluster: &Cluster, role: &Role, host: &ClusterHost) -> bool {
     uses(&host) && cluster.hosts.iter().filter(uses).take(QUERYING_HOSTS).any(|other| other.name == host.name)
 }
 
-/// The query that evaluates `rule` for a member of an external service. `None` if the rule needs a program on the
-/// member's own host.
+/// Builds the query that evaluates `rule` for one member (server) of an external service. Returns `None` if the rule
+/// would have to run a program on the member's own host.
 fn question(
     rule: &VerifyRule,
     member: &Member,
@@ -56,7 +57,8 @@ fn question(
     }
 }
 
-/// The directory on a host that holds its certificates for the service.
+/// Returns the directory on a host that holds the TLS certificates with which the host connects to the external service
+/// of `role`.
 fn certificates(cluster: &Cluster, role: &Role, desired: &DesiredHost) -> Option<HostPath> {
     let is_for = |name| {
         let client = cluster.roles.get(name).and_then(|client| client.credentials_for.as_ref());
@@ -68,7 +70,8 @@ fn certificates(cluster: &Cluster, role: &Role, desired: &DesiredHost) -> Option
     directories.into_iter().next()
 }
 
-/// The queries for a host, if it is one of those that query an external service.
+/// Returns the queries that `host` runs against external services. Empty for most hosts, because only a few hosts query
+/// each service.
 pub(super) fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let asked = all(cluster).filter(|(role, _)| asks(cluster, role, host)).flat_map(|(role, ensemble)| {
         let rules = role.verify.iter().filter(|rule| is_for_members(rule));
@@ -80,7 +83,8 @@ pub(super) fn questions(cluster: &Cluster, host: &ClusterHost, desired: &Desired
     asked.collect()
 }
 
-/// Whether the rule can be evaluated from the members' responses alone.
+/// Whether `rule` can be used for an external service. That requires a rule that can be evaluated from the responses of
+/// the service's members alone.
 fn is_for_members(rule: &VerifyRule) -> bool {
     let judged = rule.on_one_host().map_or_else(
         || rule.expect.iter().all(|expected| expected.is.is_some()),
@@ -89,7 +93,8 @@ fn is_for_members(rule: &VerifyRule) -> bool {
     judged && rule.at.is_none() && rule.beside.is_none()
 }
 
-/// Evaluates the responses, once for each querying host.
+/// Evaluates the responses of the external services. Each rule gives one check result for each host that queried the
+/// service.
 pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (role, ensemble) in all(proof.cluster) {

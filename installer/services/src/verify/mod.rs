@@ -19,7 +19,8 @@ use facts::Question;
 use facts::finding::{Finding, NamedCheck};
 pub use facts::proof::{Asked, Proof};
 
-/// The checks that are based on a host's own facts. They are only listed here, and run outside this crate.
+/// The `verify` checks that need only the state read from a host itself. This crate only lists their names and
+/// descriptions; the `deploy` crate runs them.
 const OF_HOSTS: [NamedCheck; 4] = [
     NamedCheck { name: "reachable", about: "the tool can connect to the host and gather its facts" },
     NamedCheck { name: "services-healthy", about: "all units are running and pass their health checks" },
@@ -45,7 +46,7 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
     all
 }
 
-/// The queries for a host, without duplicates.
+/// Returns the queries that all `verify` checks need from `host`, without duplicates.
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let of_components = components::of(cluster).flat_map(|component| component.questions(cluster, host));
     let mut questions = rules::questions(cluster, host, desired);
@@ -58,8 +59,8 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     questions
 }
 
-/// The failed checks that may pass later without intervention. Each comes with the time after a change within which it
-/// should pass.
+/// Returns the failed checks in `findings` that may pass later without intervention. Each is paired with how long it
+/// may keep failing after a change to the cluster.
 pub fn settling<'f>(cluster: &Cluster, findings: &'f [Finding]) -> Vec<(&'f Finding, Duration)> {
     let of_finding = |finding: &'f Finding| {
         let within = rules::settles_within(cluster, finding)
@@ -70,7 +71,8 @@ pub fn settling<'f>(cluster: &Cluster, findings: &'f [Finding]) -> Vec<(&'f Find
     findings.iter().filter(|finding| !finding.ok).filter_map(of_finding).collect()
 }
 
-/// Evaluates the responses. Checks that apply to none of the queried hosts are omitted.
+/// Evaluates the hosts' responses to [`questions`], and returns the results of the `verify` checks. A check that
+/// applies to none of the queried hosts is omitted.
 pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let mut findings = rules::checks(proof);
     findings.extend(external::checks(proof));

@@ -9,7 +9,8 @@ use config::roles::verify::{Ask, Read, VerifyRule};
 use facts::{Answer, Question, dns};
 use model::diagnostic::Spanned;
 
-/// A rule's query for a host; `None` if the port or script is missing on the host.
+/// Builds the query that a `verify` rule runs on `host`. Returns `None` if the host does not have the port or the
+/// script that the rule refers to.
 pub(super) fn question(rule: &VerifyRule, host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
     let at = |port: &Spanned<PortRef>| Some((host.interface(), host.ports(port)?.only()?));
     Some(match &rule.ask {
@@ -30,7 +31,7 @@ pub(super) fn question(rule: &VerifyRule, host: &ClusterHost, desired: &DesiredH
     })
 }
 
-/// How the query is described in messages.
+/// Returns the label for a rule's query in messages: the URL path, the text sent, the program or the DNS name.
 pub(super) fn label(rule: &VerifyRule, host: &ClusterHost) -> String {
     match &rule.ask {
         Ask::Http { path, .. } => path.clone(),
@@ -88,11 +89,11 @@ pub(super) fn read_answer(rule: &VerifyRule, answer: &Answer) -> Result<Json, St
     })
 }
 
-/// Selects the part of a value from [`read_answer`] that is about one host. The response may have come from another
-/// host.
+/// Selects the part of `value`, a result of [`read_answer`], that describes the host `about`. The value may have come
+/// from a different host, such as a master that lists all agents.
 ///
 /// # Errors
-/// The host is not in the list.
+/// The value has no entry for the host `about`.
 pub(super) fn of_host<'v>(
     rule: &VerifyRule,
     value: &'v Json,
@@ -106,12 +107,12 @@ pub(super) fn of_host<'v>(
     }
 }
 
-/// The whole response as JSON, for reading additional values.
+/// Parses the whole body of an HTTP response as JSON, so that a rule can read further values besides its main one.
 pub(super) fn whole(answer: &Answer) -> Option<Json> {
     facts::json(&answer.body().ok()?)
 }
 
-/// The text form of a value: strings without quotes, whole numbers without a fraction.
+/// Formats a JSON value as plain text. Strings have no quotes, and whole numbers have no fraction.
 pub(super) fn text(value: &Json) -> String {
     match value {
         Json::String(text) => text.clone(),

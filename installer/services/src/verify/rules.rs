@@ -15,16 +15,16 @@ use facts::finding::{Finding, Level};
 use facts::proof::{Asked, Proof};
 use model::diagnostic::commas;
 
-/// The time that a service may need to read its data, in addition to its polling interval.
+/// If a check waits for a service's polling interval, this extra time is added for the service to read the polled data.
 const READING: Duration = Duration::from_secs(15);
 
-/// All rules with their roles.
+/// Returns the `verify` rules of all roles, each paired with the role that defines it.
 fn all(roles: &Catalogue) -> impl Iterator<Item = (&Role, &VerifyRule)> {
     roles.iter().flat_map(|role| role.verify.iter().map(move |rule| (role, rule)))
 }
 
-/// The role whose hosts are queried for `rule`. This is the role that defines the rule, unless the rule's `at` refers
-/// to another check. In that case it is the role that defines that check.
+/// Returns the role whose hosts are queried for `rule`. Normally, this is `role`, which defines the rule. If the rule's
+/// `at` field names another check, it is the role that defines that other check.
 fn queried_role<'a>(roles: &'a Catalogue, role: &'a Role, rule: &VerifyRule) -> Option<&'a Role> {
     match &rule.at {
         None => Some(role),
@@ -32,17 +32,18 @@ fn queried_role<'a>(roles: &'a Catalogue, role: &'a Role, rule: &VerifyRule) -> 
     }
 }
 
-/// Finds the rule of the check named `check`, if it is a rule that exactly one host must match, such as being the
-/// leader.
+/// Finds the rule that defines the check named `check`, along with its role. Only rules that exactly one host must
+/// satisfy are considered, such as a rule that identifies the leader.
 fn single_host_rule<'a>(roles: &'a Catalogue, check: &str) -> Option<(&'a Role, &'a VerifyRule)> {
     all(roles).find(|(_, rule)| rule.name.as_str() == check && rule.on_one_host().is_some())
 }
 
-/// The queries for a host, without duplicates.
+/// Returns the queries that the `verify` rules of all roles need from `host`, without duplicates.
 pub(super) fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let mut questions = Vec::new();
     for (role, rule) in all(&cluster.roles) {
-        // Skip the query if there is no host to evaluate the rule for.
+        // Skip the query unless the rule applies to at least one host of the cluster, and `host` is a host that the
+        // rule queries.
         let concerned = cluster.with_role(role.name.as_str()).any(|host| concerns(host, rule));
         let asked = queried_role(&cluster.roles, role, rule).is_some_and(|role| host.has(role.name.as_str()));
         let own = rule.at.is_some() || concerns(host, rule);
@@ -81,7 +82,8 @@ pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     findings
 }
 
-/// How long after a change a failed check may take to pass again; `None` if waiting does not help.
+/// If the failed check in `finding` may pass later without intervention, returns how long that can take after a change
+/// to the cluster. Returns `None` if waiting does not help.
 pub(super) fn settles_within(cluster: &Cluster, finding: &Finding) -> Option<Duration> {
     let of_check = |(_, rule): &(&Role, &VerifyRule)| rule.name.as_str() == finding.name;
     let within = all(&cluster.roles).filter(of_check).find_map(|(_, rule)| rule.settles_within.as_ref())?;
@@ -95,7 +97,8 @@ pub(super) fn settles_within(cluster: &Cluster, finding: &Finding) -> Option<Dur
 }
 
 fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
-    // Skip the hosts that do not have the rule's script, which is the case if its template renders to white space only.
+    // If the rule runs a script, skip the hosts that do not have that script. A host does not have it if the script's
+    // template renders to white space only.
     let is_there =
         |asked: &&Asked<'_>| rule.script().is_none_or(|name| asked.desired.scripts.contains_key(&name.value));
     let name = rule.name.as_str();
@@ -131,11 +134,12 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
             let Some((other, _)) = single_host_rule(&proof.cluster.roles, check.as_str()) else {
                 return Vec::new();
             };
-            // With `--limit`, there may be no host to query.
+            // Skip the rule if the run includes no host of the role to query, which can happen with `--limit`.
             if proof.with_role(other.name.as_str()).next().is_none() {
                 return Vec::new();
             }
-            // Parse the response only once: it covers all hosts and can be long.
+            // Parse the queried host's response here, once for all hosts that are checked against it, because the
+            // response can be long.
             let chosen = chosen(proof, check.as_str()).map(|other| (other, value(rule, other)));
             Some((check.as_str(), chosen))
         }
@@ -153,7 +157,7 @@ fn of_rule(proof: &Proof<'_>, role: &Role, rule: &VerifyRule) -> Vec<Finding> {
     hosts.iter().map(of_host).collect()
 }
 
-/// The state of a host for a rule that exactly one host must match.
+/// One host's result for a `verify` rule that exactly one host must satisfy, such as being the leader.
 struct State {
     is_it: bool,
     answered: bool,
@@ -188,7 +192,8 @@ fn is_confirmed(rule: &VerifyRule, wanted: &OnOneHost, asked: &Asked<'_>) -> boo
     said.is_some_and(|said| !["0", "false", "nothing"].contains(&said.as_str()))
 }
 
-/// The host that matches `check`, if exactly one does.
+/// Returns the one host that satisfies the check named `check`, such as the leader. Returns `None` if no host or
+/// several hosts satisfy it.
 fn chosen<'a, 'p>(proof: &'p Proof<'a>, check: &str) -> Option<&'p Asked<'a>> {
     let (role, rule) = single_host_rule(&proof.cluster.roles, check)?;
     let wanted = rule.on_one_host()?;
@@ -240,8 +245,9 @@ fn on_host(
     (Level::Passed, format!("{label}: {}", seen.join(", ")))
 }
 
-/// The other hosts for which the output from `host` must contain a line. Only hosts that this run queried are included,
-/// because hosts that `--limit` excludes may not be installed yet.
+/// Returns the hosts that the command output from `host` must have a line for. These are all other hosts with the role
+/// `lines.role`. Only hosts that this run queried are included, because hosts that `--limit` excludes may not be
+/// installed yet.
 fn others<'p>(
     proof: &'p Proof<'_>,
     lines: &'p LineForEach,
@@ -324,7 +330,8 @@ fn verdict(holds: bool, seen: &str, wrong: impl FnOnce() -> String) -> Result<St
     if holds { Ok(seen.to_owned()) } else { Err(wrong()) }
 }
 
-/// Checks that a list or string contains all of `words`.
+/// Checks that the JSON list `value` contains each of `words` as an item. Any other value is treated as a list with one
+/// item.
 fn has_all<'a>(value: &Json, words: impl Iterator<Item = &'a str>, seen: &str) -> Result<String, String> {
     let has: Vec<String> = match value {
         Json::Array(items) => items.iter().map(text).collect(),

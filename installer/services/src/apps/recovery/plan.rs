@@ -95,7 +95,7 @@ impl Recovery {
         }
     }
 
-    /// Describes the steps, one per line.
+    /// Describes the steps of the recovery for the operator, with one line for each step.
     pub fn describe(&self, cluster: &Cluster) -> Vec<String> {
         let directories = |holder: &Holder| {
             let volumes = holder.volumes.iter().map(|id| Volume { persistence_id: id.clone() });
@@ -134,8 +134,9 @@ impl Recovery {
     }
 }
 
-/// Finds the tasks that Marathon launched to replace `sources`, removes them from `used`, and returns them. The result
-/// is shorter than `sources` if Marathon has not launched all replacements yet.
+/// Finds the tasks that Marathon launched to replace the tasks in `sources`. They are taken out of `used`, the list of
+/// tasks whose volumes are in use, and returned. The result is shorter than `sources` if Marathon has not launched all
+/// replacements yet.
 fn replacements<'a>(
     app: &App,
     sources: &[&Task],
@@ -166,7 +167,8 @@ fn replacements<'a>(
     let mut by_age = used.clone();
     by_age.sort_by_key(|task| task.volumes_created());
     let newest = by_age.split_off(by_age.len().saturating_sub(sources.len().saturating_sub(unfilled)));
-    // A volume that is older than a lost one cannot be its replacement; it belongs to another replica.
+    // Check that each chosen task's volume is newer than the lost volumes. An older volume cannot be a replacement for
+    // a lost one; it belongs to another replica.
     let is_newer =
         |task: &&Task| sources.iter().all(|source| task.volumes_created() > source.volumes_created());
     if instances > 1 && !newest.iter().all(is_newer) {

@@ -23,10 +23,10 @@ impl Holder {
     }
 }
 
-/// The copy of one volume's data into another volume.
+/// The operation that copies the data of one persistent volume into another.
 #[derive(Debug, Clone, Copy)]
 pub struct Transfer<'a> {
-    /// The task that had the data.
+    /// The old task, whose volume contains the data to copy.
     pub from: &'a Holder,
     /// The task that receives the data.
     pub to: &'a Holder,
@@ -50,8 +50,8 @@ impl Transfer<'_> {
         command("require_room", self.new, [&size.to_string()])
     }
 
-    /// The command for the receiving agent that starts the transfer. If the source volume is on the same agent, it
-    /// copies the data directly. Otherwise it unpacks the chunks that are written afterwards.
+    /// The command for the receiving agent that starts the transfer. If the source volume is on the same agent, the
+    /// command copies the data directly. Otherwise, it unpacks the chunks that [`Transfer::write`] sends afterwards.
     pub fn begin(&self, run: &str, size: u64) -> Command {
         let how = if self.from.host == self.to.host { "copy" } else { "unpack" };
         command("begin", self.new, [self.old, run, &size.to_string(), how])

@@ -10,27 +10,27 @@ use facts::{HttpRequest, Question, json};
 use model::HostName;
 use policy::{Decision, Declared, Packet, Party, Ports, Reason, Service, Verdict};
 
-/// The maximum number of times that the connections are tested while any result differs from the policy. Each retry
-/// follows a pause, because a policy takes a moment to become effective.
+/// The connections are tested at most this many times. They are tested again, after a pause, as long as any result
+/// differs from the network policy, because a policy takes a moment to become effective.
 const ROUNDS: usize = 5;
 const PAUSE: Duration = Duration::from_secs(3);
 
-/// The number of connections that a probe tries at once.
+/// The maximum number of connections that one probe task tests at the same time.
 const AT_ONCE: usize = 400;
 
 /// The ephemeral source ports that Linux uses in a new network namespace.
 const EPHEMERAL: Ports = Ports { first: 32768, last: 61000 };
 
-/// A connection from one running probe to another.
+/// A connection test from one running probe task to another, with the expected and the actual result.
 #[derive(Debug)]
 pub struct Attempt<'a> {
-    /// The sender.
+    /// The probe task that opens the connection.
     pub from: &'a Task,
-    /// The receiver.
+    /// The probe task that is connected to.
     pub to: &'a Task,
-    /// The protocol and the port.
+    /// The protocol and the destination port of the connection.
     pub service: Service,
-    /// The policy's decision for this connection.
+    /// Whether the network policy allows this connection, and by which rules.
     pub decision: Decision,
     /// Whether the receiver responded. `None` if the sender has not reported a result.
     pub reached: Option<bool>,
@@ -76,7 +76,7 @@ impl<'a> Attempt<'a> {
         self.reached == Some(self.must_reach())
     }
 
-    /// Describes the result and the rules that apply.
+    /// Describes the result of the connection test, and the policy rules that apply to the connection.
     pub fn outcome(&self, declared: &Declared) -> String {
         let result = match (self.reached, self.must_reach()) {
             (Some(true), true) => "reached, as expected",
@@ -91,7 +91,8 @@ impl<'a> Attempt<'a> {
         format!("{result}: {}", reasons.join("; "))
     }
 
-    /// The destination, as written in a request to the probe.
+    /// Formats the connection's destination for a request to the sending probe: `ADDRESS:PORT`, with `/udp` appended
+    /// for UDP. Returns `None` for other protocols.
     fn target(&self) -> Option<String> {
         match self.service {
             Service::Tcp(port) => Some(format!("{}:{port}", self.addresses[1])),
@@ -122,11 +123,12 @@ pub fn try_all(access: &mut dyn Access, attempts: &mut [Attempt<'_>]) {
     }
 }
 
-/// Connections by the addresses of their senders.
+/// The connections that remain to be tested, grouped by the IP address of the sending probe task.
 type BySender<'x, 'a> = BTreeMap<Ipv4Addr, Vec<&'x mut Attempt<'a>>>;
 
-/// Tests the next batch of connections for each probe on `agent`. The control requests to the probes are sent from that
-/// agent, because the policy could block them from any other host.
+/// Tests the next batch of connections for each probe task on `agent`. Each probe is told by an HTTP request which
+/// connections to try. These requests are sent from `agent` itself, because the network policy could block them from
+/// any other host.
 fn try_some(access: &mut dyn Access, agent: &HostName, senders: &mut BySender<'_, '_>, pause: Duration) {
     let (mut taken, mut questions) = (Vec::new(), Vec::new());
     for (address, open) in senders.iter_mut() {

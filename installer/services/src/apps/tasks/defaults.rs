@@ -11,8 +11,8 @@ use facts::finding::{Edge, Finding};
 use policy::Kind::{Netgroup, Network};
 use policy::{Declared, Group, Kind, Profile, Service, Verdict};
 
-/// The test tasks, each with its name, the index of its agent, and the kind and names of its groups. Together they
-/// cover every kind of pair:
+/// The test tasks. Each entry has the task's name, the index of its agent (0 or 1), whether it uses netgroups or a
+/// Docker network, and the names of those groups. Together, the entries cover every kind of task pair:
 ///
 /// - on the same agent, and on different agents;
 /// - in a common group, in different groups, in several groups, in `public`, and in no group;
@@ -98,7 +98,8 @@ impl Test<'_> {
         access.report(named);
     }
 
-    /// Describes a connection that is not tested, with the result that the policy requires.
+    /// Creates the `Edge` for the connection from `from` to `to`. It says whether the network policy allows the
+    /// connection, and has no test result yet.
     fn edge(&self, from: &Task, to: &Task) -> Edge {
         let Declared { policy, site, .. } = &self.declared;
         let verdict =

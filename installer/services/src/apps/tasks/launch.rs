@@ -19,30 +19,33 @@ use policy::Group;
 
 const FUNCTIONS: &str = include_str!("agent.sh");
 
-/// What an agent prints when all its commands have succeeded.
+/// The line that a script on an agent prints last if all its commands have succeeded.
 const DONE: &str = "completed";
 
-/// The pause between two requests. The sleep runs on the remote host.
+/// The pause before a request is repeated, while the test waits for tasks or retries a cleanup. The remote host does
+/// the sleeping.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The timeout for removing the tasks.
+/// How long to wait for Marathon to remove the probe tasks.
 const REMOVAL: Duration = Duration::from_secs(90);
-/// The number of attempts to clean up an agent. A container may still be stopping.
+/// How many times the cleanup on an agent is attempted. An attempt can fail because a probe's container is still
+/// stopping.
 const CLEANUPS: usize = 5;
 
-/// Probes that run at the same time.
+/// A set of probe tasks that are launched together. A probe task is a Marathon task that accepts and opens test
+/// connections.
 #[derive(Debug, Clone)]
 pub struct Probes {
-    /// The tasks.
+    /// The probe tasks to launch.
     pub tasks: Vec<Task>,
     /// The TCP and UDP ports on which each probe responds.
     pub ports: BTreeSet<u16>,
-    /// The groups that exist only while the probes run.
+    /// The netgroups and networks that are created for the probe tasks, and removed after the test.
     pub temporary: BTreeSet<Group>,
 }
 
 impl Probes {
-    /// Why the probes cannot run in this cluster, or `None` if they can. Also `None` if Marathon does not respond,
-    /// because the launch then fails and reports that.
+    /// Returns the reason why the probe tasks cannot run in this cluster, or `None` if they can. Also returns `None` if
+    /// Marathon does not respond, because the launch then fails and reports that error.
     pub(super) fn obstacle(&self, access: &mut dyn Access) -> Option<String> {
         if self.tasks.iter().all(|task| task.agent.is_none()) {
             return Some("none of the queried hosts is an agent".to_owned());
@@ -66,7 +69,8 @@ impl Probes {
             Ok(record) => record,
             Err(why) => return access.report(vec![Finding::proof("task-runs", None, false, why)]),
         };
-        // Tasks left by an interrupted run would conflict with the new ones.
+        // Before launching, remove any test tasks that an interrupted run has left, because they would conflict with
+        // the new ones.
         let launched = clear(access).and_then(|()| self.launch(setup, access));
         match &launched {
             Ok(running) => test(access, running),
@@ -159,8 +163,9 @@ impl Probes {
     }
 }
 
-/// Stores a record of what the probes could leave behind (Docker images and temporary groups) on the first Marathon
-/// host. If that host has such a record from an interrupted test, its entries are added to `leftovers`.
+/// Stores a record of what the probe tasks could leave behind: Docker images, and temporary netgroups and networks. The
+/// record goes to the first reachable Marathon host. If that host still has such a record from an interrupted test, the
+/// old record's entries are added to `leftovers`.
 fn record(
     setup: &Setup<'_>,
     access: &mut dyn Access,
@@ -207,9 +212,9 @@ fn clean_up(access: &mut dyn Access, Leftovers { images, groups }: &Leftovers) -
     }
 }
 
-/// Waits until Calico has released `addresses`. Calico removes a task's endpoint later than Marathon removes the task,
-/// and the task's group counts as in use until then. A timeout is not a failure, because another task may have been
-/// given the address by now.
+/// Waits until Calico has no endpoint for any of `addresses`. Calico removes a task's endpoint later than Marathon
+/// removes the task, and until then the task's netgroup or network counts as in use. A timeout is not a failure,
+/// because another task may have been given the address by now.
 fn await_release(access: &mut dyn Access, agent: &HostName, addresses: &BTreeSet<Ipv4Addr>) {
     let question = [Question::Script(format!("{FUNCTIONS}\nendpoints"))];
     for pause in [Duration::ZERO].into_iter().chain([PAUSE; CLEANUPS]) {
@@ -221,7 +226,8 @@ fn await_release(access: &mut dyn Access, agent: &HostName, addresses: &BTreeSet
     }
 }
 
-/// Calls functions of `agent.sh` in order, until one fails. Group names need no shell quoting.
+/// Runs `commands`, which call shell functions of `agent.sh`, on `agent` in order, and stops at the first failure. The
+/// arguments are not quoted, because the names of netgroups and networks need no shell quoting.
 fn execute(
     access: &mut dyn Access,
     agent: &HostName,
@@ -237,7 +243,8 @@ fn execute(
     if said.lines().last() == Some(DONE) { Ok(()) } else { Err(format!("on {agent}: {}", said.trim())) }
 }
 
-/// Waits until all tasks are running and have addresses.
+/// Waits until all `tasks` are running and have IP addresses, or until the timeout or an interrupt. Returns each task's
+/// address, or the reason why it has none.
 fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> Running<'a> {
     let until = access.elapsed() + setup.timeout;
     let mut pause = Duration::ZERO;
@@ -252,7 +259,7 @@ fn wait<'a>(setup: &Setup<'_>, access: &mut dyn Access, tasks: &[&'a Task]) -> R
     }
 }
 
-/// The address of a task that is running.
+/// Asks Marathon for the IPv4 address of a probe task. Fails if the task is not running or has no address.
 fn address(access: &mut dyn Access, task: &Task, pause: Duration) -> Result<Ipv4Addr, String> {
     let answer = access.marathon(&Call::app(&task.id()), pause).map_err(|error| error.to_string())?;
     let app = AppState::read(&answer["app"]).ok_or("Marathon's response is not a valid app")?;

@@ -34,10 +34,11 @@ pub use task::Task;
 /// The Marathon group that contains the tests' applications.
 pub const GROUP: &str = "/verify-tasks";
 
-/// The port on which each probe accepts control requests. It can be fixed because every task has its own address.
+/// The port on which each probe task accepts the HTTP requests that tell it what to test. All probes can use the same
+/// port, because every task has its own IP address.
 const PORT: u16 = 9000;
 
-/// Access to Marathon and the hosts.
+/// The interface through which a test with probe tasks reaches Marathon and the hosts, and reports its results.
 pub trait Access {
     /// Sends a request to Marathon after a pause.
     ///
@@ -51,7 +52,7 @@ pub trait Access {
     /// Receives the findings of one stage of the test as soon as they are known.
     fn report(&mut self, findings: Vec<Finding>);
 
-    /// The elapsed time of the run.
+    /// The time since the test started.
     fn elapsed(&self) -> Duration;
 
     /// Whether the operator interrupted the run.
@@ -76,19 +77,20 @@ impl AccessError {
     }
 }
 
-/// The input of a test run.
+/// The input of a test with probe tasks.
 #[derive(Debug)]
 pub struct Setup<'a> {
-    /// The cluster.
+    /// The cluster under test.
     pub cluster: &'a Cluster,
     /// The reachable hosts, in the order of the inventory.
     pub hosts: Vec<&'a HostName>,
-    /// The timeout for the tasks to start.
+    /// How long to wait for the probe tasks to start.
     pub timeout: Duration,
 }
 
 impl Setup<'_> {
-    /// The reachable agents that can put tasks into groups of this kind.
+    /// The reachable agents that can run tasks in this kind of group. A netgroup needs the Mesos containerizer, and a
+    /// network needs the Docker containerizer.
     fn agents(&self, kind: Kind) -> impl Iterator<Item = &HostName> {
         let hosts = self.hosts.iter().filter_map(|name| self.cluster.host(name.as_str()));
         hosts
@@ -104,7 +106,7 @@ fn containerizer(kind: Kind) -> &'static str {
     }
 }
 
-/// The addresses of the tasks by name, or why a task has none.
+/// Maps the name of each probe task to its IP address, or to the reason why it has no address.
 pub type Running<'a> = BTreeMap<&'a str, Result<Ipv4Addr, String>>;
 
 fn skip(name: &'static str, why: impl Into<String>) -> Finding {

@@ -13,7 +13,7 @@ use config::resolve::ClusterHost;
 use facts::finding::Finding;
 use facts::{Answer, HttpRequest, Question, dns, json};
 
-/// Extra time allowed beyond the Mesos-DNS refresh interval.
+/// A test task's DNS name must resolve within the Mesos-DNS refresh interval plus this extra time.
 const GRACE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_secs(5);
 /// Prints the DNS servers of a host, one per line, including those behind systemd-resolved.
@@ -100,7 +100,8 @@ fn asked(
     all
 }
 
-/// Repeats the query until the response is correct, or until Mesos-DNS should have refreshed its records.
+/// Checks that the DNS `name` resolves to `address`. Repeats the query until the response is correct, or until the time
+/// `until`, by which Mesos-DNS should have refreshed its records.
 fn known(
     access: &mut dyn Access,
     host: &ClusterHost,

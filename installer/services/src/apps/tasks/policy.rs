@@ -1,4 +1,4 @@
-//! `verify --policy`: tests the policy of the inventory, with probes in its groups.
+//! `verify --policy`: tests the inventory's network policy, by launching probe tasks in its netgroups and networks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +14,8 @@ use policy::{Decision, Declared, Direction, Group, Rule, Service, Verdict};
 const REACH: &str = "policy-reach";
 const RULES: &str = "policy-rules";
 
-/// The maximum number of characters of a group's name that are used in a probe's name. The probe's name must stay
-/// short, because it becomes part of directory names.
+/// A probe task's name includes at most this many characters of the name of its netgroup or network. The task's name
+/// must stay short, because it becomes part of directory names.
 const LONGEST_NAME: usize = 24;
 
 /// Launches probes in the inventory's netgroups and networks, and reports the check results to `access`. The probes are
@@ -42,8 +42,8 @@ pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
     access.report(test.rules());
 }
 
-/// Two probe tasks for each group in `batch`. They run on two different agents, or on the same agent if only one is
-/// suitable.
+/// Creates two probe tasks for each netgroup or network in `batch`. The two tasks run on different agents, or on the
+/// same agent if only one agent is suitable.
 fn tasks(setup: &Setup<'_>, batch: &BTreeSet<&Group>) -> Vec<Task> {
     let mut tasks = Vec::new();
     for group in batch {
@@ -67,7 +67,8 @@ fn tasks(setup: &Setup<'_>, batch: &BTreeSet<&Group>) -> Vec<Task> {
 
 struct Test<'a> {
     declared: &'a Declared,
-    /// The rules that a tested connection has exercised, identified by their offsets in the inventory.
+    /// The policy rules that at least one tested connection has exercised. Each rule is identified by its byte offset
+    /// in the inventory.
     tried: BTreeSet<usize>,
 }
 
@@ -98,8 +99,9 @@ impl Test<'_> {
         access.report(overview(&attempts, ports).into_iter().chain(of_pairs).collect());
     }
 
-    /// Marks the sender's outbound rule and the receiver's inbound rule of a decision as tested. Each rule counts only
-    /// if the other side allows the connection, because the rule does not affect the result otherwise.
+    /// Marks the two policy rules that decided a connection as tested: the sender's outbound rule and the receiver's
+    /// inbound rule. A rule counts as tested only if the rule at the other end allows the connection. Otherwise, the
+    /// connection would be blocked whatever the first rule says.
     fn note_rules(&mut self, Decision { outbound, inbound }: &Decision) {
         for (direction, own, other) in
             [(Direction::Outbound, outbound, inbound), (Direction::Inbound, inbound, outbound)]
@@ -110,7 +112,8 @@ impl Test<'_> {
         }
     }
 
-    /// The finding for all connections from one group to another.
+    /// Builds one check result that summarizes all tested connections from the netgroup or network `groups[0]` to
+    /// `groups[1]`.
     fn pair(&self, groups: [&Group; 2], attempts: &[&Attempt<'_>]) -> Finding {
         let [from, to] = groups.map(|group| group.label(self.declared.policy.profiles.keys()));
         let mut wrong: BTreeMap<String, (BTreeSet<Service>, BTreeSet<&str>)> = BTreeMap::new();
@@ -158,7 +161,8 @@ impl Test<'_> {
     }
 }
 
-/// Summarizes what the connections of a batch have covered.
+/// Builds the overall check results for a batch of connection tests. If all connections match the policy, one result
+/// lists the tested ports. If no connection crossed between agents, another result reports that part as skipped.
 fn overview(attempts: &[Attempt<'_>], ports: &TriedPorts) -> Vec<Finding> {
     let mut findings = Vec::new();
     if !attempts.is_empty() && attempts.iter().all(Attempt::agrees) {

@@ -1,22 +1,23 @@
-//! Selects what `verify --policy` tests: the groups whose probes run together, and the ports.
+//! Selects what `verify --policy` tests: which netgroups and networks are tested together, and on which ports.
 
 use std::collections::BTreeSet;
 
 use policy::{Declared, Group, Policy, Ports, Profile, Rule, WrittenRule};
 
-/// The maximum number of groups tested at once. Each group has one probe on each of two agents.
+/// The maximum number of netgroups and networks that are tested at the same time. Each of them gets one probe task on
+/// each of two agents.
 const GROUPS_AT_ONCE: usize = 12;
 
-/// The maximum number of ports that are tested between every pair of probes. If a batch's rules mention more ports,
-/// each pair tests only the ports in the rules of its own two groups.
+/// If the tested rules mention at most this many ports, every pair of probe tasks tests all of those ports. With more
+/// ports, each pair tests only the ports in the rules of its own two netgroups or networks.
 const COMMON_PORTS: usize = 24;
 
-/// The first candidate for a test port that no policy rule mentions. It is below the ephemeral range, to avoid the port
-/// that the Mesos executor takes from that range.
+/// The test includes one port that no policy rule mentions, and the search for that port starts here. This port is
+/// below the ephemeral range, to avoid the port that the Mesos executor takes from that range.
 const UNNAMED: u16 = 29999;
 
-/// Splits the groups into batches that are tested one after another. If a group's rules refer to another group,
-/// directly or by a tag, the two groups appear together in some batch.
+/// Splits the netgroups and networks into batches that are tested one after another. If the rules of one group refer to
+/// another group, directly or by a tag, some batch contains both groups.
 pub(super) fn batches(policy: &Policy) -> Vec<BTreeSet<&Group>> {
     let mut batches: Vec<BTreeSet<&Group>> = Vec::new();
     for (group, profile) in &policy.profiles {
@@ -39,12 +40,12 @@ pub(super) fn batches(policy: &Policy) -> Vec<BTreeSet<&Group>> {
     batches
 }
 
-/// The ports for one batch.
+/// The destination ports to test for one batch of netgroups and networks.
 pub(super) struct TriedPorts {
-    /// The ports that the batch's rules mention, plus the port in `unnamed`. For a port range, its first and last port
-    /// are included.
+    /// All ports to test: the ports that the batch's rules mention, plus the port in `unnamed`. Of a port range in a
+    /// rule, only the first and the last port are tested.
     pub(super) all: BTreeSet<u16>,
-    /// A port that no rule mentions, outside all ranges if possible.
+    /// A port that no policy rule mentions. If possible, it is also outside every port range in the rules.
     unnamed: Option<u16>,
 }
 
@@ -69,7 +70,7 @@ impl TriedPorts {
         Self { all, unnamed }
     }
 
-    /// The ports to test from a task with the profile `from` to a task with the profile `to`.
+    /// Returns the ports to test from a task with the Calico profile `from` to a task with the Calico profile `to`.
     pub(super) fn between(&self, from: &Profile, to: &Profile) -> BTreeSet<u16> {
         match self.all.len() <= COMMON_PORTS {
             true => self.all.clone(),

@@ -11,7 +11,8 @@ use policy::{Group, Kind};
 
 const PROBE: &str = include_str!("probe.py");
 
-/// The empty image for Docker probes. The `localhost/` prefix keeps Docker from pulling it from a public registry.
+/// The name of the empty Docker image in which probe tasks run. The `localhost/` prefix keeps Docker from pulling the
+/// image from a public registry.
 pub(super) const IMAGE: &str = "localhost/calico-mesos-install-probe:1";
 
 /// The host directories that are mounted into a Docker probe to provide a shell and Python.
@@ -20,12 +21,12 @@ const MOUNTED: [&str; 5] = ["/bin", "/etc/alternatives", "/lib", "/lib64", "/usr
 /// The lowest port that users other than root can listen on.
 const FIRST_UNPRIVILEGED: u16 = 1024;
 
-/// A probe task.
+/// A probe task: a Marathon task that `verify` launches to test network connections.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Task {
     /// The task's name, which is valid in an app ID.
     pub name: String,
-    /// The task's netgroups, or its network.
+    /// The Calico netgroups that the task is in. For a Docker task, this is its one Docker network instead.
     pub groups: Vec<Group>,
     /// The agent that must run the task; `None` if the cluster has too few agents.
     pub agent: Option<HostName>,
@@ -37,7 +38,7 @@ impl Task {
         format!("{GROUP}/{}", self.name)
     }
 
-    /// The task's network, if it runs in Docker.
+    /// The Docker network that the task is in; `None` if the task does not run in Docker.
     pub(super) fn network(&self) -> Option<&Group> {
         self.groups.first().filter(|group| group.kind() == Kind::Network)
     }
@@ -75,7 +76,8 @@ impl Task {
         Some(app)
     }
 
-    /// The `task-runs` finding for this task.
+    /// Builds the result of the `task-runs` check for this task, which says whether the task is running and has an
+    /// address.
     pub(super) fn runs(&self, running: &Running<'_>) -> Finding {
         let name = self.name.as_str();
         let finding = match self.agent.as_ref().zip(running.get(name)) {
@@ -93,7 +95,8 @@ impl Task {
         finding.of_task(name)
     }
 
-    /// The other task's location relative to this one.
+    /// Returns the phrase for messages that says whether `other` runs on the same agent as this task, or on another
+    /// one.
     pub(super) fn relative_location(&self, other: &Self) -> &'static str {
         if self.agent == other.agent { "on the same agent" } else { "on another agent" }
     }

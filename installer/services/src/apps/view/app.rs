@@ -20,7 +20,7 @@ pub struct App {
     pub(crate) cpus: f64,
     pub(crate) mem: f64,
     disk: f64,
-    /// The time of the application's last change.
+    /// Marathon's version of the application, which is the timestamp of its last change.
     pub(crate) version: String,
     pub(crate) version_info: VersionInfo,
     pub(crate) constraints: Vec<Vec<String>>,
@@ -35,8 +35,8 @@ pub struct App {
     pub(crate) tasks_staged: u64,
     pub(crate) tasks: Vec<Task>,
     pub(crate) last_task_failure: Option<Failure>,
-    /// Whether an unfinished drain has scaled the application down. If so, the volumes of its stopped tasks are not
-    /// orphaned: they are needed again once it is scaled back up.
+    /// Whether an unfinished agent drain has scaled the application down. If so, the volumes of its stopped tasks must
+    /// not be reported as unused, because they are needed again once the application is scaled back up.
     #[serde(skip)]
     pub is_drained: bool,
 }
@@ -44,7 +44,7 @@ pub struct App {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct VersionInfo {
-    /// The version of the last change to the definition, not counting changes to `instances` alone.
+    /// The timestamp of the last change to the app's definition. A change to `instances` alone does not count.
     last_config_change_at: Option<String>,
 }
 
@@ -52,7 +52,7 @@ pub(crate) struct VersionInfo {
 #[serde(default, rename_all = "camelCase")]
 struct Container {
     docker: Option<Box<Container>>,
-    /// Before Marathon 1.5, the port mappings are nested under `docker`.
+    /// The container's port mappings. Before Marathon 1.5, they are in the nested `docker` object instead.
     port_mappings: Option<Vec<Port>>,
     network: Option<String>,
     parameters: Option<Vec<Parameter>>,
@@ -96,7 +96,7 @@ struct Port {
     host_port: Option<u16>,
 }
 
-/// The last task of an application that has failed or was lost.
+/// Marathon's `lastTaskFailure`: the most recent task of an application that failed or was lost.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Failure {
@@ -125,7 +125,8 @@ impl App {
         Some(apps)
     }
 
-    /// Marks the applications that were scaled down by one of the drains in `records`.
+    /// Sets `is_drained` on each application that is still scaled down by an unfinished drain. `records` are the stored
+    /// records of such drains.
     pub(crate) fn mark_drained(apps: &mut [Self], records: &[Record]) {
         for app in apps {
             app.is_drained = records.iter().any(|record| record.explains(&app.id, app.instances));
@@ -136,12 +137,12 @@ impl App {
         !self.deployments.is_empty()
     }
 
-    /// The tasks that run or are being started.
+    /// The application's tasks that are running or starting.
     pub(crate) fn live_tasks(&self) -> impl Iterator<Item = &Task> {
         self.tasks.iter().filter(|task| task.is_live())
     }
 
-    /// The number of instances without a running or starting task.
+    /// How many of the requested instances have no running or starting task.
     pub(crate) fn missing(&self) -> usize {
         usize::try_from(self.instances).unwrap_or(usize::MAX).saturating_sub(self.live_tasks().count())
     }
@@ -197,14 +198,16 @@ impl App {
             || self.require_ports && defined.any(|port| port.port > Some(0))
     }
 
-    /// The last task failure, if the application itself caused it and the definition has not changed since.
+    /// Returns the last task failure if the application itself caused it, rather than a lost or rebooted agent. A
+    /// failure from before the last change to the app's definition is ignored.
     pub(crate) fn own_failure(&self) -> Option<&Failure> {
         let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
         let is_own = |last: &Failure| match last.message.as_str() {
-            // An agent reports this for a task that was killed by a reboot of its host.
+            // A Mesos agent reports this message for a task that was killed by a reboot of its host, which is not the
+            // app's fault.
             "Abnormal executor termination" => false,
-            // A task with volumes restarts under the same ID, so its first attempt can collide with the old executor,
-            // which is still exiting. Ignore that failure once no task is missing.
+            // A task with volumes restarts under the same ID, so its first launch attempt can collide with the old
+            // executor, which is still exiting. Ignore that failure once the app has all its tasks again.
             "Executor terminated" if self.has_volumes() && self.missing() == 0 => false,
             _ => last.state != "TASK_LOST",
         };
@@ -225,7 +228,8 @@ pub(crate) struct Task {
     pub(crate) staged_at: Option<String>,
     started_at: Option<String>,
     pub(crate) ip_addresses: Option<Vec<Address>>,
-    /// The host ports. They are `u64`, so that one invalid number does not make the whole application list unparsable.
+    /// The host ports that are assigned to the task. They are `u64` instead of `u16`, so that one invalid number does
+    /// not make the whole application list unparsable.
     pub(crate) ports: Vec<u64>,
     health_check_results: Vec<Option<Health>>,
     pub(crate) local_volumes: Vec<Volume>,
@@ -255,7 +259,8 @@ impl Task {
         self.state.as_ref().map_or(self.started_at.is_some(), |state| state == "TASK_RUNNING")
     }
 
-    /// When the task was started or, failing that, staged.
+    /// The timestamp at which the task was started. For a task that has not started yet, the timestamp at which it was
+    /// staged.
     pub(crate) fn began(&self) -> Option<&str> {
         self.started_at.as_deref().or(self.staged_at.as_deref())
     }
@@ -274,7 +279,8 @@ impl Task {
         self.is_lost() && !self.local_volumes.is_empty()
     }
 
-    /// Whether the task has exited and only holds its volumes. Marathon reports this state as staging.
+    /// Whether the task has exited, and Marathon lists it only to keep its persistent volumes. Marathon reports such a
+    /// task as staging.
     pub(crate) fn is_suspended(&self) -> bool {
         !self.local_volumes.is_empty() && self.staged_at.is_none()
     }

@@ -17,8 +17,8 @@ use model::diagnostic::parse_duration;
 #[derive(Debug, Clone)]
 pub struct Master {
     pub(crate) agents: Vec<Agent>,
-    /// The registered frameworks. Their own task lists are empty, because the task IDs are collected in the `tasks`
-    /// field below.
+    /// The frameworks that are registered with the master. The `tasks` list of each `Framework` is empty, because the
+    /// task IDs of all frameworks are moved to `Master::tasks`.
     pub(crate) frameworks: Vec<Framework>,
     /// The IDs of the tasks of all frameworks.
     pub(crate) tasks: BTreeSet<String>,
@@ -38,8 +38,9 @@ pub(crate) struct Agent {
     pub(crate) attributes: BTreeMap<String, Value>,
     pub(crate) version: Option<String>,
     resources: Resources,
-    /// The resources in use according to the master. The master bases its offers on these numbers. Unlike the agent's
-    /// own metrics, they exclude the overhead that the agent adds for each executor.
+    /// The amounts of this agent's CPUs, memory and disk that are in use, according to the master. The master bases its
+    /// offers on these amounts. They exclude the overhead that the agent adds for each executor, which the agent's own
+    /// metrics include.
     pub(crate) used_resources: Resources,
     pub(crate) reserved_resources: Option<BTreeMap<String, IgnoredAny>>,
 }
@@ -50,14 +51,14 @@ impl Agent {
     }
 }
 
-/// The resources that decide whether a task fits.
+/// Amounts of the Mesos resources that determine whether a task fits on an agent.
 #[derive(Debug, Clone, Copy, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Resources {
     pub(crate) cpus: f64,
     pub(crate) mem: f64,
-    /// The disk space in MiB. It is checked only to explain why a task is waiting; a drain considers only CPUs and
-    /// memory.
+    /// The amount of disk space in MiB. The tool uses it only to explain why a task cannot be launched. The capacity
+    /// check before a drain considers only CPUs and memory.
     pub(crate) disk: f64,
 }
 
@@ -96,7 +97,7 @@ struct State {
     flags: BTreeMap<String, Value>,
     slaves: Vec<Agent>,
     frameworks: Vec<Framework>,
-    /// The tasks of frameworks that have not registered since the election.
+    /// The tasks of frameworks that have not re-registered since this master was elected.
     orphan_tasks: Vec<Named>,
 }
 
@@ -143,7 +144,7 @@ impl Master {
         self.agents.iter().any(|agent| agent.active && agent.hostname == host)
     }
 
-    /// The number of agents that can accept tasks.
+    /// The number of agents that the master considers active, and that can therefore accept tasks.
     pub fn active_agents(&self) -> usize {
         self.agents.iter().filter(|agent| agent.active).count()
     }

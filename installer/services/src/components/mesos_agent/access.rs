@@ -1,4 +1,4 @@
-//! The requests of a drain to the masters and to Marathon.
+//! Sends the requests that a drain makes to the Mesos masters and to Marathon.
 
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
@@ -15,17 +15,18 @@ use config::resolve::Cluster;
 use facts::{Answer, Question, http_answer};
 use model::HostName;
 
-/// The masters and Marathon instances of a cluster, as seen from an agent.
+/// The access of a drain to the cluster's Mesos masters and Marathon instances.
 pub(super) struct Access {
-    /// The query for each master's state.
+    /// For each Mesos master, the query for its `/state` endpoint.
     pub(super) masters: Vec<Question>,
-    /// Undoes temporary changes, and holds the list of Marathon hosts.
+    /// Records and undoes the drain's temporary changes. It also holds the list of Marathon hosts, to which the drain
+    /// sends its requests.
     pub(super) undo: Undo,
 }
 
 impl Access {
-    /// Creates the queries from `agent`, which is the agent's health check. If that check uses TLS, so do the queries,
-    /// because masters use TLS whenever their agents do.
+    /// Creates the queries for the cluster's masters. `agent` is the health check of the agent being drained. If that
+    /// check uses TLS, so do the queries, because masters use TLS whenever their agents do.
     pub(super) fn new(cluster: &Cluster, agent: &HealthCheck) -> Self {
         let path = STATE.to_owned();
         let probe = match &agent.probe {
@@ -37,8 +38,9 @@ impl Access {
         let masters = cluster.with_role("mesos-master");
         let masters = masters.filter_map(|host| Some((host.address, host.port("mesos_master_port")?)));
         let masters: Vec<(IpAddr, u16)> = masters.collect();
-        // Also query a master on the agent's own host. If this run removes the master role from that host, the master
-        // there may still be the leader, because it is stopped only after the agent.
+        // Also query the master port on the agent's own host, even if the inventory has no master there. This run may
+        // be removing the master role from that host. That master is stopped only after the agent, so it may still be
+        // the leader.
         let own_master = masters.first().map(|(_, port)| (agent.address, *port));
         let own_master = own_master.filter(|own| !masters.contains(own));
         let masters = masters
@@ -67,7 +69,7 @@ impl Access {
                      drain = \"never\"`.",
                 ));
             }
-            // IDs and host names are embedded in later requests, so validate them.
+            // Validate the app IDs and host names in Marathon's response, because they are embedded in later requests.
             let is_valid = |app: &App| is_plain(&app.id) && app.tasks.iter().all(|task| is_plain(&task.host));
             if let Some(mut apps) =
                 answers.first().and_then(App::list).filter(|apps| apps.iter().all(is_valid))
@@ -88,7 +90,8 @@ impl Access {
         }
     }
 
-    /// Sends a change to Marathon, retrying while the app is briefly locked. Marathon may receive the request twice.
+    /// Sends a request that changes an app to Marathon, and retries it while Marathon briefly has the app locked.
+    /// Marathon may receive the request twice.
     pub(super) fn change(&self, on: &mut dyn OnHost, call: &Call) -> Result<Reply, Stop> {
         let until = on.elapsed() + LOCK;
         for (host, marathon) in &self.undo.marathons {
@@ -154,7 +157,7 @@ impl Access {
     }
 }
 
-/// Marathon's response to a change.
+/// Marathon's response to a request that changes an application.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reply {
     Accepted,
@@ -163,7 +166,8 @@ pub(super) enum Reply {
     Failed,
 }
 
-/// The record for an application whose instance count will be reduced to a value in `lowered`.
+/// Builds the entry that records an application's state before a drain scales it down. `lowered` is the range of
+/// instance counts that the application may have afterwards.
 pub(super) fn scaled(app: &App, lowered: RangeInclusive<u64>) -> Scaled {
     Scaled { id: app.id.clone(), instances: app.instances, lowered, version: app.version.clone() }
 }

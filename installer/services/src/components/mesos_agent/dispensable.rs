@@ -31,8 +31,8 @@ const STOPPED: Duration = Duration::from_secs(30);
 const STOPPED_AT_MOST: &str = "50";
 
 impl Move {
-    /// Waits, and moves tasks if necessary, until the agent can leave without taking down an application that has
-    /// several instances. Returns the agent's tasks at that point.
+    /// Waits until the agent can leave the cluster without taking down an application that has several instances. If
+    /// necessary, moves some tasks to other agents to get there. Returns the tasks that the agent has at that point.
     pub(super) fn prepare_drain(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
         let begun = on.elapsed();
         let mut split_before = BTreeSet::new();
@@ -98,7 +98,7 @@ impl Move {
         self.await_registered(on)
     }
 
-    /// Scales the applications down, and waits until their surplus tasks have exited.
+    /// Scales each of `apps` down to half of its tasks on this agent, and waits until the surplus tasks have exited.
     fn halve(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &[&App]) -> Result<(), Stop> {
         for app in apps {
             let mut reply = self.access.change(on, &Call::scale(&app.id, half(app, tasks), false))?;
@@ -175,14 +175,14 @@ impl Move {
     }
 }
 
-/// The instance count that an application is temporarily scaled down to: half of its serving tasks on this agent,
-/// rounded up.
+/// The instance count that an application is temporarily scaled down to. It is half the number of the application's
+/// running, healthy tasks on this agent, rounded up.
 fn half(app: &App, tasks: &BTreeSet<String>) -> u64 {
     Spread::of(app, tasks).here.div_ceil(2)
 }
 
-/// The request that kills half of the application's tasks and lowers its instance count accordingly. `None` if the
-/// application has fewer live tasks than instances.
+/// Builds the Marathon request that kills half of the application's tasks and lowers its instance count accordingly.
+/// Returns `None` if the application has fewer running or starting tasks than instances.
 fn kill_half(app: &App, tasks: &BTreeSet<String>) -> Option<Call> {
     let surplus = usize::try_from(app.instances.checked_sub(half(app, tasks))?).ok()?;
     let mut live: Vec<_> = app.live_tasks().collect();

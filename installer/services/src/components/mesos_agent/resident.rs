@@ -35,8 +35,11 @@ pub(super) fn can_return(app: &App) -> Result<(), Stop> {
     ))
 }
 
-/// The applications with volumes on this agent that the drain must wait for before it kills their tasks. Each has a
-/// deployment in progress or a task that is still starting on another agent, perhaps after the previous drain.
+/// Returns the IDs of the applications that the drain must wait for before it kills their tasks. Only applications with
+/// persistent volumes on this agent are considered.
+///
+/// An application is waited for while it has a deployment in progress. It is also waited for if it has tasks on other
+/// agents but none of them is ready yet, perhaps after the previous drain.
 pub(super) fn awaited(load: &Load) -> Vec<&str> {
     let is_awaited = |app: &&App| {
         let spread = Spread::of(app, &load.tasks);

@@ -8,7 +8,7 @@ use crate::apps::view::{App, Task};
 /// Counts of an application's tasks on the agent being drained and on other agents.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Spread {
-    /// The desired number of instances.
+    /// The number of instances that the application's definition requests.
     pub(super) instances: u64,
     /// The number of running, healthy tasks on the agent being drained.
     pub(super) here: u64,
@@ -22,23 +22,25 @@ pub(super) struct Spread {
     has_lost: bool,
 }
 
-/// What must happen before the agent leaves.
+/// What must happen for one application before the agent being drained can leave the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Need {
     Nothing,
-    /// Wait, because more tasks are starting.
+    /// The drain must wait, because more of the application's tasks are starting.
     Wait,
-    /// All of the application's tasks are on this agent, so some must move first.
+    /// All of the application's tasks are on the agent being drained, so some of them must be moved before the agent
+    /// leaves.
     Split,
-    /// The application's last task cannot move, so it needs capacity on another agent.
+    /// The application's last working task is on this agent, and no other agent can take it. Capacity must be freed on
+    /// another agent.
     Capacity,
 }
 
 impl Spread {
-    /// Counts the tasks of an application. `own` holds the IDs of the tasks on this agent.
+    /// Counts the tasks of `app` by location and health. `own` holds the IDs of the tasks on the agent being drained.
     pub(super) fn of(app: &App, own: &BTreeSet<String>) -> Self {
-        // If no task passes its health checks, ignore health and count every running task as serving. The checks would
-        // not distinguish between the tasks.
+        // If no task of the app passes its health checks, count every running task as healthy. The health checks would
+        // then not distinguish between the tasks.
         let has_health = app.live_tasks().any(|task| task.is_healthy() == Some(true));
         let mut spread =
             Self { instances: app.instances, is_deploying: app.is_deploying(), ..Self::default() };
@@ -54,9 +56,11 @@ impl Spread {
         spread
     }
 
-    /// What must happen for this application before the agent can leave. `is_pinned` means that other agents cannot
-    /// take all of the application's tasks. `is_early` means that the drain has only just begun, so missing tasks may
-    /// still restart on the previously rebooted agent.
+    /// Decides what must happen for this application before the agent can leave the cluster.
+    ///
+    /// `is_pinned` means that other agents cannot take all of the application's tasks. `is_early` means that the drain
+    /// has only just begun. Tasks that the application is missing may then still restart on the agent that was rebooted
+    /// before this one.
     pub(super) fn need(self, is_pinned: bool, is_early: bool) -> Need {
         let is_short = self.here + self.elsewhere < self.instances;
         match self {
