@@ -189,8 +189,8 @@ mod tests {
         let names = required(&distro, Backend::Host, false, std::iter::empty()).unwrap();
         let error = check(&distro, Some(&distro), &names, &BTreeSet::new()).unwrap_err();
         insta::assert_snapshot!(error, @"
-        this machine lacks what the build needs: no-such-rpmbuild, no-such-tar
-        Install it: apt-get install -y rpm tar
+        build requirements are missing on this machine: no-such-rpmbuild, no-such-tar
+        Install with: apt-get install -y rpm tar
         ");
     }
 }

@@ -55,7 +55,7 @@ pub(super) fn host(input: &Input<'_>) -> Vec<Problem> {
                 ),
                 format!(
                     "These groups are left unchanged. If you have removed one from the inventory, run the \
-                     command again and include {first}."
+                     command again and include the host {first}."
                 ),
             )
         }

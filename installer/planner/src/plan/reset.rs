@@ -56,7 +56,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
             let restart = Restart::new(unit.name.clone());
             Step::new(
                 Action::Restart(restart),
-                "it was running before the tool's first run, and its original files are restored",
+                "to load its restored files; it was already running before the tool's first run",
             )
         }));
         let found = found_data(facts, data);
