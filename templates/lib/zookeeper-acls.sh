@@ -8,5 +8,5 @@ hand_over_znodes() (
     if [ ! -e $folder/zookeeper ]; then
         written_before 'zk://[^/@ ]+:[^/@ ]+@' | sed 's|^zk://||; s/@$//' | sort -u >$folder/new && mv $folder/new $folder/zookeeper || exit
     fi
-    /usr/local/libexec/calico-mesos-install/zookeeper-rights "$2" && echo "$wanted" >"$folder/$1"
+    /usr/local/libexec/calico-mesos-install/zookeeper-rights "$2" && echo "$wanted" >"$folder/$1" && sync "$folder"/* "$folder"
 )
