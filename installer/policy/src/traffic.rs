@@ -18,7 +18,7 @@ pub struct Traffic {
     pub udp: Vec<Ports>,
     /// Whether ICMP echo requests are included.
     pub ping: bool,
-    /// Whether the protocols that rules cannot specify are included.
+    /// Whether the set includes all other protocols, for which rules have no keyword.
     pub other: bool,
 }
 

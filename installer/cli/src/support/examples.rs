@@ -15,8 +15,9 @@ Examples:
   calico-mesos-install render inventory.toml --out rendered
   calico-mesos-install render clusters/demo.toml --out rendered
 
-The output is deterministic. Keep the directory in version control to see how
-an inventory change affects each host.";
+The output is deterministic: compare two directories to see how an inventory
+change affects each host. It contains the cluster's secrets and private keys,
+so keep it out of version control.";
 
 pub(crate) const BUILD: &str = "\
 Examples:
