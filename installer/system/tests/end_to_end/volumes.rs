@@ -82,7 +82,7 @@ fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
     lab.set_roles("agent-2", &[]);
     let refused = lab.run("plan", &[]).exit(4);
     refused.assert_check("volumes", "agent-2", &["of /store would be left behind"]);
-    refused.assert_check("drain", "agent-2", &["of /plain", "UNIQUE"]);
+    refused.assert_check("drain", "agent-2", &["that /plain runs on this agent", "UNIQUE"]);
     lab.set_hosts(hosts);
 }
 
