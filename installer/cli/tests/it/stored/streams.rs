@@ -108,7 +108,8 @@ fn nothing_shares_standard_output_with_a_backup() {
 fn a_terminal_is_refused() {
     for words in ["backup inventory.toml --out -", "restore inventory.toml -"] {
         let (output, _) = shell(&format!("script -qec 'tool {words}' /dev/null >&2"), b"");
-        let said = String::from_utf8_lossy(&output.stderr);
+        // On a terminal, the message is wrapped.
+        let said = Vec::from_iter(String::from_utf8_lossy(&output.stderr).split_whitespace()).join(" ");
         assert!(output.status.code() == Some(2) && said.contains("a terminal"), "{output:?}");
     }
 }
