@@ -30,6 +30,8 @@ repository=/usr/share/lab-repository
 { rpm -q --provides lab-host-provides | grep -Ev 'python3|^lab-host' && echo /usr/bin/python3.11; } | sed 's/^/Provides: /' |
     package lab-host-provides 1
 rpm -U "$work"/RPMS/noarch/lab-host-provides-*
+# firewalld requires it.
+rpm -i "$repository"/nftables-*
 package java-1.8.0-openjdk-headless 1.8.0 java </dev/null
 package python3 "$($el/bin/python3 -V | cut -d ' ' -f 2)" python3 </dev/null
 rm "$repository"/java-headless-*

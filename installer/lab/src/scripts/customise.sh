@@ -164,6 +164,8 @@ printf '%s\n' 'Epoch: 1' "Provides: jre-headless = $java" "Provides: java-$(echo
     package java-headless "${java#1:}" java
 for program in bzip2 tar unzip; do package $program "$(version $program)" $program < /dev/null; done
 package xz "$(version xz-utils)" xz < /dev/null
+# nft itself stays in place, for tests that list and add rules.
+package nftables "$(version nftables)" < /dev/null
 mkdir -p /usr/share/lab-repository
 mv "$work"/RPMS/*/*.rpm /usr/share/lab-repository
 with-debian createrepo_c --quiet --no-database /usr/share/lab-repository
