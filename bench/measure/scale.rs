@@ -8,6 +8,7 @@ use std::io::Write as _;
 use std::sync::Arc;
 use std::time::Instant;
 
+use apps::health;
 use camino::Utf8Path;
 use config::desired::DesiredHost;
 use config::inventory::{self, Parsed};
@@ -23,7 +24,6 @@ use planner::checks::{self, Input, Subject};
 use planner::memory::MemoryHost;
 use planner::plan;
 use serde_json::json;
-use services::apps::health;
 
 /// The allocator of the tool.
 #[global_allocator]

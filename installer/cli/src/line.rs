@@ -8,14 +8,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
+use apps::AppDefinition;
+use apps::api::Task;
+use apps::health::Condition;
+use apps::logs::Stream;
 use deploy::event::{Outcome, Totals};
 use deploy::mission::EarlierRun;
 use planner::archive::Manifest;
 use policy::{Reach, Reason, Verdict};
-use services::apps::AppDefinition;
-use services::apps::api::Task;
-use services::apps::health::Condition;
-use services::apps::logs::Stream;
 
 /// A line of `--json`.
 #[derive(Serialize, JsonSchema)]

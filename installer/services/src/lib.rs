@@ -1,8 +1,7 @@
 //! Logic specific to Mesos and Marathon, and the checks that they work.
 //!
-//! [`apps`] implements the Marathon API, [`components`] has the logic that role files cannot express, and [`verify`]
-//! evaluates the responses of a running cluster. The crate is pure: `deploy` runs its queries on the hosts.
+//! [`components`] has the logic that role files cannot express, and [`verify`] evaluates the responses of a running
+//! cluster. The crate is pure: `deploy` runs its queries on the hosts.
 
-pub mod apps;
 pub mod components;
 pub mod verify;

@@ -11,12 +11,12 @@ use crate::report::{
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::{finish, load};
+use apps::tasks;
 use deploy::event::Event;
 use deploy::run::Run;
 use facts::finding::Finding;
 use model::HostName;
 use model::diagnostic::parse_duration;
-use services::apps::tasks;
 
 /// Arguments of `verify`.
 #[derive(Debug, clap::Args)]

@@ -9,13 +9,13 @@ use comfy_table::{ContentArrangement, Table, presets};
 
 use crate::escape::escape;
 use crate::journal::Run;
+use apps::api::AppState;
+use apps::health::Condition;
+use apps::view::View;
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
 use model::HostName;
 use model::diagnostic::{commas, elapsed, quantity, shortened};
-use services::apps::api::AppState;
-use services::apps::health::Condition;
-use services::apps::view::View;
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;

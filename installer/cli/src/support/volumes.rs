@@ -1,6 +1,6 @@
 //! The option shared by commands that can destroy the persistent volumes of applications.
 
-use services::apps::volumes;
+use apps::volumes;
 
 /// Consent to losing persistent volumes, which `--yes` does not imply.
 #[derive(Debug, clap::Args)]

@@ -4,11 +4,11 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use apps::logs::{self, Reader};
+use apps::recovery::{CHUNK, Recovery, Transfer};
+use apps::view::App;
 use facts::{Answer, Question};
 use serde_json::json;
-use services::apps::logs::{self, Reader};
-use services::apps::recovery::{CHUNK, Recovery, Transfer};
-use services::apps::view::App;
 use transport::Command;
 
 /// An agent's work directory.

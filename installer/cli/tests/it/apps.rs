@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
 use std::process::{Child, Command, Output};
 
+use apps::{AppDefinition, BadDefinition, Catalogue, Definitions, Samples, probe_command};
 use config::resolve::Cluster;
 use data::Data;
 use serde_json::json;
-use services::apps::{AppDefinition, BadDefinition, Catalogue, Definitions, Samples, probe_command};
 use testkit::eventually::{LIMIT, eventually};
 
 const TOOL: &str = env!("CARGO_BIN_EXE_calico-mesos-install");

@@ -11,6 +11,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use apps::api::{AppState, Call, Info};
+use apps::logs;
+use apps::recovery::Recovery;
+use apps::view::App;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use calico_mesos_install::journal::{Run, page};
 use calico_mesos_install::report::{screen, show_findings, show_plan};
@@ -27,10 +31,6 @@ use model::diagnostic::Source;
 use planner::checks::{self, Input, Subject};
 use planner::plan;
 use repository::Manifest;
-use services::apps::api::{AppState, Call, Info};
-use services::apps::logs;
-use services::apps::recovery::Recovery;
-use services::apps::view::App;
 use services::verify::{self, Asked, Proof};
 
 const INVENTORY: &str = r#"

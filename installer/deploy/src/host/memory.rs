@@ -9,12 +9,12 @@ pub use planner::memory::{Inputs, MemoryFile, MemoryHost};
 
 use super::error::Tail;
 use super::{Connect, Host, HostError, StepFailed};
+use apps::unfinished::{self, Record};
 use config::receipt::Receipt;
 use facts::history::StoredRecord;
 use facts::{Answer, Facts, FactsQuery, Question};
 use model::{Digest, HostName, UnitName};
 use planner::plan::Action;
-use services::apps::unfinished::{self, Record};
 use transport::TransportError;
 
 /// In-memory hosts, by name.

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use apps::{Drains, OnHost, Procedure, Stop};
 use facts::{Answer, Question};
 use model::HostName;
 use planner::plan::Invocation;
-use services::components::{Drains, OnHost, Procedure, Stop};
 use transport::Command;
 
 use super::{Cancel, Connect, Host, HostError, Others, Progress};

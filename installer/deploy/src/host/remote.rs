@@ -15,6 +15,7 @@ use super::reboot::reboot;
 use super::store::{self, RECORDS};
 use super::stream::Stream;
 use super::{Cancel, Connect, Host, HostError, Progress, StepFailed, await_healthy};
+use apps::Drains;
 use config::desired::Mirrors;
 use config::receipt::Receipt;
 use config::shell::{HOLD, with_functions};
@@ -24,7 +25,6 @@ use facts::{
 };
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
 use planner::plan::{Action, Invocation, NoPayload, Remote, ScriptRecord, Transfer, cached_name};
-use services::components::Drains;
 use transport::{Command, Connector, Output, Session, Upload};
 
 /// The timeout for reading something from the host.

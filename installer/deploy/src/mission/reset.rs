@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use apps::reset;
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::receipt::Receipt;
@@ -13,7 +14,6 @@ use model::{HostName, HostPath};
 use planner::plan::{self, Action, HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
-use services::apps::reset;
 
 use crate::run::{HostRun, Mission, Run, RunError, Switches, Target};
 

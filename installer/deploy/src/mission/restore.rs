@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use apps::volumes::{Owners, Threat};
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::resolve::ClusterHost;
@@ -13,7 +14,6 @@ use planner::plan::{HostPlan, PlanError};
 use planner::restore::Restoration;
 use planner::rollout::{Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
-use services::apps::volumes::{Owners, Threat};
 
 use super::Converge;
 use crate::host::HostError;

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use super::{HostRun, Mission, Run, RunError};
 use crate::event::{Event, Outcome};
 use crate::host::with_read_only_host;
+use apps::health;
+use apps::view::{View, marathon_role};
+use apps::volumes::{self, Owners, Threat};
+use apps::{OnHost, Procedure, Stop};
 use facts::Question;
 use facts::finding::{Finding, Level};
 use model::diagnostic::{Explanation, few, write_duration};
 use planner::plan::Action;
-use services::apps::health;
-use services::apps::view::{View, marathon_role};
-use services::apps::volumes::{self, Owners, Threat};
-use services::components::{OnHost, Procedure, Stop};
 
 /// The pause between polls of the applications' state.
 const PAUSE: Duration = Duration::from_secs(2);

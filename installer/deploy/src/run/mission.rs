@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use super::{Run, RunError};
+use apps::volumes::{Owners, Threat};
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::receipt::{Origin, Receipt};
@@ -14,7 +15,6 @@ use model::HostName;
 use planner::plan::{self, HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
-use services::apps::volumes::{Owners, Threat};
 
 /// The desired state of one host.
 #[derive(Debug, Clone)]

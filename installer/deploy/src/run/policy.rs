@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use super::{HostRun, Run, RunError};
+use apps::store;
 use config::receipt::Receipt;
 use facts::finding::{Finding, Level};
 use model::HostName;
 use model::diagnostic::few;
 use policy::Applied;
-use services::apps::store;
 
 /// The name of the check that warns when a run includes no agent that can apply the network policy.
 const CHECK: &str = "policy-host";

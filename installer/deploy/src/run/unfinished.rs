@@ -10,14 +10,14 @@ use super::verify::brief_wait;
 use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError, Stopped};
 use crate::event::{Event, Outcome};
 use crate::host::{Connect, HostError, Others};
+use apps::Undo;
+use apps::unfinished::{self, CHECK, Change, Record};
 use config::resolve::Cluster;
 use facts::finding::{Finding, Level};
 use facts::{Answer, FactsQuery, Question, UNFINISHED_DIR};
 use model::diagnostic::{Explanation, few};
 use model::{HostName, UnitName};
 use planner::plan::{Action, PlanError};
-use services::apps::unfinished::{self, CHECK, Change, Record};
-use services::components::Undo;
 
 /// The timeout for each of the two waits after an interrupted drain is undone. The first wait is for the restarted
 /// agent to become healthy. The second is for the tasks of the applications that were scaled back up.

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use apps::volumes::Owners;
 use jiff::Timestamp;
 use model::{Digest, Format, HostName, RoleName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use services::apps::volumes::Owners;
 
 /// The name of the manifest in the archive.
 pub(super) const MANIFEST: &str = "backup.json";

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use super::tasks::listed;
 use super::{Action, AwaitHealthy, Drain, HostPlan, Payload, Reboot, RunCommand, Step};
+use apps::ServiceOnHost;
 use config::desired::{DesiredHost, ManagedUnit};
 use config::inventory;
 use config::resolve::{Cluster, majority};
 use facts::{Facts, leaders, problems};
 use model::UnitName;
 use model::diagnostic::commas;
-use services::components::{self, ServiceOnHost};
+use services::components;
 
 /// The operator's options for a reboot.
 #[derive(Debug, Clone)]

@@ -2,14 +2,15 @@
 
 use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, FileChange, HostPlan, Payload, Start, Step, identity};
+use apps::ServiceOnHost;
+use apps::volumes::{self, Threat};
 use config::desired::{DesiredHost, ManagedUnit, Tasks};
 use config::inventory;
 use config::resolve::Cluster;
 use facts::Facts;
 use model::diagnostic::few;
 use model::{FactName, HostPath, UnitName};
-use services::apps::volumes::{self, Threat};
-use services::components::{self, ServiceOnHost};
+use services::components;
 
 /// A shell command that starts a unit unless it is running. The unit may still be running after a drain, if no task had
 /// to be moved.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::{Digest, HostName, RoleName};
 
 use crate::archive::{Archive, Manifest, Part, Section};
+use apps::volumes::Owners;
 use config::resolve::{Cluster, ClusterHost, Ensembles};
 use config::roles::{BackupKind, Role};
-use services::apps::volumes::Owners;
 
 /// One role's data in the backup: its description, its content and the content's digest.
 pub(super) type Stored<'a> = (&'a Part, &'a (Section, Digest));

@@ -10,8 +10,8 @@ mod rules;
 
 use std::time::Duration;
 
-use crate::apps::health;
 use crate::components;
+use apps::health;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::Catalogue;
@@ -25,7 +25,7 @@ const OF_HOSTS: [NamedCheck; 4] = [
     NamedCheck { name: "reachable", about: "the tool can connect to the host and gather its facts" },
     NamedCheck { name: "services-healthy", about: "all units are running and pass their health checks" },
     NamedCheck { name: "no-drift", about: "packages, files, settings and units match the inventory" },
-    crate::apps::unfinished::CHECK,
+    apps::unfinished::CHECK,
 ];
 
 /// The name of every `verify` check, including those that use test tasks, with a description of what it verifies.
@@ -36,7 +36,7 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
         .flat_map(|role| &role.verify)
         .map(|rule| (rule.name.as_str(), rule.about.value.as_str()));
     let of_components = components::ALL.iter().flat_map(|component| component.proofs());
-    let fixed = OF_HOSTS.iter().chain(of_components).chain(health::CHECKS).chain(crate::apps::tasks::CHECKS);
+    let fixed = OF_HOSTS.iter().chain(of_components).chain(health::CHECKS).chain(apps::tasks::CHECKS);
     let mut all: Vec<(&str, &str)> = Vec::new();
     for (name, about) in of_roles.chain(fixed.map(|check| (check.name, check.about))) {
         if all.iter().all(|(known, _)| *known != name) {

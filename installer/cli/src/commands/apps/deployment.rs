@@ -11,12 +11,12 @@ use super::session::Session;
 use super::show::{self, Outcome};
 use crate::line::AppOutcome;
 use crate::report::eprintln;
+use apps::api::{AppState, Call, LOCK};
+use apps::health::Condition;
+use apps::volumes::blocks_rolling_restart;
+use apps::{AppDefinition, Dependencies, Update};
 use deploy::host::Reminder;
 use model::diagnostic::{Explanation, with_causes};
-use services::apps::api::{AppState, Call, LOCK};
-use services::apps::health::Condition;
-use services::apps::volumes::blocks_rolling_restart;
-use services::apps::{AppDefinition, Dependencies, Update};
 
 /// The delay between two polls of Marathon, and before a request is retried. The remote host that sends the request
 /// does the sleeping.

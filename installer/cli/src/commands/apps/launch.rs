@@ -12,8 +12,8 @@ use super::{LaunchArgs, RestartArgs, logs};
 use crate::commands::{Common, Exit, Failure};
 use crate::line::AppOutcome;
 use crate::report::eprintln;
+use apps::{AppDefinition, Catalogue, Definitions, Update, networks, warnings};
 use model::diagnostic::{Diagnostics, Explanation, Source, few, with_causes};
-use services::apps::{AppDefinition, Catalogue, Definitions, Update, networks, warnings};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Reject invalid definitions before contacting any host.

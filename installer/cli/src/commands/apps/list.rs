@@ -7,9 +7,9 @@ use super::session::with_hosts;
 use super::show::{self, Outcome};
 use crate::commands::{Common, Exit, Failure};
 use crate::report::{print, show_apps, show_table};
+use apps::api::{AppState, Task};
+use apps::view::View;
 use config::resolve::Cluster;
-use services::apps::api::{AppState, Task};
-use services::apps::view::View;
 
 pub(super) fn run(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
     with_hosts(common, &args.hosts, "apps list", |session| {

@@ -15,10 +15,10 @@ use super::show::Outcome;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::{Answer, AppOutcome};
 use crate::report::{Paint as _, eprintln, json_line, println, show_verbatim};
+use apps::api::{AppState, Call};
+use apps::logs::{self, Lines, Reader, Stream, TaskRun};
+use apps::view::App;
 use model::diagnostic::{Explanation, few, quantity, with_causes};
-use services::apps::api::{AppState, Call};
-use services::apps::logs::{self, Lines, Reader, Stream, TaskRun};
-use services::apps::view::App;
 
 /// The maximum number of tasks whose output is shown.
 const MOST_TASKS: usize = 20;

@@ -5,13 +5,13 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::commands::Failure;
+use apps::api::{ApiError, Call, Info};
+use apps::parse_id;
 use config::resolve::ClusterHost;
 use deploy::host::{Host, HostError};
 use deploy::run::Run;
 use facts::{Answer, HttpRequest, Question};
 use model::diagnostic::{Explanation, with_causes};
-use services::apps::api::{ApiError, Call, Info};
-use services::apps::parse_id;
 
 /// A reachable Marathon instance. Any instance will do, because each knows all apps.
 pub(in crate::commands) struct Marathon<'f, 'h> {

@@ -20,12 +20,12 @@ use clap::Subcommand;
 use super::{Common, Exit, Failure};
 use crate::support::examples;
 use crate::support::host_args::HostArgs;
+use apps::{Catalogue, Rendered, Samples, parse_id};
 use build::Release;
 use config::resolve::Cluster;
 use data::Data;
 use model::Version;
 use model::diagnostic::{Explanation, parse_duration};
-use services::apps::{Catalogue, Rendered, Samples, parse_id};
 
 /// Arguments of `apps`.
 #[derive(Debug, clap::Args)]

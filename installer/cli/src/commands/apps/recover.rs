@@ -11,11 +11,11 @@ use crate::commands::{Common, Exit, Failure};
 use crate::line::AppOutcome;
 use crate::report::eprintln;
 use crate::support::ask;
+use apps::api::{AppState, Call};
+use apps::recovery::{Choice, Recovery, Step};
+use apps::view::App;
 use deploy::host::HostError;
 use model::diagnostic::{Explanation, with_causes};
-use services::apps::api::{AppState, Call};
-use services::apps::recovery::{Choice, Recovery, Step};
-use services::apps::view::App;
 use transport::Command;
 
 /// The pause between two polls of the application's state in Marathon.

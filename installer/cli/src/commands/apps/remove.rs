@@ -10,10 +10,10 @@ use super::session::{Session, with_hosts};
 use super::show::Outcome;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::AppOutcome;
+use apps::api::Call;
+use apps::volumes::{blocks_deployment, left_by_removal};
+use apps::{AppDefinition, Catalogue, parse_id};
 use model::diagnostic::{Explanation, with_causes};
-use services::apps::api::Call;
-use services::apps::volumes::{blocks_deployment, left_by_removal};
-use services::apps::{AppDefinition, Catalogue, parse_id};
 
 pub(super) fn run(common: &Common, args: &RemoveArgs) -> Result<Exit, Failure> {
     if args.apps.is_empty() {

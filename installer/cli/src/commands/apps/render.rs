@@ -9,8 +9,8 @@ use crate::commands::{Common, Exit, Failure};
 use crate::line::{Answer, Summary};
 use crate::report::{json_line, println, show_verbatim};
 use crate::support::load;
+use apps::Catalogue;
 use model::diagnostic::quantity;
-use services::apps::Catalogue;
 
 pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
     let started = Instant::now();
@@ -73,7 +73,7 @@ pub(super) fn run(common: &Common, args: &RenderArgs) -> Result<Exit, Failure> {
 
 /// Formats a single app definition as a JSON object, and several as a JSON list. Marathon's `POST /v2/apps` accepts
 /// only an object, and `PUT /v2/apps` accepts both forms.
-fn text(apps: &[services::apps::AppDefinition]) -> String {
+fn text(apps: &[apps::AppDefinition]) -> String {
     match apps {
         [app] => app.to_text(),
         apps => format!("{:#}\n", json!(apps)),

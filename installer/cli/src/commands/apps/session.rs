@@ -13,12 +13,12 @@ use crate::report::show_summary_as;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::{finish, lock_owner};
+use apps::view::View;
+use apps::{AppDefinition, Catalogue};
 use config::resolve::{Cluster, ClusterHost};
 use deploy::event::Totals;
 use deploy::run::Run;
 use model::diagnostic::Explanation;
-use services::apps::view::View;
-use services::apps::{AppDefinition, Catalogue};
 
 /// The only `apps` command that changes hosts. It connects to all agents and takes the host locks.
 pub(super) const RECOVER: &str = "apps recover";

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::line::{Answer, AppOutcome};
 use crate::report::{indented, json_line, println};
+use apps::api::AppState;
+use apps::health::Condition;
+use apps::view::View;
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, commas, quantity};
-use services::apps::api::AppState;
-use services::apps::health::Condition;
-use services::apps::view::View;
 
 /// The result of an `apps` command for one app.
 pub(super) struct Outcome {

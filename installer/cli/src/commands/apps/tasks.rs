@@ -9,6 +9,8 @@ use serde_json::Value;
 use super::marathon::{self, Marathon, MarathonError};
 use crate::commands::{Exit, Failure};
 use crate::support::hosts::Prepared;
+use apps::api::Call;
+use apps::tasks::{Access, AccessError, Setup};
 use config::resolve::ClusterHost;
 use deploy::host::{Cancel, Host, HostError};
 use deploy::run::{HostRun, Run};
@@ -16,8 +18,6 @@ use facts::finding::Finding;
 use facts::{Answer, Question};
 use model::HostName;
 use model::diagnostic::with_causes;
-use services::apps::api::Call;
-use services::apps::tasks::{Access, AccessError, Setup};
 
 /// Keeps two runs of this tool from launching test tasks at the same time, because they would remove each other's
 /// tasks.

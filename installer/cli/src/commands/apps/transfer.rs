@@ -4,9 +4,9 @@ use bytesize::ByteSize;
 
 use super::session::Session;
 use crate::report::eprintln;
+use apps::recovery::{CHUNK, Recovery, Transfer};
 use deploy::host::{HostError, Reminder};
 use model::diagnostic::{shortened, with_causes};
-use services::apps::recovery::{CHUNK, Recovery, Transfer};
 use transport::Command;
 
 /// Checks, before anything is changed, that the data to recover exists and is not in use. If the target volumes are

@@ -14,6 +14,7 @@ const PURE: &[&str] = &[
     "config",
     "repository",
     "facts",
+    "apps",
     "services",
     "planner",
     "transport::command",

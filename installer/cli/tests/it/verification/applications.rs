@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{MASTERS, World, http, text};
+use apps::api::Call;
+use apps::{AppDefinition, health, warnings};
 use facts::finding::{Finding, Level};
-use services::apps::api::Call;
-use services::apps::{AppDefinition, health, warnings};
 
 /// The findings at 00:02 in 1970, two minutes after the master's election. It knows `known` on the agent, whose id is `new`.
 fn findings(listed: &[Value], known: &[&str], containers: &str) -> Vec<Finding> {

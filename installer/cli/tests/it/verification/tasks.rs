@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
+use apps::api::Call;
+use apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
 use calico_mesos_install::report::{count_checks, screen, show_checks, show_verdict};
 use config::resolve::Cluster;
 use data::Data;
@@ -12,8 +14,6 @@ use facts::{Answer, Question};
 use model::HostName;
 use policy::Group;
 use serde_json::{Value, json};
-use services::apps::api::Call;
-use services::apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
 
 /// A cluster whose agents have routes and filters, with calico-node in Docker.
 fn cluster(agents: usize, containerizer: &str) -> Cluster {
@@ -246,7 +246,7 @@ impl Access for Fake {
 }
 
 fn run(setup: &Setup<'_>, fake: &mut Fake) -> Vec<Finding> {
-    services::apps::tasks::run(setup, fake);
+    apps::tasks::run(setup, fake);
     fake.reported.iter().map(|(_, finding)| finding.clone()).collect()
 }
 
@@ -307,7 +307,7 @@ fn a_cluster_that_keeps_to_its_policy_passes_and_is_left_as_it_was() {
         .collect();
     let seen = "one-a-verify-tasks.marathon.mesos resolves to 192.168.0.3, according to";
     assert_eq!(dns, [format!("m1: {seen} Mesos-DNS"), format!("a2: {seen} the host's resolver")]);
-    let known = |name: &str| services::apps::tasks::CHECKS.iter().any(|check| check.name == name);
+    let known = |name: &str| apps::tasks::CHECKS.iter().any(|check| check.name == name);
     assert!(checks.iter().all(|check| known(&check.name)));
     let edge = |from: &str, to: &str| {
         let edges = checks.iter().filter_map(|check| check.edge.as_ref());

@@ -216,7 +216,7 @@ fn hosts() -> Vec<DesiredHost> {
 fn every_program_that_scripts_call_comes_with_a_package_or_is_checked() {
     let mut own = Calls::default();
     for directory in
-        ["config", "facts", "services", "planner", "deploy"].map(|name| format!("installer/{name}/src"))
+        ["config", "facts", "apps", "planner", "deploy"].map(|name| format!("installer/{name}/src"))
     {
         add_directory(&mut own, &top().join(directory));
     }

@@ -1,12 +1,12 @@
 //! A missing mount is not taken for lost data, and a reset respects mounts and volumes.
 
+use apps::reset;
+use apps::volumes::Threat;
 use config::desired::MOUNTS_DROP_IN;
 use deploy::host::memory::MemoryHost;
 use facts::{FactsQuery, MountState, Question};
 use planner::checks;
 use planner::plan::{self, Action};
-use services::apps::reset;
-use services::apps::volumes::Threat;
 
 use super::Bench;
 

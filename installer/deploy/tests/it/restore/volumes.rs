@@ -1,9 +1,9 @@
 //! The persistent volumes of agents that a restore goes on without.
 
+use apps::api::Call;
+use apps::volumes::{self, Threat};
 use facts::Question;
 use serde_json::json;
-use services::apps::api::Call;
-use services::apps::volumes::{self, Threat};
 
 use super::{INVENTORY, Site};
 use crate::bench::Bench;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
 #[cfg(feature = "test-support")]
 use crate::memory::{MemoryError, MemoryHost};
-use services::components::Procedure;
+use apps::Procedure;
 
 /// Moves the tasks of a unit's service to other hosts before a restart or a stop that would kill them.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]

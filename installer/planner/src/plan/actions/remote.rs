@@ -6,9 +6,9 @@ use model::{Digest, Nevra, UnitName};
 use transport::Command;
 
 use crate::archive::{Section, Sink};
+use apps::Procedure;
 use config::desired::ManagedUnit;
 use repository::PackageFile;
-use services::components::Procedure;
 
 /// The execution of an action on a host.
 pub enum Remote<'a> {

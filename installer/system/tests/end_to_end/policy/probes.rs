@@ -3,13 +3,13 @@
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
+use apps::api::Call;
+use apps::tasks::{Access, AccessError, Probes, Running, Setup, Task};
 use config::resolve::Cluster;
 use facts::finding::Finding;
 use facts::{Answer, HttpRequest, Nonce, Question};
 use model::HostName;
 use serde_json::Value;
-use services::apps::api::Call;
-use services::apps::tasks::{Access, AccessError, Probes, Running, Setup, Task};
 
 use crate::harness::Lab;
 use testkit::eventually::LIMIT;

@@ -3,10 +3,10 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use apps::tasks::{Access, Attempt, Running, Task, try_all};
 use facts::Question;
 use model::Digest;
 use policy::{Declared, Service, Verdict};
-use services::apps::tasks::{Access, Attempt, Running, Task, try_all};
 
 use super::probes::{Probe, connect, has_connected, with_probes};
 use super::{declare, take_back};

@@ -16,10 +16,10 @@ use transport::Command;
 use super::access::{Reply, scaled};
 use super::serving::{Need, Spread};
 use super::{Load, Move, PAUSE, SETTLES, because, pause, resident};
-use crate::apps::api::Call;
-use crate::apps::view::{App, Master};
-use crate::components::undo::AGENT_UNIT;
-use crate::components::{OnHost, Stop};
+use crate::api::Call;
+use crate::undo::AGENT_UNIT;
+use crate::view::{App, Master};
+use crate::{OnHost, Stop};
 use model::diagnostic::{beginning, few};
 
 /// How long the agent may stay stopped while new tasks are launched on other agents. This must be below 75 s, after

@@ -1,6 +1,6 @@
 //! Lets tasks with persistent volumes keep those volumes while their agent is drained.
 //!
-//! Such a task must exit before its agent leaves the cluster, or it loses its volume: see [`crate::apps::volumes`].
+//! Such a task must exit before its agent leaves the cluster, or it loses its volume: see [`crate::volumes`].
 //! Marathon would relaunch a killed task immediately, so the task is killed by scaling its application down. Once the
 //! agent has left, the application is scaled back up. Marathon then waits for the existing volume instead of creating a
 //! replacement (`inferForResidents` in TaskOpFactoryImpl.scala of 1.1.5).
@@ -11,10 +11,10 @@ use std::time::Duration;
 use super::access::{Access, Reply, scaled};
 use super::serving::Spread;
 use super::{Load, PAUSE, because};
-use crate::apps::api::Call;
-use crate::apps::unfinished::Scaled;
-use crate::apps::view::App;
-use crate::components::{OnHost, Stop};
+use crate::api::Call;
+use crate::unfinished::Scaled;
+use crate::view::App;
+use crate::{OnHost, Stop};
 use model::diagnostic::few;
 
 /// Fails if one of the application's tasks might not get its own volume back.

@@ -1,8 +1,8 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::apps::view::tests::{http, typed};
-use crate::apps::view::{Master, View};
+use crate::view::tests::{http, typed};
+use crate::view::{Master, View};
 
 /// A task on `host` whose volume has a creation time that increases with `year`. With an empty `state`, the task only
 /// holds its volume.

@@ -51,7 +51,7 @@ pub(super) fn misspelt(app: &Value) -> Vec<(String, &'static str)> {
 mod tests {
     use serde_json::json;
 
-    use crate::apps::AppDefinition;
+    use crate::AppDefinition;
 
     #[test]
     fn typos_are_errors_and_comments_are_not() {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::apps::view::{App, Task};
+use crate::view::{App, Task};
 
 /// Counts of an application's tasks on the agent being drained and on other agents.
 #[derive(Debug, Clone, Copy, Default)]
@@ -89,7 +89,7 @@ mod tests {
     fn spread(instances: u64, tasks: &[(&str, bool)]) -> Spread {
         let task = |(id, alive): &(&str, bool)| json!({"id": id, "state": "TASK_RUNNING", "healthCheckResults": [{"alive": alive}]});
         let app = json!({"instances": instances, "tasks": Vec::from_iter(tasks.iter().map(task))});
-        Spread::of(&crate::apps::view::tests::typed(app), &["a", "b"].map(str::to_owned).into())
+        Spread::of(&crate::view::tests::typed(app), &["a", "b"].map(str::to_owned).into())
     }
 
     #[test]

@@ -5,11 +5,11 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::{PAUSE, because};
-use crate::apps::api::{Call, LOCK};
-use crate::apps::unfinished::{self, Change, Record, Scaled};
-use crate::apps::view::{App, Master, STATE, View, is_plain};
-use crate::components::undo::{INVALID, request};
-use crate::components::{OnHost, Stop, Undo, Undone};
+use crate::api::{Call, LOCK};
+use crate::undo::{INVALID, request};
+use crate::unfinished::{self, Change, Record, Scaled};
+use crate::view::{App, Master, STATE, View, is_plain};
+use crate::{OnHost, Stop, Undo, Undone};
 use config::desired::{HealthCheck, Probe};
 use config::resolve::Cluster;
 use facts::{Answer, Question, http_answer};

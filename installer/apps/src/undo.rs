@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use transport::Command;
 
-use crate::apps::api::{AppState, Call};
-use crate::apps::tasks::{self, AccessError};
-use crate::apps::unfinished::{self, Change, Leftovers, Record, Scaled};
-use crate::apps::view::is_plain;
+use crate::api::{AppState, Call};
+use crate::tasks::{self, AccessError};
+use crate::unfinished::{self, Change, Leftovers, Record, Scaled};
+use crate::view::is_plain;
 use config::resolve::Cluster;
 use facts::finding::Finding;
 use facts::{Answer, HttpRequest, Question, http_answer};

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::task::Task;
 use super::{Access, GROUP, PORT, Running, Setup};
-use crate::apps::samples::domain;
+use crate::samples::domain;
 use config::resolve::ClusterHost;
 use facts::finding::Finding;
 use facts::{Answer, HttpRequest, Question, dns, json};

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::apps::unfinished::{self, DONE};
-use crate::apps::view::tests::{http, typed};
-use crate::components::{Undo, Undone};
+use crate::unfinished::{self, DONE};
+use crate::view::tests::{http, typed};
+use crate::{Drains, Undo, Undone};
 use facts::{Answer, HttpRequest};
 
 const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);

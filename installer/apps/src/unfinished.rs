@@ -1,6 +1,6 @@
 //! Records of temporary changes, such as an application that a drain scales down. A run stores a record on the cluster
 //! before it makes such a change, and removes the record after undoing the change. If the run is killed, any later run
-//! can use the record to undo the change. See [`crate::components::Undo`].
+//! can use the record to undo the change. See [`crate::Undo`].
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::read;
-use crate::apps::unfinished::Record;
+use crate::unfinished::Record;
 use facts::Answer;
 
 /// An application with its tasks.

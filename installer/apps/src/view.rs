@@ -152,7 +152,7 @@ pub(super) fn volumes_on_agents(answer: Value) -> Vec<(String, BTreeSet<String>)
 }
 
 /// The query for all applications with their tasks, if the host runs Marathon.
-pub(crate) fn apps_question(host: &ClusterHost) -> Option<Question> {
+pub fn apps_question(host: &ClusterHost) -> Option<Question> {
     let port = host.port("marathon_port").filter(|_| host.has("marathon"))?;
     Some(Question::Http(HttpRequest::get(host.interface(), port, APPS)))
 }

@@ -1,8 +1,8 @@
 //! Decides which data is recovered and which task gets it, and describes that plan for the operator.
 
 use super::{FORMAT, Holder, Recovery, paired};
-use crate::apps::view::{App, Task, View, Volume};
-use crate::apps::volumes::directory;
+use crate::view::{App, Task, View, Volume};
+use crate::volumes::directory;
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, few};
 

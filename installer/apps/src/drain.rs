@@ -1,0 +1,326 @@
+//! Moves the tasks of an agent to other agents.
+//!
+//! An agent that receives SIGUSR1 leaves the cluster: it kills its tasks, the master immediately reports them as lost,
+//! and Marathon launches them on other agents (`Slave::shutdown` in src/slave/slave.cpp, the same from Mesos 0.28.2 to
+//! 1.11.0; `SchedulerActions.scale` of Marathon 1.1.2). No gentler method works with the versions of release 0.28:
+//! Marathon ignores maintenance schedules before 1.6, may relaunch a killed task on the same agent, and restarts all
+//! tasks of an application whose constraints change. From Mesos 1.9 on, the master's `DRAIN_AGENT` call has the same
+//! effect.
+
+mod access;
+mod dispensable;
+mod resident;
+mod serving;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use transport::Command;
+
+use self::access::Access;
+use super::undo::AGENT_UNIT;
+use super::{OnHost, Procedure, ServiceOnHost, Stop};
+use crate::places;
+use crate::unfinished::{Change, Record};
+use crate::view::{Agent, App, Resources, Task, View, task_names};
+use facts::Question;
+use model::diagnostic::{Explanation, beginning, commas, few, write_duration};
+use model::{HostName, UnitName};
+
+const LEAVE: &str = include_str!("leave.sh");
+
+/// The pause between polls of the applications' state.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// The time allowed for the masters and Marathon to recover after a restart.
+const SETTLES: Duration = Duration::from_secs(60);
+
+const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of \
+     this agent's tasks with `[rollout] drain = \"never\"`.";
+
+/// The drain before a restart or a removal. `lists` are the scripts that list the tasks that it would kill, and
+/// `returns` is whether the agent comes back with its volumes.
+pub fn move_tasks(on: &ServiceOnHost<'_>, lists: Vec<String>, returns: bool) -> Option<Arc<dyn Procedure>> {
+    Some(Arc::new(Move::new(on, lists, returns)?))
+}
+
+/// The drain before a reboot, which leaves the agent stopped.
+pub fn vacate(on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
+    Some(Arc::new(Move { reboots: true, ..Move::new(on, Vec::new(), true)? }))
+}
+
+/// The drain of one Mesos agent: the procedure that moves the agent's tasks to other agents.
+struct Move {
+    host: HostName,
+    address: IpAddr,
+    unit: UnitName,
+    /// Scripts that each print a list of tasks that would be killed by restarting the agent. An empty vector means that
+    /// the restart kills all of the agent's tasks.
+    lists: Vec<String>,
+    /// The script that prints the IDs of all tasks that run on this agent.
+    tasks: String,
+    /// Whether the agent will rejoin the cluster after the drain, with its persistent volumes intact.
+    returns: bool,
+    /// Whether the host is about to reboot. If so, the agent leaves the cluster even if it has no tasks. Tasks that
+    /// cannot run on other agents then stay down until this agent is back.
+    reboots: bool,
+    within: Duration,
+    access: Access,
+}
+
+/// The tasks that run on an agent that is being drained, with their applications classified by whether the tasks can
+/// move.
+#[derive(Default)]
+struct Load {
+    tasks: BTreeSet<String>,
+    /// Whether the master considers the agent active. If the agent is disconnected, its tasks are not counted as
+    /// keeping their applications available.
+    is_active: bool,
+    /// The Marathon applications that the agent's tasks belong to. Tasks of other frameworks are not included;
+    /// relaunching them is left to those frameworks.
+    apps: Vec<App>,
+    /// The IDs of the applications whose tasks on this agent cannot all be placed on other agents, each with the
+    /// reason.
+    pinned: Vec<(String, String)>,
+    /// The applications with persistent volumes on this agent. Their tasks cannot move, and restart when the agent is
+    /// back.
+    resident: Vec<App>,
+}
+
+impl Procedure for Move {
+    fn run(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
+        if !self.reboots && self.tasks_to_kill(on).is_ok_and(|tasks| tasks.is_empty()) {
+            return Ok(());
+        }
+        let drains = on.drains();
+        let _turn = drains.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut load = self.prepare_drain(on)?;
+        if load.tasks.is_empty() && !self.reboots {
+            return Ok(());
+        }
+        // Do not wait for applications whose tasks cannot run on other agents. Those tasks restart when this agent is
+        // back.
+        load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
+        self.leave(on, &load)
+    }
+
+    fn view(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
+        self.access.view(on)
+    }
+
+    fn dry_run(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop> {
+        let Ok(tasks) = self.tasks_to_kill(on) else { return Ok(Vec::new()) };
+        let load = self.load(tasks, view)?;
+        self.ensure_serving(&load, true)?;
+        Ok(load.resident_tasks())
+    }
+}
+
+impl Load {
+    fn resident_tasks(&self) -> Vec<String> {
+        let tasks = self.resident.iter().flat_map(App::live_tasks);
+        tasks.filter(|task| self.tasks.contains(&task.id)).map(|task| task.id.clone()).collect()
+    }
+}
+
+impl Move {
+    fn new(on: &ServiceOnHost<'_>, lists: Vec<String>, returns: bool) -> Option<Self> {
+        let ServiceOnHost { cluster, desired, unit } = on;
+        let own = &unit.tasks.as_ref()?.listed_by;
+        let health = unit.health.first()?;
+        Some(Self {
+            host: desired.host.clone(),
+            address: health.address,
+            unit: unit.name.clone(),
+            lists,
+            tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
+            returns,
+            reboots: false,
+            within: cluster.rollout.drain_within.into(),
+            access: Access::new(cluster, health),
+        })
+    }
+
+    /// Determines which tasks the drain must move, and checks that other agents can take them. This runs before any
+    /// task is killed.
+    fn survey(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
+        let tasks = self.tasks_to_kill(on)?;
+        if tasks.is_empty() {
+            return Ok(Load::default());
+        }
+        self.load(tasks, &self.access.view(on)?)
+    }
+
+    /// Returns the IDs of the tasks that the drain must move. If restarting the agent would kill no task, no drain is
+    /// needed, and the set is empty. Otherwise, the set contains all of the agent's tasks, because a drain kills them
+    /// all.
+    fn tasks_to_kill(&self, on: &mut dyn OnHost) -> Result<BTreeSet<String>, Stop> {
+        let scripts: Vec<_> = self.lists.iter().chain([&self.tasks]).cloned().map(Question::Script).collect();
+        let lists: Option<Vec<_>> = on.ask(&scripts, Duration::ZERO)?.iter().map(task_names).collect();
+        let Some((tasks, lists)) = lists.and_then(|mut lists| Some((lists.pop()?, lists))) else {
+            return Err(because(
+                "cannot determine which tasks the restart would kill",
+                "Check the agent and Docker with `status`, and run the command again.",
+            ));
+        };
+        let ends_none = !lists.is_empty() && lists.iter().all(BTreeSet::is_empty);
+        Ok(if ends_none { BTreeSet::new() } else { tasks })
+    }
+
+    /// Groups the agent's tasks by whether they can move to other agents, and checks that the other agents have enough
+    /// free resources for the tasks that move.
+    fn load(&self, tasks: BTreeSet<String>, view: &View) -> Result<Load, Stop> {
+        if tasks.is_empty() {
+            return Ok(Load::default());
+        }
+        if let Some(app) = view.apps.iter().find(|app| app.is_drained) {
+            return Err(because(
+                &format!("an unfinished drain has scaled down {}", app.id),
+                "If another run is draining an agent, wait for it to finish. If that run was interrupted, \
+                 run `apply` to undo its changes. Then run the command again.",
+            ));
+        }
+        let agents = view.master.as_ref().map_or(&[][..], |master| &master.agents);
+        let is_here = |task: &Task| tasks.contains(&task.id);
+        let apps = view.apps.iter().filter(|app| app.live_tasks().any(is_here)).cloned();
+        let (resident, apps): (Vec<App>, Vec<App>) = apps.partition(|app| self.returns && app.has_volumes());
+        resident.iter().try_for_each(resident::can_return)?;
+        let pinned =
+            apps.iter().filter_map(|app| Some((app.id.clone(), places::obstacle(app, is_here, agents)?)));
+        let pinned: Vec<_> = pinned.collect();
+
+        // The master may not list this agent, for example after its address has changed. The agent's resource usage is
+        // then unknown, and counts as zero.
+        let (own, others): (Vec<&Agent>, Vec<&Agent>) = agents.iter().partition(|agent| self.is(agent));
+        let mut used = own.first().map(|agent| agent.used_resources).unwrap_or_default();
+        let mut staying = 0;
+        for app in &resident {
+            for _ in app.live_tasks().filter(|task| is_here(task)) {
+                used = used.plus(-1.0, Resources::of(app));
+                staying += 1;
+            }
+        }
+        if staying < tasks.len() {
+            has_room(used, &others).map_err(|why| because(&why, REMEDY))?;
+        }
+        if let Some((_, why)) = pinned.first().filter(|_| !self.reboots) {
+            return Err(because(&beginning(why), REMEDY));
+        }
+        Ok(Load { tasks, is_active: own.iter().any(|agent| agent.active), apps, pinned, resident })
+    }
+
+    /// Whether `agent` is the agent being drained. It is enough that either the host name or the address matches,
+    /// because this run may be changing one of the two.
+    fn is(&self, agent: &Agent) -> bool {
+        agent.hostname == self.host.as_str() || agent.pid.contains(&format!("@{}:", self.address))
+    }
+
+    /// Called on each poll while the drain waits for `apps` to have a ready task on another agent. Reports the wait to
+    /// the operator, or fails if the drain's timeout has passed since `begun`.
+    fn await_serving(&self, on: &mut dyn OnHost, apps: &[&str], begun: Duration) -> Result<(), Stop> {
+        if on.elapsed() >= begun + self.within {
+            let why = format!(
+                "timed out after {} waiting for {} to have a ready task on another agent",
+                write_duration(self.within),
+                few(apps)
+            );
+            return Err(because(&why, "Check the application with `apps list`, and run the command again."));
+        }
+        on.waits("tasks to become ready on other agents", &few(apps));
+        Ok(())
+    }
+
+    /// Makes the agent kill its tasks and leave the cluster, then waits until the tasks run elsewhere.
+    fn leave(&self, on: &mut dyn OnHost, load: &Load) -> Result<(), Stop> {
+        let until = on.elapsed() + self.within;
+        let seconds = self.within.as_secs().to_string();
+        // Give the command a timeout, because other drains cannot start until this one finishes.
+        let limit = self.within + SETTLES;
+        let leave = Command::script(LEAVE, [self.unit.as_str(), &seconds]).limit(limit);
+        self.access.record(on, &self.stopped())?;
+        let left = self.access.while_scaled(on, &self.host, resident::scale_downs(load), |on| {
+            resident::suspend(&self.access, on, load, until)?;
+            on.run("make the agent kill its tasks and leave the cluster", leave)
+        });
+        let moved = left.and_then(|()| self.wait(on, load, until));
+        if moved.is_err() {
+            // The drain failed, so start the agent again to let the tasks return to it. Ignore any error from the
+            // start, so that the drain's error is reported.
+            let _ = self.start(on);
+        }
+        moved
+    }
+
+    /// Builds the record which says that this drain has stopped the agent. If this run is killed, a later run finds the
+    /// record and starts the agent. Otherwise, this run removes the record once it has started the agent again.
+    fn stopped(&self) -> Record {
+        Record::new(&self.host, Change::Stopped { unit: self.unit.clone() })
+    }
+
+    fn start(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
+        let start = Command::script(AGENT_UNIT, ["start", self.unit.as_str()]);
+        on.run("start the agent again", start)?;
+        self.access.forget(on, &self.stopped());
+        Ok(())
+    }
+
+    /// Waits until each application has as many running tasks as before the drain, all of them on other agents.
+    fn wait(&self, on: &mut dyn OnHost, load: &Load, until: Duration) -> Result<(), Stop> {
+        loop {
+            // Marathon may be briefly unresponsive during an election.
+            let apps = match self.access.apps(on, PAUSE) {
+                Err(Stop::Because(_)) if on.elapsed() < until => continue,
+                apps => apps?,
+            };
+            let lacking = load.apps.iter().filter_map(|before| {
+                let app = apps.iter().find(|app| app.id == before.id)?;
+                let wanted = before.tasks_running.min(app.instances);
+                let moved =
+                    app.tasks.iter().filter(|task| task.is_running() && !load.tasks.contains(&task.id));
+                let running = moved.count() as u64;
+                let unknown = places::unknown_constraints(app)
+                    .map(|text| format!("possibly because of the constraint {text}"));
+                let details = commas([format!("{running} of {wanted}")].into_iter().chain(unknown));
+                (running < wanted).then(|| format!("{} ({details})", app.id))
+            });
+            let lacking = beginning(few(lacking));
+            if lacking.is_empty() {
+                return Ok(());
+            }
+            if on.elapsed() >= until {
+                let limit = write_duration(self.within);
+                let why = format!(
+                    "timed out after {limit} waiting for the tasks to run on other agents: {lacking}; the \
+                     drained agent was restarted so that the tasks can run on it again"
+                );
+                return Err(because(&why, REMEDY));
+            }
+            on.waits("the agent's tasks to run on other agents", &lacking);
+        }
+    }
+}
+
+/// Checks that the active agents among `others` together have at least `used` resources free.
+fn has_room(used: Resources, others: &[&Agent]) -> Result<(), String> {
+    let mut active = others.iter().filter(|agent| agent.active).peekable();
+    if active.peek().is_none() {
+        return Err("this is the only active agent, so its tasks cannot run elsewhere".to_owned());
+    }
+    let free = active.fold(Resources::default(), |sum, agent| sum.plus(1.0, agent.free()));
+    match free.holds(used) {
+        true => Ok(()),
+        false => Err(format!("this agent's tasks use {used}, but the other agents have only {free} free")),
+    }
+}
+
+fn because(why: &str, remedy: &str) -> Stop {
+    Stop::Because(Explanation::new(why, remedy))
+}
+
+fn pause(on: &mut dyn OnHost) -> Result<(), Stop> {
+    on.ask(&[Question::Script(":".to_owned())], PAUSE).map(drop)
+}
