@@ -26,6 +26,10 @@ impl Checkout {
         upstream.change_packages(|name, recipe| {
             // The test installs nothing on this machine, and must run with either version of cgroups.
             recipe.remove("build_requires");
+            recipe.remove("prefers");
+            for (_, source) in recipe["sources"].as_table_mut().unwrap() {
+                source.as_table_mut().unwrap().remove("exclude_with");
+            }
             if name == "mesos" && !has_cgroups_v1 {
                 recipe.insert("supports".to_owned(), vec!["cgroup-v2"].into());
             }
