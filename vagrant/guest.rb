@@ -6,7 +6,7 @@ require "tempfile"
 module CalicoMesosInstall
   class Guest
     # The files that are needed to compile the tool.
-    SOURCES = %w[Cargo.toml Cargo.lock inventory.example.toml installer roles templates specs].freeze
+    SOURCES = %w[Cargo.toml Cargo.lock LICENSE inventory.example.toml installer roles templates specs].freeze
 
     def initialize(provisioner)
       @provisioner = provisioner

@@ -5,6 +5,7 @@
 mod before_boot;
 mod defaults;
 mod inside;
+mod upload;
 
 use std::process::{Command, Output};
 

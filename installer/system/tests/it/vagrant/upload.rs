@@ -1,0 +1,41 @@
+//! The first machine compiles the tool from the files that Vagrant uploads.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use crate::vagrant::{TOOL, apart, text};
+
+/// The files that the tool's crates were compiled from, relative to the checkout, as the compiler recorded them.
+fn compiled_files() -> BTreeSet<PathBuf> {
+    let root = testkit::page::root().canonicalize().unwrap();
+    let outputs = fs_err::read_dir(Path::new(TOOL).with_file_name("deps")).unwrap();
+    let mut files = BTreeSet::new();
+    for output in outputs.map(|entry| entry.unwrap().path()) {
+        if output.extension().is_none_or(|extension| extension != "d") {
+            continue;
+        }
+        // Tests may read any file of the checkout.
+        let rules = fs_err::read_to_string(output).unwrap();
+        if !rules.contains(".rlib: installer/") {
+            continue;
+        }
+        let inputs = rules.lines().filter_map(|line| line.strip_suffix(':'));
+        let inputs = inputs.filter_map(|input| root.join(input.replace("\\ ", " ")).canonicalize().ok());
+        files.extend(inputs.filter_map(|input| Some(input.strip_prefix(&root).ok()?.to_owned())));
+    }
+    files
+}
+
+#[test]
+fn every_file_that_the_tool_embeds_is_uploaded() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = ["-r./guest", "-e", "puts CalicoMesosInstall::Guest::SOURCES"];
+    let uploaded = text(&apart("ruby", &directory).args(script).output().unwrap());
+
+    let mut files = compiled_files();
+    for embedded in ["LICENSE", "roles/agent.toml"] {
+        assert!(files.contains(Path::new(embedded)), "the compiler's records do not list {embedded}");
+    }
+    files.retain(|file| !uploaded.lines().any(|source| file.starts_with(source)));
+    assert!(files.is_empty(), "add these to SOURCES in vagrant/guest.rb: {files:?}");
+}
