@@ -1,5 +1,8 @@
+require "digest"
+require "fileutils"
 require "json"
 require_relative "addresses"
+require_relative "defaults"
 
 # The machines of the cluster, and the inventory that describes them to the installer.
 class Cluster
@@ -12,6 +15,7 @@ class Cluster
 
   def initialize(settings)
     @settings = settings
+    @defaults = Defaults.new
     names = (1..settings.masters).map { |number| ["master", number, settings.master_memory] } +
             (1..settings.agents).map { |number| ["agent", number, settings.agent_memory] }
     @addresses = Addresses.new(names.map { |role, number| "#{role}-#{number}" }, settings.subnet)
@@ -24,6 +28,11 @@ class Cluster
     @addresses.subnet
   end
 
+  # The prefix of the machines' names in libvirt, which all checkouts share.
+  def libvirt_prefix
+    "calico-mesos-#{Digest::SHA256.hexdigest(Settings.folder.to_s)[0, 8]}-"
+  end
+
   # The memory of a machine in MB. The first one needs more if it compiles Mesos.
   def memory(machine, provider)
     builds = machine == machines.first && settings.builder(provider) == :guest
@@ -34,15 +43,14 @@ class Cluster
   def remember
     settings.remember
     @addresses.remember
+    @defaults.remember
   end
 
   # The text of the inventory. The block returns the private key of a machine, or nil.
   def inventory(provider:, packages:, user:)
     containerizers = settings.containerizers.split(",").map { |name| quote(name.strip) }.join(", ")
-    default_pool_fits = provider == :lxc && !subnet.start_with?("192.168.")
-    vars = default_pool_fits ? "" : "\n[vars]\nip_pool = #{quote(POOL_BESIDE_HYPERVISORS)}\n"
-    <<~HEAD + vars + machines.map { |machine| host(machine, yield(machine)) }.join
-      # Written by `vagrant up` and `vagrant provision`, anew each time.
+    <<~HEAD + tables(provider) + machines.map { |machine| host(machine, yield(machine)) }.join
+      # Do not edit: `vagrant up` and `vagrant provision` overwrite this file.
 
       [cluster]
       name = "vagrant"
@@ -84,13 +92,30 @@ class Cluster
     Settings.folder.join("known_hosts")
   end
 
+  # The passwords and certificates that the tool has generated on this computer.
+  def credentials
+    Settings.folder.glob("{secrets.toml,tls}")
+  end
+
   # Removes the files about deleted machines.
   def forget
-    [file, known_hosts, @addresses.file].each { |path| path.delete if path.exist? }
+    [file, known_hosts, @addresses.file, @defaults.file].each { |path| path.delete if path.exist? }
+    FileUtils.rm_r(credentials)
     settings.forget
   end
 
   private
+
+  # The settings of `init`, adjusted to the machines' network.
+  def tables(provider)
+    tables = { "vars" => {} }.merge(@defaults.tables)
+    # Every provider gives this computer the first address.
+    tables["access"]&.store("from", "[#{quote("#{subnet}.1")}]")
+    default_pool_fits = provider == :lxc && !subnet.start_with?("192.168.")
+    tables["vars"]["ip_pool"] = quote(POOL_BESIDE_HYPERVISORS) unless default_pool_fits
+    tables["vars"].delete_if { |name, _| name.start_with?("docker_") } unless settings.containerizers.include?("docker")
+    tables.map { |name, table| "\n[#{name}]\n" + table.map { |key, value| "#{key} = #{value}\n" }.join }.join
+  end
 
   def host(machine, key)
     <<~HOST + (key ? "ssh = { identity_file = #{quote(key)} }\n" : "")
@@ -98,7 +123,7 @@ class Cluster
       [[hosts]]
       name = #{quote(machine.name)}
       address = #{quote(machine.address)}
-      roles = [#{quote(machine.role)}]
+      roles = #{@defaults.roles(machine.role)}
     HOST
   end
 

@@ -17,6 +17,7 @@ module CalicoMesosInstall
     def run
       on("mkdir -p keys && chmod 0700 keys")
       bring_inventory
+      bring_credentials
       bring_packages unless builds?
       install_requirements
       bring_tool
@@ -101,6 +102,17 @@ module CalicoMesosInstall
       on("chmod 0600 keys/*")
       write("known_hosts", @provisioner.known_hosts)
       write("inventory.toml", @provisioner.cluster.inventory(provider: @machine.provider_name, packages: "dist", user: user) { |node| "keys/#{node.name}" })
+    end
+
+    # A cluster that was installed from this computer accepts only the credentials that it got then.
+    def bring_credentials
+      @provisioner.cluster.credentials.each do |path|
+        name = path.basename.to_s
+        next if @machine.communicate.test("test -e #{folder}/#{name}")
+
+        upload(path, "keys/#{name}")
+        on("chmod -R go= keys/#{name} && mv keys/#{name} .")
+      end
     end
 
     def tool(arguments)

@@ -18,8 +18,8 @@ pub struct Contents {
     pub packages: Utf8PathBuf,
     /// The containerizers of the agents.
     pub containerizers: Vec<ContainerizerName>,
-    /// Additional TOML tables to copy into the inventory unchanged.
-    pub tables: String,
+    /// Additional tables for the inventory. This machine's address is added to `[access] from`, if that key exists.
+    pub tables: toml::Table,
     /// The inventory's `[vars]`, which apply to all hosts. Each value is parsed as a TOML value if possible, and is
     /// otherwise written as a string.
     pub vars: BTreeMap<String, String>,
@@ -29,40 +29,46 @@ pub struct Contents {
     pub agents: Vec<RoleName>,
 }
 
+/// The parts of another inventory that a lab reads.
+#[derive(Deserialize)]
+struct Other {
+    cluster: Cluster,
+    #[serde(default)]
+    vars: toml::Table,
+    #[serde(default)]
+    hosts: Vec<Hosts>,
+    #[serde(flatten)]
+    tables: toml::Table,
+}
+
+#[derive(Deserialize)]
+struct Cluster {
+    containerizers: Option<Vec<ContainerizerName>>,
+}
+
+#[derive(Deserialize)]
+struct Hosts {
+    roles: Vec<RoleName>,
+}
+
 impl Contents {
-    /// Copies the host-independent settings from another inventory: the containerizers, `[access]`, `[tls]`, and any
-    /// additional roles of masters and agents. Variables are copied too, unless `self` already sets them.
+    /// Whether `inventory` has an agent with all the roles that these settings give one.
+    pub fn matches_agents_of(&self, inventory: &str) -> bool {
+        let has_roles = |hosts: &Hosts| self.agents.iter().all(|role| hosts.roles.contains(role));
+        toml::from_str::<Other>(inventory).is_ok_and(|other| other.hosts.iter().any(has_roles))
+    }
+
+    /// Copies the host-independent settings from another inventory: the containerizers, `[rollout]`, `[access]`, `[tls]`,
+    /// and any additional roles of masters and agents. Variables are copied too, unless `self` already sets them.
     ///
     /// # Errors
     ///
     /// The text is not an inventory.
     pub fn with_settings_of(mut self, inventory: &str) -> Result<Self, toml::de::Error> {
-        #[derive(Deserialize)]
-        struct Other {
-            cluster: Cluster,
-            access: Option<toml::Table>,
-            tls: Option<toml::Table>,
-            #[serde(default)]
-            vars: toml::Table,
-            #[serde(default)]
-            hosts: Vec<Hosts>,
-        }
-        #[derive(Deserialize)]
-        struct Hosts {
-            roles: Vec<RoleName>,
-        }
-        #[derive(Deserialize)]
-        struct Cluster {
-            containerizers: Option<Vec<ContainerizerName>>,
-        }
-
         let other: Other = toml::from_str(inventory)?;
         self.containerizers = other.cluster.containerizers.unwrap_or(self.containerizers);
-        for (name, table) in [("access", other.access), ("tls", other.tls)] {
-            let Some(table) = table else { continue };
-            let table = toml::Table::from_iter([(name.to_owned(), table.into())]);
-            self.tables = format!("{}\n{table}", self.tables);
-        }
+        self.tables = other.tables;
+        self.tables.retain(|name, _| ["rollout", "access", "tls"].contains(&name));
         for roles in [&mut self.masters, &mut self.agents] {
             if let Some(hosts) =
                 other.hosts.iter().find(|hosts| !roles.is_empty() && hosts.roles.starts_with(roles))
@@ -85,7 +91,11 @@ pub(super) fn inventory(record: &Record, contents: &Contents) -> String {
     let containerizers: Vec<String> =
         contents.containerizers.iter().map(|name| quote(name.as_str())).collect();
     let containerizers = containerizers.join(", ");
-    let tables = &contents.tables;
+    let mut tables = contents.tables.clone();
+    if let Some(from) = tables.get_mut("access").and_then(|access| access.get_mut("from")?.as_array_mut()) {
+        from.push(record.gateway().to_string().into());
+    }
+    let tables = if tables.is_empty() { String::new() } else { format!("\n{tables}") };
     let vars: String = contents.vars.iter().map(|(name, value)| variable(name, value)).collect();
     let vars = if vars.is_empty() { vars } else { format!("\n[vars]\n{vars}") };
     format!(
@@ -150,7 +160,7 @@ pub(crate) mod tests {
             release: "lab".to_owned(),
             packages: packages.into(),
             containerizers: vec!["mesos".parse().unwrap()],
-            tables: String::new(),
+            tables: toml::Table::new(),
             vars: BTreeMap::new(),
             masters: role("master"),
             agents: role("agent"),
@@ -187,6 +197,16 @@ pub(crate) mod tests {
         address = "172.24.197.102"
         roles = ["agent"]
         "#);
+    }
+
+    #[test]
+    fn a_lab_with_the_roles_of_init_is_recognised() {
+        let mut record = Record::new(LabId::of(Utf8Path::new("/x")), "172.24.197.0/24".parse().unwrap());
+        record.grow(1, 1).unwrap();
+        let like_init =
+            contents("dist").with_settings_of(include_str!("../../../inventory.example.toml")).unwrap();
+        assert!(like_init.matches_agents_of(&inventory(&record, &like_init)));
+        assert!(!like_init.matches_agents_of(&inventory(&record, &contents("dist"))));
     }
 
     #[test]

@@ -11,6 +11,7 @@
 )]
 #![allow(missing_docs, clippy::new_without_default, reason = "only tests use this crate")]
 
+pub mod defaults;
 pub mod packages;
 pub mod sshd;
 pub mod subnet;

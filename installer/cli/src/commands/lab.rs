@@ -265,15 +265,22 @@ fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
         release: release.to_owned(),
         packages: "dist".into(),
         containerizers: vec![containerizer],
-        tables: String::new(),
+        tables: Default::default(),
         vars: args.vars.iter().cloned().collect(),
         masters: names(HostKind::Masters),
         agents: names(HostKind::Agents),
     };
-    if !args.like_init {
-        return Ok(contents);
+    let with_init = with_settings_of_init(contents.clone(), &data);
+    if args.like_init {
+        return with_init;
     }
-    contents.with_settings_of(&init::default_inventory(&data)?).map_err(|error| {
+    // Hosts that join a lab with the settings of `init` get its roles too.
+    let existing = fs_err::read_to_string(args.dir.dir.join("inventory.toml")).unwrap_or_default();
+    Ok(with_init.ok().filter(|settings| settings.matches_agents_of(&existing)).unwrap_or(contents))
+}
+
+fn with_settings_of_init(contents: Contents, data: &data::Data) -> Result<Contents, Failure> {
+    contents.with_settings_of(&init::default_inventory(data)?).map_err(|error| {
         Failure::usage(format!(
             "cannot parse the inventory that `init` prints: {error}fix {}",
             init::TEMPLATE

@@ -8,6 +8,7 @@
 )]
 
 mod build;
+mod defaults;
 mod lab;
 mod quickstart;
 mod run_image;

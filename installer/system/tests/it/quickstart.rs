@@ -7,6 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
+use system::defaults::differences_from_init;
 use system::subnet::Subnet;
 use system::upstream::Upstream;
 
@@ -119,17 +120,11 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
     assert!(said.contains(&format!("{passwords} {}", checkout.path(".lab/secrets.toml"))), "{said}");
     assert!(checkout.read(".lab/secrets.toml").contains("marathon_secret"));
 
-    let init = Command::new(TOOL).arg("init").output().unwrap();
-    let init: toml::Table = toml::from_slice(&init.stdout).unwrap();
     let mut lab: toml::Table = checkout.read(".lab/inventory.toml").parse().unwrap();
-    lab["vars"].as_table_mut().unwrap().remove("mesos_dns_refresh").unwrap();
-    assert_eq!(lab["cluster"]["containerizers"], init["cluster"]["containerizers"]);
-    for table in ["access", "tls", "vars"] {
-        assert_eq!(lab[table], init[table]);
-    }
+    assert_eq!(differences_from_init(&lab), [format!("access.from = [{:?}]", checkout.subnet.address(1))]);
 
     // An existing lab continues with its own inventory, here one as plain `lab up` writes it.
-    lab.retain(|table, _| !["access", "tls", "vars"].contains(&table));
+    lab.retain(|table, _| !["access", "rollout", "tls", "vars"].contains(&table));
     lab["cluster"]["containerizers"] = vec!["mesos"].into();
     fs_err::write(checkout.path(".lab/inventory.toml"), lab.to_string()).unwrap();
     let (succeeded, said) = checkout.quickstart(&["--offline"]);

@@ -37,6 +37,12 @@ fn the_tool_packages_itself() {
     // The packaged program runs, and uses the packaged roles.
     let root = tool.directory.join("root");
     unpack(&package, &root);
+    for directory in ["roles", "templates", "specs"] {
+        let embedded = testkit::page::root().join(directory);
+        let packaged = root.join("usr/share/calico-mesos-install").join(directory);
+        let compared = run("diff", &["-rq", embedded.to_str().unwrap(), packaged.as_str()], &tool.directory);
+        assert_eq!(compared.status, 0, "{}", compared.stdout);
+    }
     let role = root.join("usr/share/calico-mesos-install/roles/packaged.toml");
     fs_err::write(role, "description = \"a role of the package\"\n").unwrap();
     let inventory = tool.directory.join("inventory.toml");

@@ -36,7 +36,7 @@ fn refused(computer: [&str; 3], settings: &[(&str, &str)], reasons: &[&str]) {
     assert!(!said.contains("boots") && reasons.iter().all(|reason| said.contains(reason)), "{said}");
 }
 
-fn create(directory: &TempDir, machines: &[&str]) {
+pub(super) fn create(directory: &TempDir, machines: &[&str]) {
     for name in machines {
         let machine = directory.path().join(format!("machines/{name}/virtualbox"));
         fs_err::create_dir_all(&machine).unwrap();

@@ -6,6 +6,7 @@ use std::process::Command;
 use build::{Distro, Release};
 use data::Data;
 use ipnet::Ipv4Net;
+use system::defaults::differences_from_init;
 
 use crate::vagrant::{TOOL, apart, text};
 
@@ -57,6 +58,15 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
     let validated = Command::new(TOOL).arg("validate").arg(path("inventory.toml")).output().unwrap();
     assert!(validated.status.success(), "{}", text(&validated));
     let inventory: toml::Table = inventory.parse().unwrap();
+    assert_eq!(
+        differences_from_init(&inventory),
+        [
+            r#"access.from = ["192.168.61.1"]"#,
+            r#"cluster.containerizers = ["mesos"]"#,
+            "vars.docker_log_max_size is not set",
+            r#"vars.ip_pool = "192.168.128.0/17""#,
+        ]
+    );
     let pool: Ipv4Net = inventory["vars"]["ip_pool"].as_str().unwrap().parse().unwrap();
     for network in NETWORKS.map(|network| network.parse::<Ipv4Net>().unwrap()) {
         assert!(
@@ -64,6 +74,39 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
             "the check `ip-pool` refuses {network}"
         );
     }
+}
+
+#[test]
+fn machines_of_an_earlier_release_get_no_new_settings() {
+    let directory = tempfile::tempdir().unwrap();
+    crate::vagrant::before_boot::create(&directory, &["master-1"]);
+    let mut ruby = apart("ruby", &directory);
+    let said = text(&ruby.args(["-e", DEFAULTS]).env("CLUSTER_SUBNET", "192.168.61").output().unwrap());
+    assert!(said.contains("roles = [\"agent\"]") && !said.contains("[access]"), "{said}");
+}
+
+/// Prints libvirt's name prefix and DHCP range, with a mock in place of vagrant-libvirt's configuration class.
+const LIBVIRT: &str = r#"
+require "vagrant"
+Class.new(Vagrant.plugin("2")) do
+  name "libvirt"
+  config(:libvirt, :provider) { Class.new(Vagrant.plugin("2", :config)) { attr_accessor :default_prefix } }
+  provider(:libvirt) { Vagrant.plugin("2", :provider) }
+end
+env = Vagrant::Environment.new(cwd: ".", ui_class: Vagrant::UI::Silent)
+config = env.vagrantfile.machine_config(:"master-1", :libvirt, env.boxes, nil, false)[:config]
+puts config.vm.get_provider_config(:libvirt).default_prefix
+puts config.vm.networks.assoc(:private_network).last.values_at(:libvirt__dhcp_start, :libvirt__dhcp_stop, :ip).join(" ")
+"#;
+
+#[test]
+fn libvirt_gets_unique_names_and_leases_no_address_of_a_machine() {
+    let [first, second] = [(); 2].map(|()| {
+        let directory = tempfile::tempdir().unwrap();
+        text(&apart("ruby", &directory).args(["-e", LIBVIRT]).output().unwrap())
+    });
+    assert!(first.ends_with("\n192.168.61.2 192.168.61.100 192.168.61.101\n"), "{first}");
+    assert_ne!(first, second);
 }
 
 #[test]

@@ -1,0 +1,63 @@
+//! Every inventory that users start from has the settings of `init`, except for the differences listed here. The tests of
+//! Vagrant and of the quick start, and the acceptance run, list their own.
+
+use std::path::Path;
+use std::process::Command;
+
+use system::TOOL;
+use system::defaults::differences_from_init;
+use system::subnet::Subnet;
+use testkit::page::{Page, root};
+
+/// `init` writes these with the values that they have by default, so the examples leave them out.
+const UNCHANGED_DEFAULTS: [&str; 5] = ["agents_at_once", "confirm_within", "drain", "forks", "max_failures"];
+
+fn differences_of_example(inventory: &toml::Table) -> Vec<String> {
+    let omitted = UNCHANGED_DEFAULTS.map(|key| format!("rollout.{key} is not set"));
+    differences_from_init(inventory).into_iter().filter(|line| !omitted.contains(line)).collect()
+}
+
+#[test]
+fn the_lab_only_adds_this_machine() {
+    let (directory, subnet) = (tempfile::tempdir().unwrap(), Subnet::claim());
+    let mut up = Command::new(TOOL);
+    up.args(["lab", "up", "--like-init", "--dry-run", "--subnet", &subnet.cidr()]).current_dir(&directory);
+    let inventory = toml::from_slice(&up.output().unwrap().stdout).unwrap();
+    assert_eq!(differences_from_init(&inventory), [format!("access.from = [{:?}]", subnet.address(1))]);
+}
+
+#[test]
+fn the_tutorial_only_adds_the_laptop_and_shows_the_pool() {
+    let page = Page::read(Path::new("docs/tutorial.md"));
+    let block = page.blocks.iter().find(|block| block.text.contains("cat > inventory.toml")).unwrap();
+    let command = block.shown().remove(0).command;
+    let lines: Vec<&str> = command.lines().skip(1).take_while(|line| *line != "END").collect();
+    assert_eq!(
+        differences_of_example(&lines.join("\n").parse().unwrap()),
+        [r#"access.from = ["172.24.197.1"]"#, r#"vars.ip_pool = "192.168.0.0/16""#]
+    );
+}
+
+#[test]
+fn the_team_example_only_leaves_docker_out() {
+    let read = |file: &str| fs_err::read_to_string(root().join("docs/examples/team").join(file)).unwrap();
+    for cluster in ["staging", "production"] {
+        let mut inventory: toml::Table =
+            serde_json::from_str(&read(&format!("{cluster}/hosts.json"))).unwrap();
+        for file in ["common.toml", &format!("{cluster}/inventory.toml")] {
+            for (name, value) in read(file).parse::<toml::Table>().unwrap() {
+                let toml::Value::Table(table) = value else { continue };
+                let merged = inventory.entry(name).or_insert_with(|| toml::Table::new().into());
+                merged.as_table_mut().unwrap().extend(table);
+            }
+        }
+        assert_eq!(
+            differences_of_example(&inventory),
+            [
+                r#"cluster.containerizers = ["mesos"]"#,
+                r#"tls.dir = "tls""#,
+                "vars.docker_log_max_size is not set"
+            ]
+        );
+    }
+}
