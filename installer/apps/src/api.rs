@@ -11,6 +11,7 @@ use super::view::{self, App, Network};
 use config::resolve::Cluster;
 use facts::http_answer;
 use model::Version;
+use model::diagnostic::Explain;
 
 /// How long Marathon may keep an app locked although no deployment is in progress. Marathon locks an app while it
 /// counts or kills the app's tasks, and for ten seconds after a lost task is wiped (`KillTasks` in
@@ -39,6 +40,8 @@ pub struct ApiError {
     /// The HTTP status, 0 if the response has none.
     status: u16,
 }
+
+impl Explain for ApiError {}
 
 impl ApiError {
     /// Whether Marathon reports that the app or group does not exist.

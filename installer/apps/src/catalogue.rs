@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use data::Data;
 use data::template::Template;
-use model::diagnostic::{Diagnostic, Diagnostics, Document, Explanation, Source, suggestion};
+use model::diagnostic::{Diagnostic, Diagnostics, Document, Explain, Explanation, Source, suggestion};
 use model::{ContainerizerName, Version};
 
 /// The directory, among the tool's data files, that contains the sample applications.
@@ -174,5 +174,11 @@ impl Catalogue {
 
 /// The error for a name that matches no usable sample application. The message gives the reason and a suggestion.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
+#[error("{}", .0.message)]
 pub struct UnknownSample(Explanation);
+
+impl Explain for UnknownSample {
+    fn explanation(&self) -> Explanation {
+        self.0.clone()
+    }
+}

@@ -6,7 +6,7 @@
 
 use super::AppDefinition;
 use super::definition::parts_of_id;
-use model::diagnostic::commas;
+use model::diagnostic::{Explain, Explanation, commas};
 
 /// Pairs of app or group IDs, where the first depends on the second.
 #[derive(Debug, Default)]
@@ -15,11 +15,16 @@ pub struct Dependencies(Vec<(String, String)>);
 /// The IDs of the apps that are part of a dependency cycle or depend on one.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "cannot launch these apps, because of a dependency cycle: {}\nremove one of the `dependencies` in the \
-     cycle",
+    "cannot launch these apps, because of a dependency cycle: {}",
     commas(.0)
 )]
 pub struct Cycle(Vec<String>);
+
+impl Explain for Cycle {
+    fn explanation(&self) -> Explanation {
+        Explanation::of(self).with_help("remove one of the `dependencies` in the cycle")
+    }
+}
 
 impl Dependencies {
     /// Records that the app or group `id` depends on the app or group `needed`. `needed` is an absolute ID, or an ID

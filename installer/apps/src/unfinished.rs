@@ -12,7 +12,7 @@ use config::resolve::ClusterHost;
 use config::shell::joined;
 use facts::finding::{Finding, Level, NamedCheck};
 use facts::{Answer, Question, UNFINISHED_DIR};
-use model::diagnostic::{Explanation, few, quantity};
+use model::diagnostic::{Explain as _, Explanation, few, quantity};
 use model::{Format, HostName, UnitName};
 use policy::Group;
 
@@ -218,6 +218,6 @@ mod tests {
         assert!(Record::read(r#"{"format":2}"#).unwrap_err().help.unwrap().ends_with("upgrade the tool."));
         let script =
             r#"{"format":1,"host":"m","change":"probes","images":[],"groups":[["a","network x;id"]]}"#;
-        assert!(Record::read(script).unwrap_err().cause.starts_with("is damaged"));
+        assert!(Record::read(script).unwrap_err().message.starts_with("is damaged"));
     }
 }

@@ -375,7 +375,10 @@ mod tests {
             Update { wanted: &file.try_into().unwrap(), current: &current }.obstacle()
         };
         assert!(
-            obstacle(&[&runs, &spare], "new", 1).unwrap().cause.contains("orphaned volume of the task db.2 ")
+            obstacle(&[&runs, &spare], "new", 1)
+                .unwrap()
+                .message
+                .contains("orphaned volume of the task db.2 ")
         );
         assert_eq!(obstacle(&[&runs], "new", 1), None);
         assert_eq!(obstacle(&[&runs, &spare], "old", 1), None, "nothing restarts");

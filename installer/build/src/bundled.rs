@@ -60,9 +60,9 @@ mod tests {
         assert!(
             parse("a.license = 'BSD-ish'")
                 .unwrap_err()
-                .cause
+                .message
                 .contains("`BSD-ish` of `a` is not a valid SPDX")
         );
-        assert!(parse("a.licence = 'MIT'").unwrap_err().cause.contains("unknown field `licence`"));
+        assert!(parse("a.licence = 'MIT'").unwrap_err().message.contains("unknown field `licence`"));
     }
 }

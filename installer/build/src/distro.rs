@@ -265,6 +265,7 @@ impl Distro {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     #[test]
     fn the_machine_is_recognised_by_its_os_release() {
@@ -272,7 +273,7 @@ mod tests {
         let bookworm = "PRETTY_NAME=\"Debian GNU/Linux 12 (bookworm)\"\nVERSION_ID=\"12\"\nID=debian\n";
         assert_eq!(Distro::recognise(&data, bookworm).unwrap().id, "debian12");
         let error = Distro::recognise(&data, "ID=slackware\nVERSION_ID=15.0\n").unwrap_err();
-        insta::assert_snapshot!(error, @r"
+        insta::assert_snapshot!(error.explanation(), @r"
         no distribution profile matches this machine (ID `slackware`, VERSION_ID `15.0` in /etc/os-release)
         Pass --distro with one of: debian12, el7, el8, el9, fedora.
         ");
@@ -310,7 +311,7 @@ mod tests {
         let broken = source.text().replace("{ program = \"make\",", "{");
         assert_ne!(source.text(), broken);
         data.insert("specs/distros/x.toml", broken);
-        insta::assert_snapshot!(Distro::load(&data, "x").unwrap_err(), @r"
+        insta::assert_snapshot!(Distro::load(&data, "x").unwrap_err().explanation(), @r"
         specs/distros/x.toml:56:8: build requirement `make` must have exactly one of `program` and `file`
           help: set either `program` or `file`
         ");
@@ -323,7 +324,7 @@ mod tests {
         let broken =
             source.text().replace("\"zookeeper-c\"]", "\"tar\"]").replace("\"protoc\"]", "\"portoc\"]");
         data.insert("specs/distros/x.toml", broken);
-        insta::assert_snapshot!(Distro::load(&data, "x").unwrap_err(), @r"
+        insta::assert_snapshot!(Distro::load(&data, "x").unwrap_err().explanation(), @r"
         specs/distros/x.toml:19:80: `portoc` is not defined in `[build_requires]`
           help: did you mean `protoc`?
         specs/distros/x.toml:23:69: `tar` is listed in both `lacks` and `[build_requires]`

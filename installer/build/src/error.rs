@@ -7,13 +7,13 @@ use data::DataError;
 use local::IoError;
 use local::program::ProgramError;
 use model::PackageName;
-use model::diagnostic::{Diagnostic, Diagnostics, Explanation, suggestion, with_causes};
+use model::diagnostic::{Diagnostic, Diagnostics, Explain, Explanation, suggestion};
 
 /// Why a build failed. The message includes help.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// A name, for example of a release or a package, is not known.
-    #[error("unknown {kind} `{name}`\n{help}")]
+    #[error("unknown {kind} `{name}`")]
     Unknown {
         /// The kind of item that was looked up.
         kind: &'static str,
@@ -25,7 +25,7 @@ pub enum BuildError {
     /// No distribution profile matches this machine.
     #[error(
         "no distribution profile matches this machine (ID `{id}`, VERSION_ID `{version_id}` in \
-         /etc/os-release)\nPass --distro with one of: {known}."
+         /etc/os-release)"
     )]
     UnknownMachine {
         /// `ID` of `/etc/os-release`.
@@ -42,7 +42,7 @@ pub enum BuildError {
     #[error(transparent)]
     Data(#[from] DataError),
     /// A value in a data file cannot be used.
-    #[error("{file}: {problem}")]
+    #[error("{file}: {}", problem.message)]
     File {
         /// The display name of the file.
         file: String,
@@ -50,11 +50,7 @@ pub enum BuildError {
         problem: Explanation,
     },
     /// The distribution's profile declares that it has no package for a build requirement.
-    #[error(
-        "{file}: {distro} has no package for the build requirement `{name}`, which this release \
-         needs\nbuild the release for another distribution, or define `{name}` in [build_requires] if you \
-         have a package for it"
-    )]
+    #[error("{file}: {distro} has no package for the build requirement `{name}`, which this release needs")]
     UnpackagedRequirement {
         /// The name of the distribution profile's file.
         file: String,
@@ -64,10 +60,7 @@ pub enum BuildError {
         name: String,
     },
     /// The distribution's profile does not mention a build requirement.
-    #[error(
-        "{file}: `{name}` is not defined in [build_requires]\nadd `{name} = {{ program = …, package = … \
-         }}`, or correct the name in the release"
-    )]
+    #[error("{file}: `{name}` is not defined in [build_requires]")]
     UndefinedRequirement {
         /// The name of the distribution profile's file.
         file: String,
@@ -75,7 +68,7 @@ pub enum BuildError {
         name: String,
     },
     /// Programs or files are missing on the build machine.
-    #[error("build requirements are missing on this machine: {missing}\n{remedy}")]
+    #[error("build requirements are missing on this machine: {missing}")]
     MissingTools {
         /// The missing programs and files.
         missing: String,
@@ -83,33 +76,27 @@ pub enum BuildError {
         remedy: String,
     },
     /// The build machine has an architecture that is not supported.
-    #[error(
-        "this machine's architecture is {found}, but only x86-64 is supported\nBuild on an x86-64 \
-         machine, for x86-64 hosts."
-    )]
+    #[error("this machine's architecture is {found}, but only x86-64 is supported")]
     Architecture {
         /// The architecture, as `uname -m` prints it.
         found: String,
     },
     /// The build machine has several problems.
-    #[error("{}", .0.iter().map(|error| with_causes(error)).collect::<Vec<_>>().join("\n\n"))]
-    Machine(Vec<BuildError>),
+    #[error("{}", .0.without_help())]
+    Machine(Explanation),
     /// A package's source, such as a download or a git commit, cannot be obtained.
     #[error(transparent)]
     Source(#[from] SourceError),
     /// Several package sources cannot be obtained.
-    #[error("{}", problems.join("\n"))]
+    #[error("{}", problems.without_help())]
     Sources {
         /// The error for each source, with its help.
-        problems: Vec<String>,
+        problems: Explanation,
         /// Whether at least one source failed because of its download server, rather than because of a local problem.
         unreachable: bool,
     },
     /// The chosen back end is not installed.
-    #[error(
-        "--backend {backend} requires {programs}, which is not installed\n{remedy}, or build with \
-         --backend host."
-    )]
+    #[error("--backend {backend} requires {programs}, which is not installed")]
     NoBackend {
         /// The name of the chosen back end: `mock` or `container`.
         backend: &'static str,
@@ -120,8 +107,7 @@ pub enum BuildError {
     },
     /// There is not enough disk space.
     #[error(
-        "{directory} has {} free, but the build may need {}\nFree some space, or pass {option} with a \
-         directory on another disk.",
+        "{directory} has {} free, but the build may need {}",
         bytesize::ByteSize(*free).display(),
         bytesize::ByteSize(*needed).display()
     )]
@@ -136,7 +122,7 @@ pub enum BuildError {
         option: &'static str,
     },
     /// The signing key is unusable.
-    #[error("cannot sign with the key `{key}`: {problem}")]
+    #[error("cannot sign with the key `{key}`: {}", problem.message)]
     Key {
         /// The signing key, as the operator specified it.
         key: String,
@@ -144,10 +130,7 @@ pub enum BuildError {
         problem: Explanation,
     },
     /// The existing repository is signed, but this build was started without a signing key.
-    #[error(
-        "cannot add unsigned packages to {directory}: its packages are signed by {fingerprint}\nPass \
-         --sign {fingerprint}, or choose another directory with --out."
-    )]
+    #[error("cannot add unsigned packages to {directory}: its packages are signed by {fingerprint}")]
     Unsigned {
         /// The directory of the signed repository.
         directory: Utf8PathBuf,
@@ -155,12 +138,12 @@ pub enum BuildError {
         fingerprint: String,
     },
     /// `build --verify` cannot read the existing build that it is to check.
-    #[error("cannot find a build to verify in {directory}\n{problem}")]
+    #[error("cannot find a build to verify in {directory}")]
     Verify {
         /// The directory that was searched for a build.
         directory: Utf8PathBuf,
         /// Why no build could be read from the directory.
-        problem: String,
+        problem: Explanation,
     },
     /// rpmbuild failed.
     #[error(transparent)]
@@ -177,19 +160,13 @@ pub enum BuildError {
         total: usize,
     },
     /// Another build is using the output directory.
-    #[error(
-        "another build is writing to {directory}\nWait for it to finish, or choose another directory with \
-         --out."
-    )]
+    #[error("another build is writing to {directory}")]
     Locked {
         /// The locked output directory.
         directory: Utf8PathBuf,
     },
     /// The directory's path contains characters that rpmbuild does not support.
-    #[error(
-        "rpmbuild cannot build in {directory}: the path contains whitespace, a quote or one of \
-         `%\\$,`\nChoose another directory with --out."
-    )]
+    #[error("rpmbuild cannot build in {directory}: the path contains whitespace, a quote or one of `%\\$,`")]
     DirectoryName {
         /// The directory whose path is not supported.
         directory: Utf8PathBuf,
@@ -202,9 +179,54 @@ pub enum BuildError {
     Io(#[from] IoError),
 }
 
+impl Explain for BuildError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Unknown { help, .. } => error.with_help(help),
+            Self::UnknownMachine { known, .. } => {
+                error.with_help(format!("Pass --distro with one of: {known}."))
+            }
+            Self::Diagnostics(inner) => inner.explanation(),
+            Self::Data(inner) => inner.explanation(),
+            Self::File { problem, .. } => problem.clone().with_message(self),
+            Self::UnpackagedRequirement { name, .. } => error.with_help(format!(
+                "build the release for another distribution, or define `{name}` in [build_requires] if \
+                 you have a package for it"
+            )),
+            Self::UndefinedRequirement { name, .. } => error.with_help(format!(
+                "add `{name} = {{ program = …, package = … }}`, or correct the name in the release"
+            )),
+            Self::MissingTools { remedy, .. } => error.with_help(remedy),
+            Self::Architecture { .. } => error.with_help("Build on an x86-64 machine, for x86-64 hosts."),
+            Self::Machine(explanation) => explanation.clone(),
+            Self::Source(inner) => inner.explanation(),
+            Self::Sources { problems, .. } => problems.clone(),
+            Self::NoBackend { remedy, .. } => {
+                error.with_help(format!("{remedy}, or build with --backend host."))
+            }
+            Self::NoSpace { option, .. } => error
+                .with_help(format!("Free some space, or pass {option} with a directory on another disk.")),
+            Self::Key { problem, .. } => problem.clone().with_message(self),
+            Self::Unsigned { fingerprint, .. } => {
+                error.with_help(format!("Pass --sign {fingerprint}, or choose another directory with --out."))
+            }
+            Self::Verify { problem, .. } => error.and(problem.clone()),
+            Self::Package(inner) => inner.explanation(),
+            Self::Locked { .. } => {
+                error.with_help("Wait for it to finish, or choose another directory with --out.")
+            }
+            Self::DirectoryName { .. } => error.with_help("Choose another directory with --out."),
+            Self::Process(inner) => inner.explanation(),
+            Self::Io(inner) => inner.explanation(),
+            Self::Interrupted | Self::Failed { .. } => error,
+        }
+    }
+}
+
 /// Why the build of a package failed.
 #[derive(Debug, thiserror::Error)]
-#[error("{}; last lines of {log}:\n{tail}{hints}", self.summary())]
+#[error("{}; last lines of {log}:\n{tail}", self.summary())]
 pub struct FailedPackage {
     /// The package whose build failed.
     pub package: PackageName,
@@ -216,8 +238,14 @@ pub struct FailedPackage {
     pub log: Utf8PathBuf,
     /// The last lines of the log.
     pub tail: String,
-    /// Hints about likely causes, each on a line.
-    pub hints: String,
+    /// Likely causes, derived from the log.
+    pub hints: Vec<String>,
+}
+
+impl Explain for FailedPackage {
+    fn explanation(&self) -> Explanation {
+        self.hints.iter().fold(Explanation::of(self), |error, hint| error.with_help(format!("hint: {hint}")))
+    }
 }
 
 impl FailedPackage {
@@ -236,7 +264,10 @@ impl BuildError {
     /// Combines the results of several checks of the build machine into one result that reports every error.
     pub(super) fn all(results: Vec<Result<(), Self>>) -> Result<(), Self> {
         let mut errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
-        if errors.len() > 1 { Err(Self::Machine(errors)) } else { errors.pop().map_or(Ok(()), Err) }
+        if errors.len() == 1 {
+            return Err(errors.remove(0));
+        }
+        Explanation::all(errors.iter().map(Self::explanation)).map(Self::Machine).map_or(Ok(()), Err)
     }
 
     /// Returns the error for an unknown `name`, with a suggestion taken from the `known` names. `kind` is what was

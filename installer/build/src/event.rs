@@ -76,6 +76,9 @@ pub enum BuildEvent {
         summary: String,
         /// The error, with its help.
         error: String,
+        /// The help that `error` includes.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        help: Option<String>,
         /// The log, if there is one.
         #[schemars(with = "Option<String>")]
         log: Option<Utf8PathBuf>,

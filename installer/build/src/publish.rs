@@ -17,6 +17,7 @@ use super::finished_build::{FinishedBuild, remove};
 use super::metadata::{SOURCES, SUMS};
 use super::sign::Signer;
 use super::{BuildError, header, metadata};
+use model::diagnostic::Explain as _;
 use model::{Digest, PackageName};
 use repository::{Manifest, PackageBuild, PackageSet};
 
@@ -59,7 +60,10 @@ impl OutputDirectory {
         // Stop if the existing repository was written in a newer format. Otherwise the build would treat the unreadable
         // repository as damaged and replace it.
         if let Err(repository::RepositoryError::Later { file, later }) = PackageSet::open(&place.directory) {
-            return Err(BuildError::File { file: file.into(), problem: format!("the file {later}").into() });
+            return Err(BuildError::File {
+                file: file.into(),
+                problem: later.explanation().prefixed("the file "),
+            });
         }
         fs::create_dir_all(&place.logs).map_err(io)?;
         Ok(place)

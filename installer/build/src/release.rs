@@ -11,7 +11,7 @@ use crate::sources::{Source, is_file_name};
 use data::Data;
 use data::compatibility::{self, Compatibility};
 use model::PackageName;
-use model::diagnostic::{Diagnostic, Diagnostics, Document, list, suggestion};
+use model::diagnostic::{Diagnostic, Diagnostics, Document, Explain as _, list, suggestion};
 
 /// A release file.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -406,6 +406,6 @@ pub(crate) mod tests {
         let release = Release::load(&Data::built_in(), "lab").unwrap();
         assert!(release.select(&[]).unwrap().len() >= 5);
         let error = Release::load(&Data::built_in(), "lap").unwrap_err();
-        assert!(error.to_string().contains("did you mean `lab`?"), "{error}");
+        assert!(error.explanation().to_string().contains("did you mean `lab`?"), "{error}");
     }
 }

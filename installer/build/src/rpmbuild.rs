@@ -98,7 +98,7 @@ pub(super) fn build(
             status: status.to_string(),
             log: site.log.to_owned(),
             tail: tail(&text, 15),
-            hints: hints.iter().map(|hint| format!("\nhint: {hint}")).collect(),
+            hints,
         })));
     }
     Ok(Built { rpms: collect(&topdir.join("RPMS"))?, source_rpm })

@@ -19,7 +19,7 @@ use super::sign::Signer;
 use super::{
     BuildError, BuildEvent, Reason, Request, Summary, finished_build, header, lint, schedule, space, tools,
 };
-use model::diagnostic::with_causes;
+use model::diagnostic::Explain as _;
 use model::{Nevra, PackageName};
 use repository::{Manifest, PackageSet, RepositoryError};
 
@@ -166,8 +166,9 @@ impl<'a> Run<'a> {
                     BuildError::Package(failed) => (failed.summary(), Some(self.setting.place.log(&package))),
                     _ => (format!("building `{package}` failed"), None),
                 };
-                let (error, duration_ms) = (with_causes(&error), started.elapsed().as_millis());
-                observe(BuildEvent::PackageFailed { package, summary, error, log, duration_ms });
+                let (error, duration_ms) = (error.explanation(), started.elapsed().as_millis());
+                let (error, help) = (error.to_string(), error.all_help());
+                observe(BuildEvent::PackageFailed { package, summary, error, help, log, duration_ms });
                 false
             }
         }

@@ -172,6 +172,7 @@ mod tests {
 
     use super::*;
     use crate::release::tests::{DIRECTORY, parse};
+    use model::diagnostic::Explain as _;
 
     #[test]
     fn the_order_follows_the_needs() {
@@ -186,7 +187,7 @@ mod tests {
         assert_eq!(names(&[]), ["b", "a", "c"]);
         assert_eq!(names(&["a".to_owned()]), ["b", "a"]);
         let error = release.select(&["C".to_owned()]).unwrap_err();
-        assert!(error.to_string().contains("did you mean `c`?"), "{error}");
+        assert!(error.explanation().to_string().contains("did you mean `c`?"), "{error}");
     }
 
     #[test]
@@ -223,13 +224,13 @@ mod tests {
         let release = parse(&text).unwrap();
         assert!(release.check_overrides(&options).is_ok());
         options.overrides = BTreeMap::from([("t".to_owned(), store.clone())]);
-        insta::assert_snapshot!(release.check_overrides(&options).unwrap_err(), @r"
+        insta::assert_snapshot!(release.check_overrides(&options).unwrap_err().explanation(), @r"
         unknown source `t`
         the sources are `s`
         ");
         let directory = parse(&format!("[packages.a]\nversion = \"1\"\n{DIRECTORY}")).unwrap();
         options.overrides = BTreeMap::from([("s".to_owned(), store.clone())]);
-        insta::assert_snapshot!(directory.check_overrides(&options).unwrap_err(), @r"
+        insta::assert_snapshot!(directory.check_overrides(&options).unwrap_err().explanation(), @r"
         --source s=…: cannot override the source `s`: release t takes this source from the tool or the distribution, not from upstream
         omit the option, or use a release that builds the package from upstream source
         ");

@@ -299,6 +299,7 @@ fn escape_macros(value: serde_json::Value) -> Result<serde_json::Value, String> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     const RELEASE: &str = r#"
         description = "d"
@@ -387,7 +388,7 @@ mod tests {
             let spec = fs_err::read_to_string(&path).unwrap();
             let error = render_own(&spec, &distro()).unwrap_err();
             let name = path.file_name().unwrap().to_string_lossy();
-            report.push_str(&format!("== {name}\n{}\n\n", model::diagnostic::with_causes(&error)));
+            report.push_str(&format!("== {name}\n{}\n\n", error.explanation()));
         }
         insta::assert_snapshot!("fails", report);
     }

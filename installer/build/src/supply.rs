@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::{BuildError, BuildEvent, Release, Request};
 use crate::sources::{self, SourceError, SourceFile, SourceRequest};
 use model::PackageName;
+use model::diagnostic::{Explain as _, Explanation};
 
 /// The packages that can be built, and those that cannot.
 #[derive(Default)]
@@ -43,8 +44,7 @@ pub(super) fn obtain<'a>(
                 Err(error @ (SourceError::Unavailable { .. } | SourceError::Unreachable { .. })) => {
                     let is_given = request.sources.overrides.contains_key(name);
                     is_refused |= is_given || request.needs_all;
-                    let problem =
-                        if is_given { error.to_string() } else { format!("{error}{}", wanted.remedy()) };
+                    let problem = if is_given { error.explanation() } else { wanted.explain(&error) };
                     problems.push(problem.clone());
                     errors.push((problem, matches!(error, SourceError::Unreachable { .. })));
                 }
@@ -52,14 +52,14 @@ pub(super) fn obtain<'a>(
             }
         }
         let name = (*package).clone();
-        if !problems.is_empty() {
-            let error = problems.join("\n");
-            supply.missing.insert(name.clone(), error.clone());
+        if let Some(error) = Explanation::all(problems) {
+            supply.missing.insert(name.clone(), error.to_string());
             let summary = format!("a source of `{name}` is unavailable");
             events.push(BuildEvent::PackageFailed {
                 package: name,
                 summary,
-                error,
+                error: error.to_string(),
+                help: error.all_help(),
                 log: None,
                 duration_ms: 0,
             });
@@ -72,7 +72,7 @@ pub(super) fn obtain<'a>(
     }
     if is_refused || (supply.ready.is_empty() && !errors.is_empty()) {
         let unreachable = errors.iter().any(|(_, unreachable)| *unreachable);
-        let problems = errors.into_iter().map(|(problem, _)| problem).collect();
+        let problems = Explanation::all(errors.into_iter().map(|(problem, _)| problem)).unwrap_or_default();
         return Err(BuildError::Sources { problems, unreachable });
     }
     events.into_iter().for_each(observe);

@@ -172,6 +172,7 @@ fn is_there(require: &BuildRequire) -> bool {
 mod tests {
     use super::*;
     use data::Data;
+    use model::diagnostic::Explain as _;
 
     #[test]
     fn ccache_gets_an_absolute_directory() {
@@ -192,7 +193,7 @@ mod tests {
         let distro = Distro::load(&data, "x").unwrap();
         let names = required(&distro, Backend::Host, false, std::iter::empty()).unwrap();
         let error = check(&distro, Some(&distro), &names, &BTreeSet::new()).unwrap_err();
-        insta::assert_snapshot!(error, @"
+        insta::assert_snapshot!(error.explanation(), @"
         build requirements are missing on this machine: no-such-rpmbuild, no-such-tar
         Install with: apt-get install -y rpm tar
         ");

@@ -7,6 +7,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use super::explain::differences;
 use super::{BuildError, BuildEvent, Release, Request, Summary, build};
 use local::program;
+use model::diagnostic::{Explain as _, Explanation};
 use repository::{PackageBuild, PackageSet};
 
 /// Rebuilds every package of the repository in `directory` in a temporary directory, and compares the RPMs. Signatures
@@ -45,7 +46,7 @@ pub fn verify(
     let summary = build(&again, observe)?;
     let new = PackageSet::open(&summary.directory).map_err(|error| BuildError::Verify {
         directory: summary.directory.clone(),
-        problem: error.to_string(),
+        problem: error.into(),
     })?;
     let mut different = 0;
     for (package, build) in
@@ -63,7 +64,7 @@ pub fn verify(
 /// Opens the repository in or below `directory`. If there are several, opens the one for the requested release and
 /// distribution.
 fn open(directory: &Utf8Path, request: &Request<'_>) -> Result<PackageSet, BuildError> {
-    let fail = |problem: String| BuildError::Verify { directory: directory.to_owned(), problem };
+    let fail = |problem: Explanation| BuildError::Verify { directory: directory.to_owned(), problem };
     let mut found: Vec<Utf8PathBuf> = walkdir::WalkDir::new(directory)
         .max_depth(4)
         .into_iter()
@@ -81,17 +82,17 @@ fn open(directory: &Utf8Path, request: &Request<'_>) -> Result<PackageSet, Build
         found.retain(wanted);
     }
     match found.as_slice() {
-        [only] => PackageSet::open(only).map_err(|error| fail(error.to_string())),
-        [] => Err(fail(
-            "The directory contains no build.json. Pass the directory that `build --out` wrote to."
-                .to_owned(),
-        )),
+        [only] => PackageSet::open(only).map_err(|error| fail(error.into())),
+        [] => Err(fail(Explanation::new(
+            "The directory contains no build.json.",
+            "Pass the directory that `build --out` wrote to.",
+        ))),
         several => {
             let names: Vec<_> = several.iter().map(|path| format!("  {path}")).collect();
-            Err(fail(format!(
-                "The directory contains several builds; pass one of them:\n{}",
-                names.join("\n")
-            )))
+            Err(fail(
+                format!("The directory contains several builds; pass one of them:\n{}", names.join("\n"))
+                    .into(),
+            ))
         }
     }
 }
@@ -128,7 +129,11 @@ fn compare(
         }
         // Do not rely on the manifest alone: also check that the RPM file on disk matches its manifest entry.
         let damaged = old.manifest.packages.iter().find(|package| package.file == *file);
-        found.extend(damaged.and_then(|package| old.verify(package).err()).map(|error| error.to_string()));
+        found.extend(
+            damaged
+                .and_then(|package| old.verify(package).err())
+                .map(|error| error.explanation().to_string()),
+        );
         compared.push((file.clone(), found));
     }
     Ok(compared)

@@ -84,6 +84,9 @@ pub enum Answer<'a> {
         ok: bool,
         /// The error message, including its help text.
         error: Option<&'a str>,
+        /// The help that `error` includes.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        help: Option<String>,
     },
     /// `apps list`, `launch`, `restart`, `recover` and `remove`: the current state of an app, with the command's result for it.
     App {
@@ -223,7 +226,10 @@ pub enum Answer<'a> {
     /// The command failed.
     Error {
         /// The error message: the operation that failed, the cause and the help text.
-        message: &'a str,
+        message: String,
+        /// The help that `message` includes.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        help: Option<String>,
         /// The exit status.
         exit: u8,
     },

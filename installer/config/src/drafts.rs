@@ -13,6 +13,7 @@ use local::Lock;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use model::Digest;
+use model::diagnostic::{Explain, Explanation};
 
 /// The secrets, keys and certificates that a run has generated and not yet saved.
 #[derive(Debug, Clone, Default)]
@@ -43,17 +44,21 @@ pub(crate) struct Draft {
 #[derive(Debug, thiserror::Error)]
 pub enum SaveError {
     /// The file changed after it was read, probably because of a concurrent run.
-    #[error(
-        "{0} was modified during this run, probably by a concurrent run\nNo host was changed. Run the \
-         command again."
-    )]
+    #[error("{0} was modified during this run, probably by a concurrent run")]
     Changed(Utf8PathBuf),
     /// A file cannot be written.
-    #[error(
-        "cannot save the cluster's secrets and certificates\nMake sure that you have write access to \
-         their directories."
-    )]
+    #[error("cannot save the cluster's secrets and certificates")]
     File(#[from] io::Error),
+}
+
+impl Explain for SaveError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Changed(..) => error.with_help("No host was changed. Run the command again."),
+            Self::File(..) => error.with_help("Make sure that you have write access to their directories."),
+        }
+    }
 }
 
 impl Draft {

@@ -23,14 +23,14 @@ use crate::placeholder;
 use crate::resolve::Cluster;
 use crate::roles::VarKind;
 use crate::tls::Access;
-use model::diagnostic::{Diagnostic, Source, list};
+use model::diagnostic::{Diagnostic, Explain, Explanation, Source, list};
 use model::{LaterFormat, VarName};
 
 /// An error while loading secrets. No message contains a secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretsError {
     /// The file cannot be read.
-    #[error("cannot read the secrets file {path}\nCheck its owner and permissions.")]
+    #[error("cannot read the secrets file {path}")]
     File {
         /// The file.
         path: Utf8PathBuf,
@@ -55,6 +55,18 @@ pub enum SecretsError {
     /// The cryptographic library failed to generate random bytes.
     #[error("cannot generate a secret")]
     Random(#[from] openssl::error::ErrorStack),
+}
+
+impl Explain for SecretsError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::File { .. } => error.with_help("Check its owner and permissions."),
+            Self::Exposed(inner) => inner.explanation(),
+            Self::Later(_, later) => later.explanation().with_message(self),
+            Self::Diagnostics { .. } | Self::Random(..) => error,
+        }
+    }
 }
 
 /// Looks up an environment variable.

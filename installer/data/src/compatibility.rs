@@ -73,7 +73,7 @@ pub fn check(data: &Data, release: &Document) -> Result<Diagnostics, Diagnostics
         return Ok(diagnostics);
     };
     let text =
-        data.text(FILE).map_err(|error| Diagnostic::new(release.place(&["packages"]), error.to_string()))?;
+        data.text(FILE).map_err(|error| Diagnostic::explained(release.place(&["packages"]), error.into()))?;
     let table: Table = Document::read_whole(&text)?;
     let versions = packages.iter().map(|(name, package)| (name, package.version.as_str())).collect();
     for Incompatibility { package, problem, help } in table.incompatibilities(&versions) {

@@ -16,7 +16,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use include_dir::{Dir, include_dir};
 
 use model::Digest;
-use model::diagnostic::Source;
+use model::diagnostic::{Explain, Explanation, Source};
 
 static ROLES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../roles");
 static TEMPLATES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../templates");
@@ -42,28 +42,42 @@ struct File {
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
     /// The directory contains no data files.
-    #[error(
-        "{0} has no `roles`, `templates` or `specs` directory\nspecify a directory that contains at least \
-         one of these subdirectories"
-    )]
+    #[error("{0} has no `roles`, `templates` or `specs` directory")]
     NotData(Utf8PathBuf),
     /// The directory contains no role files.
-    #[error("{0} has no role files\nspecify the directory that contains files such as `web.toml`")]
+    #[error("{0} has no role files")]
     NoRoles(Utf8PathBuf),
     /// The data file does not exist.
     #[error("the data file {0} does not exist")]
     Missing(Utf8PathBuf),
     /// The file is not text.
-    #[error("{0} is not UTF-8 text\nsave it as UTF-8")]
+    #[error("{0} is not UTF-8 text")]
     NotText(String),
     /// An I/O error.
-    #[error("cannot read the data files in {directory}\nspecify an existing, readable directory")]
+    #[error("cannot read the data files in {directory}")]
     Unreadable {
         /// The directory.
         directory: Utf8PathBuf,
         /// The cause.
         source: io::Error,
     },
+}
+
+impl Explain for DataError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::NotData(..) => {
+                error.with_help("specify a directory that contains at least one of these subdirectories")
+            }
+            Self::NoRoles(..) => {
+                error.with_help("specify the directory that contains files such as `web.toml`")
+            }
+            Self::NotText(..) => error.with_help("save it as UTF-8"),
+            Self::Unreadable { .. } => error.with_help("specify an existing, readable directory"),
+            Self::Missing(..) => error,
+        }
+    }
 }
 
 impl Data {

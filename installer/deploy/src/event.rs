@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use facts::finding::Finding;
+use model::diagnostic::Explanation;
 use model::{Format, HostName, RoleName, UnitName};
 use planner::plan::{HostPlan, Step};
 
@@ -121,6 +122,9 @@ pub enum Event {
         duration: Duration,
         /// The error, if the step failed.
         error: Option<String>,
+        /// The help that `error` includes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        help: Option<String>,
     },
     /// The run is waiting for a transient condition to clear: a service is recovering from the restart of another
     /// service, or has not picked up a change yet.
@@ -216,6 +220,9 @@ pub struct HostReport {
     pub changes: usize,
     /// The error message, including its help text.
     pub error: Option<String>,
+    /// The help that `error` includes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub help: Option<String>,
     /// `status` only: the host's services, in start order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub services: Option<Vec<Service>>,
@@ -224,6 +231,13 @@ pub struct HostReport {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<usize>")]
     pub drift: Option<Json>,
+}
+
+impl HostReport {
+    pub fn new(name: HostName, outcome: Outcome, changes: usize, error: Option<&Explanation>) -> Self {
+        let (error, help) = (error.map(Explanation::to_string), error.and_then(Explanation::all_help));
+        Self { name, outcome, changes, error, help, services: None, drift: None }
+    }
 }
 
 /// A service on a host.

@@ -2,6 +2,8 @@
 
 use std::net::Ipv4Addr;
 
+use model::diagnostic::Explanation;
+
 /// The ID that matches a response to its query.
 const ID: [u8; 2] = [0x6d, 0x73];
 
@@ -23,14 +25,14 @@ pub fn query(name: &str) -> Vec<u8> {
 ///
 /// # Errors
 /// The response is invalid, or the server reports an error. The message says which.
-pub fn addresses(answer: &[u8]) -> Result<Vec<Ipv4Addr>, String> {
+pub fn addresses(answer: &[u8]) -> Result<Vec<Ipv4Addr>, Explanation> {
     let head = answer.get(..12).filter(|head| head[..2] == ID && head[2] & 0x80 != 0);
-    let Some(head) = head else { return Err("an invalid DNS response".to_owned()) };
+    let Some(head) = head else { return Err("an invalid DNS response".into()) };
     match head[3] & 15 {
         0 => {}
-        2 => return Err("SERVFAIL".to_owned()),
-        3 => return Err("NXDOMAIN: the name does not exist".to_owned()),
-        code => return Err(format!("DNS response code {code}")),
+        2 => return Err("SERVFAIL".into()),
+        3 => return Err("NXDOMAIN: the name does not exist".into()),
+        code => return Err(format!("DNS response code {code}").into()),
     }
     let short = || "a truncated DNS response".to_owned();
     let count = usize::from(head[6]) << 8 | usize::from(head[7]);
@@ -76,7 +78,7 @@ mod tests {
         assert_eq!(addresses(&answer), Ok(vec![[10, 0, 0, 1].into()]));
         assert!(addresses(&answer[..answer.len() - 1]).is_err());
         answer[3] = 3;
-        assert!(addresses(&answer).unwrap_err().contains("NXDOMAIN"));
+        assert!(addresses(&answer).unwrap_err().message.contains("NXDOMAIN"));
         assert!(addresses(&query("x")).is_err(), "a question is no answer");
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use config::roles::requires::Severity;
 use model::HostName;
-use model::diagnostic::beginning;
+use model::diagnostic::{Explanation, beginning};
 
 /// A check that is built into the tool, as opposed to one that a role's TOML file defines.
 #[derive(Debug, Clone, Copy)]
@@ -108,6 +108,23 @@ impl Finding {
             edge: None,
             settles_within: None,
         }
+    }
+
+    /// A finding that reports `error`, with its help.
+    pub fn explained(
+        name: impl Into<String>,
+        host: Option<&HostName>,
+        level: Level,
+        error: impl Into<Explanation>,
+    ) -> Self {
+        let error = error.into();
+        Self { remedy: error.all_help(), ..Self::new(name, host, level, error.without_help()) }
+    }
+
+    /// The finding as an error, whose message starts with the check's name.
+    pub fn explanation(&self) -> Explanation {
+        let message = format!("{}: {}", self.name, self.seen);
+        Explanation { message, help: self.remedy.clone(), ..Explanation::default() }
     }
 
     /// A finding that passed or failed.

@@ -133,7 +133,7 @@ fn judge(check: &HealthCheck, answer: &Answer) -> Option<String> {
         (Probe::Tcp, Answer::Bytes(_)) => Ok(String::new()),
         (Probe::Script { .. }, Answer::Failed { .. }) => Err(answer.absence_of_script()),
         (_, Answer::Nothing | Answer::Failed { .. }) => Err(answer.absence()),
-        (Probe::Http { .. } | Probe::Https { .. }, answer) => answer.body(),
+        (Probe::Http { .. } | Probe::Https { .. }, answer) => answer.body().map_err(|error| error.message),
         (Probe::Line { .. } | Probe::Script { .. }, answer) => Ok(answer.text().unwrap_or_default()),
     };
     let (asked, wanted) = match probe {

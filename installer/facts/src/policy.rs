@@ -3,6 +3,7 @@
 
 use super::{Answer, Facts, Question};
 use config::desired::DesiredHost;
+use model::diagnostic::Explanation;
 use policy::{Applied, Stored};
 
 impl Facts {
@@ -32,7 +33,7 @@ impl Answer {
     ///
     /// # Errors
     /// The script did not respond, or its output is invalid.
-    pub fn policy(&self) -> Result<Stored, String> {
+    pub fn policy(&self) -> Result<Stored, Explanation> {
         Stored::parse(&self.text().ok_or_else(|| self.absence_of_script())?)
     }
 }

@@ -12,6 +12,7 @@ use super::{NewPackage, Nonce, ParseFactsError, Trial, records, trial};
 use config::desired::{HealthCheck, Probe};
 use config::shell::{HOLD, LISTENS, joined};
 use model::HostPath;
+use model::diagnostic::Explanation;
 use transport::Command;
 
 /// The shell function `ask_all`.
@@ -341,17 +342,17 @@ impl Answer {
     ///
     /// # Errors
     /// The response is missing, truncated or not HTTP, or has another status. The message says which.
-    pub fn body(&self) -> Result<String, String> {
+    pub fn body(&self) -> Result<String, Explanation> {
         if self.is_truncated() {
-            return Err("the response exceeds the limit of 16 MiB".to_owned());
+            return Err("the response exceeds the limit of 16 MiB".into());
         }
         let Some(text) = self.text().filter(|text| !text.is_empty()) else {
-            return Err(self.absence());
+            return Err(self.absence().into());
         };
         match http_answer(&text) {
             Some((200, body)) => Ok(body.to_owned()),
-            Some((status, _)) => Err(format!("HTTP status {status}")),
-            None => Err("an invalid HTTP response".to_owned()),
+            Some((status, _)) => Err(format!("HTTP status {status}").into()),
+            None => Err("an invalid HTTP response".into()),
         }
     }
 

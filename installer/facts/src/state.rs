@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{Answer, Environment, MountState, Space, System};
 use config::receipt::Receipt;
+use model::diagnostic::Explanation;
 use model::{
     Digest, FactName, HostPath, Interned, Mode, Nevra, OsRelease, PackageName, SettingName, UnitName,
 };
@@ -95,7 +96,7 @@ pub struct Facts {
     /// pool.
     pub settings: BTreeMap<SettingName, SettingFacts>,
     /// The stored network policy, or why it is unknown; `None` if it was not queried.
-    pub policy: Option<Arc<Result<Stored, String>>>,
+    pub policy: Option<Arc<Result<Stored, Explanation>>>,
     /// The size in bytes of each file in the directory to which packages are uploaded.
     pub cache: BTreeMap<String, u64>,
     /// The current content of each managed block, by file. A managed block is the section that the tool maintains in a

@@ -8,7 +8,7 @@ use camino::Utf8PathBuf;
 use ipnet::Ipv4Net;
 use local::program::ProgramError;
 
-use model::diagnostic::with_causes;
+use model::diagnostic::{Explain, Explanation};
 
 /// Why a lab command failed. The message includes help.
 #[derive(Debug, thiserror::Error)]
@@ -17,22 +17,19 @@ pub enum Error {
     #[error("{0}")]
     Missing(Missing),
     /// Another run of this tool holds the lab's lock.
-    #[error("the lab in {dir} is locked by another run\nwait for that run to finish, then try again")]
+    #[error("the lab in {dir} is locked by another run")]
     Locked {
         /// The lab directory.
         dir: Utf8PathBuf,
     },
     /// There is no lab in this directory.
-    #[error("there is no lab in {dir}\ncreate one with `lab up --dir {dir}`")]
+    #[error("there is no lab in {dir}")]
     NoLab {
         /// The directory in which a lab was expected.
         dir: Utf8PathBuf,
     },
     /// The directory contains files that the lab would overwrite.
-    #[error(
-        "{dir} contains {found}, which does not belong to a lab and would be overwritten\npass --dir with \
-         a dedicated directory"
-    )]
+    #[error("{dir} contains {found}, which does not belong to a lab and would be overwritten")]
     NotEmpty {
         /// The directory that was chosen for the lab.
         dir: Utf8PathBuf,
@@ -40,7 +37,7 @@ pub enum Error {
         found: &'static str,
     },
     /// No host of the lab has this name.
-    #[error("the lab in {dir} has no host `{name}`\n{help}")]
+    #[error("the lab in {dir} has no host `{name}`")]
     UnknownHost {
         /// The lab directory.
         dir: Utf8PathBuf,
@@ -50,7 +47,7 @@ pub enum Error {
         help: String,
     },
     /// The command needs a running host.
-    #[error("{name} is not running\nboot it with `lab up --dir {dir}`")]
+    #[error("{name} is not running")]
     NotRunning {
         /// The name of the host that is not running.
         name: String,
@@ -58,10 +55,7 @@ pub enum Error {
         dir: Utf8PathBuf,
     },
     /// The existing lab uses a different subnet from the requested one.
-    #[error(
-        "the lab in {dir} already uses the subnet {is}, not {asked}\nremove the lab with `lab down --dir \
-         {dir}` first, or pass another --dir"
-    )]
+    #[error("the lab in {dir} already uses the subnet {is}, not {asked}")]
     OtherSubnet {
         /// The lab directory.
         dir: Utf8PathBuf,
@@ -71,10 +65,7 @@ pub enum Error {
         asked: Ipv4Net,
     },
     /// The subnet is in use on this machine.
-    #[error(
-        "the subnet {subnet} overlaps {other}, which this machine reaches through {device}\nchoose \
-         another subnet with --subnet, for example {example}"
-    )]
+    #[error("the subnet {subnet} overlaps {other}, which this machine reaches through {device}")]
     Overlap {
         /// The requested subnet.
         subnet: Ipv4Net,
@@ -88,7 +79,7 @@ pub enum Error {
     /// The subnet is too small for the hosts.
     #[error(
         "the subnet {subnet} is too small for {hosts} hosts, because the lab assigns addresses from \
-         {first} upward\nchoose a larger subnet with --subnet"
+         {first} upward"
     )]
     SubnetTooSmall {
         /// The lab's subnet.
@@ -101,8 +92,7 @@ pub enum Error {
     /// The machine's limit of inotify instances would be exceeded.
     #[error(
         "{hosts} more hosts would exceed this machine's limit of {limit} inotify instances, of which \
-         {used} are in use\nraise the limit with `sysctl -w fs.inotify.max_user_instances={enough}`, or \
-         remove another lab first"
+         {used} are in use"
     )]
     Inotify {
         /// The number of additional hosts that would be booted.
@@ -115,22 +105,16 @@ pub enum Error {
         enough: usize,
     },
     /// The number of masters is even.
-    #[error(
-        "the number of masters must be odd, but is {masters}: an even number adds no fault \
-         tolerance\npass an odd number to --masters, for example 1 or 3"
-    )]
+    #[error("the number of masters must be odd, but is {masters}: an even number adds no fault tolerance")]
     EvenMasters {
         /// The number of masters.
         masters: usize,
     },
     /// The lab would have no hosts.
-    #[error("a lab needs at least one host\npass --masters or --agents")]
+    #[error("a lab needs at least one host")]
     NoHosts,
     /// The base image of a host was deleted.
-    #[error(
-        "the base image {image} of {name} no longer exists\nRecreate the lab with `lab down --dir {dir}` \
-         and `lab up --dir {dir}`."
-    )]
+    #[error("the base image {image} of {name} no longer exists")]
     ImageGone {
         /// The name of the host whose base image is missing.
         name: String,
@@ -140,10 +124,7 @@ pub enum Error {
         dir: Utf8PathBuf,
     },
     /// The base image cannot be created.
-    #[error(
-        "building the base image failed; last lines of {log}:\n{tail}\ncheck that a Debian mirror is \
-         reachable (--mirror selects another), and that 1 GB of disk space is free"
-    )]
+    #[error("building the base image failed; last lines of {log}:\n{tail}")]
     Image {
         /// The path of the image build's log.
         log: Utf8PathBuf,
@@ -151,9 +132,7 @@ pub enum Error {
         tail: String,
     },
     /// A host terminated during boot.
-    #[error(
-        "{name} exited during boot; last lines of {log}:\n{tail}\nfix the cause, then run `lab up` again"
-    )]
+    #[error("{name} exited during boot; last lines of {log}:\n{tail}")]
     Ended {
         /// The name of the host that terminated.
         name: String,
@@ -163,7 +142,7 @@ pub enum Error {
         tail: String,
     },
     /// A wait for a condition, such as a host finishing its boot, timed out.
-    #[error("timed out after {}s waiting for {what}; last state: {last}\n{remedy}", limit.as_secs())]
+    #[error("timed out after {}s waiting for {what}; last state: {last}", limit.as_secs())]
     TimedOut {
         /// What was waited for, as a phrase that completes "waiting for …".
         what: String,
@@ -181,10 +160,7 @@ pub enum Error {
     #[error(transparent)]
     Program(#[from] ProgramError),
     /// The lab's state file is invalid.
-    #[error(
-        "{path} is not a valid lab state file\nif another version of the tool created the lab, remove the \
-         lab with that version"
-    )]
+    #[error("{path} is not a valid lab state file")]
     Record {
         /// The path of the state file.
         path: Utf8PathBuf,
@@ -201,7 +177,7 @@ pub enum Error {
         later: model::LaterFormat,
     },
     /// A path is not UTF-8.
-    #[error("the path {0} is not valid UTF-8\nchoose another directory with --dir")]
+    #[error("the path {0} is not valid UTF-8")]
     Path(String),
     /// An I/O error.
     #[error("{doing} failed")]
@@ -212,6 +188,51 @@ pub enum Error {
         #[source]
         source: std::io::Error,
     },
+}
+
+impl Explain for Error {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Missing(missing) => missing.help().fold(error, Explanation::with_help),
+            Self::Locked { .. } => error.with_help("wait for that run to finish, then try again"),
+            Self::NoLab { dir } => error.with_help(format!("create one with `lab up --dir {dir}`")),
+            Self::NotEmpty { .. } => error.with_help("pass --dir with a dedicated directory"),
+            Self::UnknownHost { help, .. } => error.with_help(help),
+            Self::NotRunning { dir, .. } => error.with_help(format!("boot it with `lab up --dir {dir}`")),
+            Self::OtherSubnet { dir, .. } => error.with_help(format!(
+                "remove the lab with `lab down --dir {dir}` first, or pass another --dir"
+            )),
+            Self::Overlap { example, .. } => {
+                error.with_help(format!("choose another subnet with --subnet, for example {example}"))
+            }
+            Self::SubnetTooSmall { .. } => error.with_help("choose a larger subnet with --subnet"),
+            Self::Inotify { enough, .. } => error.with_help(format!(
+                "raise the limit with `sysctl -w fs.inotify.max_user_instances={enough}`, or remove \
+                 another lab first"
+            )),
+            Self::EvenMasters { .. } => {
+                error.with_help("pass an odd number to --masters, for example 1 or 3")
+            }
+            Self::NoHosts => error.with_help("pass --masters or --agents"),
+            Self::ImageGone { dir, .. } => error
+                .with_help(format!("Recreate the lab with `lab down --dir {dir}` and `lab up --dir {dir}`.")),
+            Self::Image { .. } => error.with_help(
+                "check that a Debian mirror is reachable (--mirror selects another), and that 1 GB of \
+                 disk space is free",
+            ),
+            Self::Ended { .. } => error.with_help("fix the cause, then run `lab up` again"),
+            Self::TimedOut { remedy, .. } => error.with_help(remedy),
+            Self::Hosts(errors) => Explanation::all(errors.iter().map(Self::explanation)).unwrap_or(error),
+            Self::Program(inner) => inner.explanation(),
+            Self::Record { .. } => error.with_help(
+                "if another version of the tool created the lab, remove the lab with that version",
+            ),
+            Self::LaterRecord { later, .. } => later.explanation().with_message(self),
+            Self::Path(..) => error.with_help("choose another directory with --dir"),
+            Self::Io { .. } => error,
+        }
+    }
 }
 
 /// What this machine is missing to run a lab: programs, root privileges, or both.
@@ -236,13 +257,14 @@ impl fmt::Display for Missing {
                 "\n  not running as root, which is required to create namespaces, mounts and a bridge"
             )?;
         }
-        if let Some(install) = &self.install {
-            write!(f, "\ninstall the missing packages: {install}")?;
-        }
-        if self.root {
-            write!(f, "\nrun the same command as root, for example with sudo")?;
-        }
         Ok(())
+    }
+}
+
+impl Missing {
+    fn help(&self) -> impl Iterator<Item = String> {
+        let install = self.install.iter().map(|install| format!("install the missing packages: {install}"));
+        install.chain(self.root.then(|| "run the same command as root, for example with sudo".to_owned()))
     }
 }
 
@@ -311,6 +333,6 @@ pub(super) fn tail(text: &str, lines: usize) -> String {
 
 /// Joins the errors of several hosts, with their causes, into one text.
 fn join(errors: &[Error]) -> String {
-    let texts: Vec<String> = errors.iter().map(|error| with_causes(error)).collect();
+    let texts: Vec<String> = errors.iter().map(Error::to_string).collect();
     texts.join("\n")
 }

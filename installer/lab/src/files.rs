@@ -233,6 +233,7 @@ mod tests {
     use super::*;
     use crate::inventory::tests::contents;
     use crate::names::LabId;
+    use model::diagnostic::Explain as _;
 
     fn lab(dir: &Utf8Path) -> (Layout, Record) {
         let layout = Layout::of(dir).unwrap();
@@ -299,7 +300,7 @@ mod tests {
         fs_err::write(dir.join("notes"), "").unwrap();
         layout.check_unused().unwrap();
         fs_err::write(layout.inventory(), "").unwrap();
-        let error = layout.check_unused().unwrap_err().to_string();
+        let error = layout.check_unused().unwrap_err().explanation().to_string();
         assert!(error.contains("contains inventory.toml, which does not belong to a lab"), "{error}");
     }
 

@@ -56,12 +56,13 @@ fn used() -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     #[test]
     fn too_many_hosts_are_refused_with_what_helps() {
         assert!(compare(10, 78, 128).is_ok());
         assert!(compare(0, 128, 128).is_ok());
-        insta::assert_snapshot!(compare(10, 79, 128).unwrap_err(), @r"
+        insta::assert_snapshot!(compare(10, 79, 128).unwrap_err().explanation(), @r"
         10 more hosts would exceed this machine's limit of 128 inotify instances, of which 79 are in use
         raise the limit with `sysctl -w fs.inotify.max_user_instances=512`, or remove another lab first
         ");

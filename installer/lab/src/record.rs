@@ -179,6 +179,7 @@ pub(super) fn random_id() -> Result<String, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     fn record(subnet: &str) -> Record {
         Record::new(LabId::of(Utf8Path::new("/lab")), subnet.parse().unwrap())
@@ -234,7 +235,7 @@ mod tests {
     #[test]
     fn a_subnet_has_an_end() {
         let error = record("10.1.2.0/25").grow(3, 30).unwrap_err();
-        insta::assert_snapshot!(error, @r"
+        insta::assert_snapshot!(error.explanation(), @r"
         the subnet 10.1.2.0/25 is too small for 33 hosts, because the lab assigns addresses from 10.1.2.101 upward
         choose a larger subnet with --subnet
         ");
@@ -244,7 +245,7 @@ mod tests {
     #[test]
     fn masters_are_an_odd_number() {
         let mut record = record("172.24.197.0/24");
-        insta::assert_snapshot!(record.clone().grow(2, 0).unwrap_err(), @r"
+        insta::assert_snapshot!(record.clone().grow(2, 0).unwrap_err().explanation(), @r"
         the number of masters must be odd, but is 2: an even number adds no fault tolerance
         pass an odd number to --masters, for example 1 or 3
         ");
@@ -257,11 +258,11 @@ mod tests {
     fn an_unknown_name_gets_a_suggestion() {
         let mut record = record("172.24.197.0/24");
         record.grow(1, 1).unwrap();
-        insta::assert_snapshot!(record.host("agnet-1", Utf8Path::new(".lab")).unwrap_err(), @"
+        insta::assert_snapshot!(record.host("agnet-1", Utf8Path::new(".lab")).unwrap_err().explanation(), @"
         the lab in .lab has no host `agnet-1`
         did you mean `agent-1`?
         ");
-        insta::assert_snapshot!(record.host("db", Utf8Path::new(".lab")).unwrap_err(), @"
+        insta::assert_snapshot!(record.host("db", Utf8Path::new(".lab")).unwrap_err().explanation(), @"
         the lab in .lab has no host `db`
         the hosts are `agent-1` and `master-1`
         ");

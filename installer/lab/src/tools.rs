@@ -101,19 +101,20 @@ fn is_there(program: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     #[test]
     fn everything_is_named_at_once() {
         let tools: Vec<&Tool> = TO_BOOT.iter().chain(TO_BUILD).collect();
         let some = |program: &str| !["systemd-nspawn", "debootstrap", "unshare", "setsid"].contains(&program);
-        insta::assert_snapshot!(missing(&tools, false, some, true).unwrap(), @r"
+        insta::assert_snapshot!(Error::Missing(missing(&tools, false, some, true).unwrap()).explanation(), @r"
         cannot run a lab on this machine:
           missing: systemd-nspawn, unshare, setsid, debootstrap
           not running as root, which is required to create namespaces, mounts and a bridge
         install the missing packages: apt-get install -y debootstrap systemd-container util-linux
         run the same command as root, for example with sudo
         ");
-        insta::assert_snapshot!(missing(&tools, true, some, false).unwrap(), @r"
+        insta::assert_snapshot!(Error::Missing(missing(&tools, true, some, false).unwrap()).explanation(), @r"
         cannot run a lab on this machine:
           missing: systemd-nspawn, unshare, setsid, debootstrap
         install the missing packages: dnf install -y debootstrap systemd-container util-linux

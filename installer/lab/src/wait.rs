@@ -48,6 +48,7 @@ pub(super) fn until<T>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     const SHORT: Duration = Duration::from_millis(1);
 
@@ -65,7 +66,7 @@ mod tests {
     fn gives_up_and_says_what_was_last_seen() {
         let result: Result<(), _> =
             until("the sun", "wait for morning", SHORT, 5 * SHORT, || Ok(Seen::NotYet("dark".to_owned())));
-        insta::assert_snapshot!(result.unwrap_err(), @r"
+        insta::assert_snapshot!(result.unwrap_err().explanation(), @r"
         timed out after 0s waiting for the sun; last state: dark
         wait for morning
         ");

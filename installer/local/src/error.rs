@@ -1,5 +1,7 @@
 //! Failed I/O operations.
 
+use model::diagnostic::Explain;
+
 /// An I/O error on this machine, with the operation that failed.
 #[derive(Debug, thiserror::Error)]
 #[error("{doing} failed")]
@@ -9,6 +11,8 @@ pub struct IoError {
     /// The cause.
     pub source: std::io::Error,
 }
+
+impl Explain for IoError {}
 
 impl IoError {
     /// Creates the error. `doing` is displayed as "`doing` failed".

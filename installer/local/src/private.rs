@@ -4,15 +4,13 @@ use std::io;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
 
 use camino::{Utf8Path, Utf8PathBuf};
+use model::diagnostic::{Explain, Explanation};
 
 /// Why a file that holds a secret was rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum Exposed {
     /// Other users can read or replace the file.
-    #[error(
-        "{path} may contain secrets, but its mode {mode:04o} lets other users read or replace them\nRun \
-         `chmod {remedy} {path}`."
-    )]
+    #[error("{path} may contain secrets, but its mode {mode:04o} lets other users read or replace them")]
     Open {
         /// The path whose permissions are too open: the file, or its directory.
         path: Utf8PathBuf,
@@ -22,10 +20,7 @@ pub enum Exposed {
         remedy: &'static str,
     },
     /// Another user may have created the file or its directory.
-    #[error(
-        "{path} may contain secrets, but is owned by another user and is in a world-writable \
-         directory\nMove it to a directory that you own."
-    )]
+    #[error("{path} may contain secrets, but is owned by another user and is in a world-writable directory")]
     Planted {
         /// The path that another user owns: the file, or its directory.
         path: Utf8PathBuf,
@@ -33,6 +28,17 @@ pub enum Exposed {
     /// The file cannot be read.
     #[error(transparent)]
     Io(#[from] io::Error),
+}
+
+impl Explain for Exposed {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Open { remedy, path, .. } => error.with_help(format!("Run `chmod {remedy} {path}`.")),
+            Self::Planted { .. } => error.with_help("Move it to a directory that you own."),
+            Self::Io(..) => error,
+        }
+    }
 }
 
 fn mode(about: &std::fs::Metadata) -> u32 {
@@ -139,7 +145,7 @@ mod tests {
         ] {
             fs_err::set_permissions(&file, Permissions::from_mode(of_file)).unwrap();
             fs_err::set_permissions(directory, Permissions::from_mode(of_directory)).unwrap();
-            let said = read_private(&file).map_err(|error| error.to_string());
+            let said = read_private(&file).map_err(|error| error.explanation().to_string());
             match remedy {
                 None => assert_eq!(said.unwrap(), b"secret"),
                 Some(remedy) => assert!(said.unwrap_err().contains(remedy), "{of_file:o} {of_directory:o}"),

@@ -10,6 +10,7 @@ use camino::Utf8Path;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::proxy;
+use model::diagnostic::Explain;
 
 /// Why a local program failed.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +39,8 @@ pub enum ProgramError {
         stderr: String,
     },
 }
+
+impl Explain for ProgramError {}
 
 /// Returns a command for the program `name` with a clean environment. Only `PATH` and the proxy settings are inherited.
 pub fn command(name: &str) -> Command {

@@ -2,22 +2,23 @@
 
 use std::thread::{Builder, JoinHandle};
 
-/// The operating system could not create a thread. The message includes help.
+use model::diagnostic::{Explain, Explanation};
+
+/// The operating system could not create a thread.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("{}\n{}", self.cause(), Self::HELP)]
+#[error("cannot start another thread on this machine: {0}")]
 pub struct NoThread(String);
 
-impl NoThread {
-    /// How to fix the error.
-    pub const HELP: &str = "raise the virtual memory limit (`ulimit -v`) or the process limit \
-        (`ulimit -u`, or the container's limit), or lower --forks";
-
-    /// The message without [`Self::HELP`].
-    pub fn cause(&self) -> String {
-        format!("cannot start another thread on this machine: {}", self.0)
+impl Explain for NoThread {
+    fn explanation(&self) -> Explanation {
+        Explanation::of(self).with_help(
+            "raise the virtual memory limit (`ulimit -v`) or the process limit (`ulimit -u`, or the \
+             container's limit), or lower --forks",
+        )
     }
+}
 
-    /// Creates the error from its cause.
+impl NoThread {
     pub fn new(cause: impl ToString) -> Self {
         Self(cause.to_string())
     }

@@ -7,7 +7,7 @@ use std::num::NonZeroU64;
 
 use serde::Deserialize;
 
-use crate::diagnostic::Explanation;
+use crate::diagnostic::{Explain, Explanation};
 
 /// The format version that the tool writes for one kind of file. The tool can read this format version and all earlier
 /// ones.
@@ -18,15 +18,14 @@ pub struct Format(pub u32);
 ///
 /// The message is meant to follow the file name: `{path} {error}`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{}", self.explanation())]
+#[error("{}", self.explanation().message)]
 pub struct LaterFormat {
     found: u64,
     known: u32,
 }
 
-impl LaterFormat {
-    /// The cause and the help, as separate fields.
-    pub fn explanation(&self) -> Explanation {
+impl Explain for LaterFormat {
+    fn explanation(&self) -> Explanation {
         let Self { found, known } = self;
         let cause = format!(
             "was written by a later version of calico-mesos-install: it has format {found}, but version \
@@ -87,7 +86,7 @@ mod tests {
         assert_eq!(Format(2).of_json(br#"{"format": 2, "a": []}"#), Ok(2));
         assert_eq!(Format(2).of_toml("format = 2\n[a]\n"), Ok(2));
         assert!(Format(2).of_json(br#"{"format": 4294967297}"#).is_err());
-        let refusal = Format(2).of_toml("format = 3\n").unwrap_err().to_string();
+        let refusal = Format(2).of_toml("format = 3\n").unwrap_err().explanation().to_string();
         assert!(refusal.contains("it has format 3") && refusal.ends_with("upgrade the tool."), "{refusal}");
     }
 }

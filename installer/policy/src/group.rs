@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use model::diagnostic::{Explain, Explanation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +63,12 @@ pub struct NameError {
     name: String,
     /// The help text.
     pub help: String,
+}
+
+impl Explain for NameError {
+    fn explanation(&self) -> Explanation {
+        Explanation::of(self).with_help(&self.help)
+    }
 }
 
 /// Checks a name against Felix's `VALID_ID_RE`. Felix ignores a whole profile that contains an invalid name.
@@ -173,12 +180,12 @@ impl From<Group> for String {
 }
 
 impl TryFrom<String> for Group {
-    type Error = String;
+    type Error = Explanation;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, Explanation> {
         let group =
             text.split_once(' ').and_then(|(kind, name)| Self::new(Kind::of_keyword(kind)?, name).ok());
-        group.ok_or_else(|| format!("`{text}` is neither a netgroup nor a network"))
+        group.ok_or_else(|| format!("`{text}` is neither a netgroup nor a network").into())
     }
 }
 
@@ -245,11 +252,11 @@ impl From<Tag> for String {
 }
 
 impl TryFrom<String> for Tag {
-    type Error = String;
+    type Error = Explanation;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, Explanation> {
         match text.strip_prefix("tag ") {
-            Some(name) => Self::new(name).map_err(|error| error.to_string()),
+            Some(name) => Self::new(name).map_err(Explanation::from),
             None => Group::try_from(text).map(Self::Group),
         }
     }

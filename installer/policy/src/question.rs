@@ -11,14 +11,20 @@ use super::group::{Group, Kind};
 use super::party::Party;
 use super::syntax::cidr;
 use model::HostName;
-use model::diagnostic::{alternatives, suggestion};
+use model::diagnostic::{Explain, Explanation, alternatives, suggestion};
 
 /// The error for an endpoint name that matches no task group, host or address, or that is ambiguous.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{message}\n{help}")]
+#[error("{message}")]
 pub struct PartyError {
     message: String,
     help: String,
+}
+
+impl Explain for PartyError {
+    fn explanation(&self) -> Explanation {
+        Explanation::of(self).with_help(&self.help)
+    }
 }
 
 fn error(message: String, help: impl Into<String>) -> PartyError {

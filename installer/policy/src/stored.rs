@@ -10,7 +10,7 @@ use super::profile::{Direction, Policy, Profile};
 use super::rule::{Action, Ports, Protocol, Rule, Side};
 use super::syntax::{cidr, port_range};
 use super::{MOST_GROUPS, MOST_RULES};
-use model::diagnostic::beginning;
+use model::diagnostic::{Explanation, beginning};
 
 /// The factor by which a running cluster may exceed the inventory's limits on groups and rules. The margin allows for
 /// profiles that were created manually.
@@ -66,15 +66,17 @@ impl Stored {
     ///
     /// # Errors
     /// The reason why the policy could not be read.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, Explanation> {
         // Bound the size before parsing by counting JSON objects: one for each rule, and two for each profile.
         if text.matches('{').count() > HEADROOM * (MOST_RULES + 2 * MOST_GROUPS) {
-            return Err(format!("the cluster has more than {} rules", HEADROOM * MOST_RULES));
+            return Err(format!("the cluster has more than {} rules", HEADROOM * MOST_RULES).into());
         }
         let (mut profiles, names, unusable) = match serde_json::from_str(text) {
             Ok(Output::Policy { profiles, networks, unusable }) => (profiles, networks, unusable),
-            Ok(Output::Error(cause)) => return Err(beginning(cause)),
-            Err(_) => return Err(beginning(format!("unexpected response from the host: `{}`", text.trim()))),
+            Ok(Output::Error(cause)) => return Err(beginning(cause).into()),
+            Err(_) => {
+                return Err(beginning(format!("unexpected response from the host: `{}`", text.trim())).into());
+            }
         };
         let network =
             |(id, name): (&String, &String)| Some((id.clone(), Group::new(Kind::Network, name).ok()?));

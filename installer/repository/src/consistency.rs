@@ -68,6 +68,7 @@ impl PackageSet {
 mod tests {
     use super::*;
     use crate::PackageBuild;
+    use model::diagnostic::Explain as _;
 
     fn set() -> PackageSet {
         let mut mesos = PackageBuild::new("0.28.2", Digest::of("mesos"));
@@ -89,7 +90,8 @@ mod tests {
     fn problem(change: impl FnOnce(&mut Manifest)) -> String {
         let mut set = set();
         change(&mut set.manifest);
-        let text = set.verify_consistency().map_or_else(|error| error.to_string(), |()| String::new());
+        let text =
+            set.verify_consistency().map_or_else(|error| error.explanation().to_string(), |()| String::new());
         text.lines().next().unwrap_or_default().to_owned()
     }
 

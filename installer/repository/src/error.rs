@@ -4,16 +4,13 @@ use std::fmt;
 
 use camino::Utf8PathBuf;
 use local::program::ProgramError;
+use model::diagnostic::{Explain, Explanation};
 
 /// Why a package repository cannot be used. The message includes help.
 #[derive(Debug, thiserror::Error)]
 pub enum RepositoryError {
     /// The repository does not contain the release.
-    #[error(
-        "{directory} has no packages for release `{release}`\nBuild them: calico-mesos-install build \
-         --release {release} --out {directory}\nIf they are in another directory, set `repo` under \
-         [packages]."
-    )]
+    #[error("{directory} has no packages for release `{release}`")]
     Empty {
         /// The repository's directory.
         directory: Utf8PathBuf,
@@ -21,7 +18,7 @@ pub enum RepositoryError {
         release: String,
     },
     /// A file cannot be read.
-    #[error("cannot read {file}\nIf it is damaged, rebuild the packages: calico-mesos-install build")]
+    #[error("cannot read {file}")]
     Read {
         /// The file.
         file: Utf8PathBuf,
@@ -38,7 +35,7 @@ pub enum RepositoryError {
         later: model::LaterFormat,
     },
     /// A manifest is invalid.
-    #[error("{file} is not a valid build manifest\nDelete its directory and rebuild the packages.")]
+    #[error("{file} is not a valid build manifest")]
     Manifest {
         /// The path of the manifest, `build.json`.
         file: Utf8PathBuf,
@@ -47,10 +44,7 @@ pub enum RepositoryError {
         source: serde_json::Error,
     },
     /// A `build.json` refers to a file outside its directory.
-    #[error(
-        "{file} lists `{named}`, which is outside its directory\nRebuild the packages, or copy the \
-         repository again from the machine that built it."
-    )]
+    #[error("{file} lists `{named}`, which is outside its directory")]
     Outside {
         /// The path of the manifest, `build.json`.
         file: Utf8PathBuf,
@@ -60,7 +54,7 @@ pub enum RepositoryError {
     /// A `build.json` does not list the digests of the `repodata/` files, which package mirrors serve to hosts.
     #[error(
         "build.json in {directory} does not list the repository metadata (repodata), which package \
-         mirrors need\nRun the same `calico-mesos-install build --sign` command again to add the metadata."
+         mirrors need"
     )]
     NoRepodata {
         /// The directory that contains the manifest and its packages.
@@ -70,8 +64,7 @@ pub enum RepositoryError {
     /// indicates.
     #[error(
         "the packages in {directory} were built for {built_for}, which does not match the directory's \
-         path\nCopy the repository again from the machine that built it, or rebuild the packages into that \
-         directory."
+         path"
     )]
     Misplaced {
         /// The directory that contains the packages.
@@ -80,20 +73,13 @@ pub enum RepositoryError {
         built_for: String,
     },
     /// A file that should hold a package signing key contains no OpenPGP public key.
-    #[error(
-        "{file} contains no OpenPGP public key\nExport the key that was passed to `build --sign`: gpg \
-         --armor --export KEY >{file}"
-    )]
+    #[error("{file} contains no OpenPGP public key")]
     NoKey {
         /// The file.
         file: Utf8PathBuf,
     },
     /// A file has no valid signature from a key that the inventory accepts.
-    #[error(
-        "{file} {fault}, but [packages] keys accepts only {keys}\n\
-         Build with `--sign` and an accepted key, copy the repository again from the machine that built it, or add the \
-         key to the inventory."
-    )]
+    #[error("{file} {fault}, but [packages] keys accepts only {keys}")]
     Signature {
         /// The file that failed signature verification.
         file: Utf8PathBuf,
@@ -103,12 +89,11 @@ pub enum RepositoryError {
         keys: String,
     },
     /// gpg or rpm is missing on this machine.
-    #[error("cannot verify signatures\nInstall gpg and rpm on this machine: apt-get install gnupg rpm")]
+    #[error("cannot verify signatures")]
     Verifier(#[source] ProgramError),
     /// An RPM differs from the one that was built.
     #[error(
-        "{file} is not the package that was built: its {what} is {found}, but build.json lists \
-         {expected}\nRebuild it, or copy the repository again from the machine that built it."
+        "{file} is not the package that was built: its {what} is {found}, but build.json lists {expected}"
     )]
     Differs {
         /// The RPM.
@@ -121,11 +106,7 @@ pub enum RepositoryError {
         expected: String,
     },
     /// The packages for one distribution and architecture do not all come from the same build.
-    #[error(
-        "the packages in {directory} are not from the same build: {problem}\nRebuild them into that \
-         directory, or copy the repository again from the machine that built it.\nTo install them anyway, \
-         pass --allow-mixed-builds."
-    )]
+    #[error("the packages in {directory} are not from the same build: {problem}")]
     Mixed {
         /// The directory that contains the packages.
         directory: Utf8PathBuf,
@@ -133,11 +114,7 @@ pub enum RepositoryError {
         problem: String,
     },
     /// The repository has no packages for the host's distribution and architecture.
-    #[error(
-        "release `{release}` in {directory} has no packages for {host}, only for {known}\nBuild them with \
-         that distribution's profile: calico-mesos-install build --release {release} --distro PROFILE \
-         --out {directory}"
-    )]
+    #[error("release `{release}` in {directory} has no packages for {host}, only for {known}")]
     NoSet {
         /// The repository's directory.
         directory: Utf8PathBuf,
@@ -148,6 +125,54 @@ pub enum RepositoryError {
         /// The distributions and architectures for which the repository does have packages.
         known: String,
     },
+}
+
+impl Explain for RepositoryError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Empty { release, directory } => error.with_help(format!(
+                "Build them: calico-mesos-install build --release {release} --out {directory}\nIf they \
+                 are in another directory, set `repo` under [packages]."
+            )),
+            Self::Read { .. } => {
+                error.with_help("If it is damaged, rebuild the packages: calico-mesos-install build")
+            }
+            Self::Later { later, .. } => later.explanation().with_message(self),
+            Self::Manifest { .. } => error.with_help("Delete its directory and rebuild the packages."),
+            Self::Outside { .. } => error.with_help(
+                "Rebuild the packages, or copy the repository again from the machine that built it.",
+            ),
+            Self::NoRepodata { .. } => error.with_help(
+                "Run the same `calico-mesos-install build --sign` command again to add the metadata.",
+            ),
+            Self::Misplaced { .. } => error.with_help(
+                "Copy the repository again from the machine that built it, or rebuild the packages into \
+                 that directory.",
+            ),
+            Self::NoKey { file } => error.with_help(format!(
+                "Export the key that was passed to `build --sign`: gpg --armor --export KEY >{file}"
+            )),
+            Self::Signature { .. } => error.with_help(
+                "Build with `--sign` and an accepted key, copy the repository again from the machine that \
+                 built it, or add the key to the inventory.",
+            ),
+            Self::Verifier(..) => {
+                error.with_help("Install gpg and rpm on this machine: apt-get install gnupg rpm")
+            }
+            Self::Differs { .. } => {
+                error.with_help("Rebuild it, or copy the repository again from the machine that built it.")
+            }
+            Self::Mixed { .. } => error.with_help(
+                "Rebuild them into that directory, or copy the repository again from the machine that \
+                 built it.\nTo install them anyway, pass --allow-mixed-builds.",
+            ),
+            Self::NoSet { release, directory, .. } => error.with_help(format!(
+                "Build them with that distribution's profile: calico-mesos-install build --release \
+                 {release} --distro PROFILE --out {directory}"
+            )),
+        }
+    }
 }
 
 /// Why a file failed signature verification.

@@ -273,8 +273,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-
-    use model::diagnostic::with_causes;
+    use model::diagnostic::Explain as _;
 
     const BYTES: &str = "not really an RPM";
 
@@ -351,7 +350,7 @@ mod tests {
         assert_eq!(repository.sets().len(), 3);
         assert_eq!(distro(&repository, "x86_64", "rocky").unwrap(), "el8");
         assert_eq!(distro(&repository, "x86_64", "debian").unwrap(), "debian12");
-        let error = distro(&repository, "aarch64", "debian").unwrap_err().to_string();
+        let error = distro(&repository, "aarch64", "debian").unwrap_err().explanation().to_string();
         insta::assert_snapshot!(error.replace(root.as_str(), "dist"), @r"
         release `lab` in dist has no packages for debian 1 aarch64, only for debian12 x86_64, el8 aarch64, el8 x86_64
         Build them with that distribution's profile: calico-mesos-install build --release lab --distro PROFILE --out dist
@@ -384,7 +383,7 @@ mod tests {
         std::os::unix::fs::symlink("/dev/zero", &package).unwrap();
         let set = PackageSet::open(&set).unwrap();
         assert_eq!(set.manifest.packages[0].size, 0);
-        let error = with_causes(&set.verify(&set.manifest.packages[0]).unwrap_err());
+        let error = set.verify(&set.manifest.packages[0]).unwrap_err().explanation().to_string();
         assert!(error.contains("not a regular file"), "{error}");
     }
 
@@ -397,7 +396,10 @@ mod tests {
             let other = root.join(place);
             fs_err::create_dir_all(other.parent().unwrap()).unwrap();
             fs_err::rename(&set, &other).unwrap();
-            let error = Repository::open(&root, &place[..place.find('/').unwrap()]).unwrap_err().to_string();
+            let error = Repository::open(&root, &place[..place.find('/').unwrap()])
+                .unwrap_err()
+                .explanation()
+                .to_string();
             let expected = format!("the packages in {other} were built for lab/debian12/x86_64, which");
             assert!(error.starts_with(&expected), "{error}");
             fs_err::rename(&other, &set).unwrap();
@@ -444,7 +446,11 @@ mod tests {
     #[test]
     fn an_empty_repository_names_the_command_that_fills_it() {
         let (_directory, root) = repository(&[]);
-        let error = Repository::open(&root, "lab").unwrap_err().to_string().replace(root.as_str(), "dist");
+        let error = Repository::open(&root, "lab")
+            .unwrap_err()
+            .explanation()
+            .to_string()
+            .replace(root.as_str(), "dist");
         insta::assert_snapshot!(error, @r"
         dist has no packages for release `lab`
         Build them: calico-mesos-install build --release lab --out dist
@@ -462,11 +468,11 @@ mod tests {
         set.verify(package).unwrap();
         let changed = BYTES.replace("really", "raelly");
         fs_err::write(set.path(package), &changed).unwrap();
-        let error = set.verify(package).unwrap_err().to_string();
+        let error = set.verify(package).unwrap_err().explanation().to_string();
         assert!(error.contains(&Digest::of(BYTES).to_string()), "{error}");
         assert!(error.contains(&Digest::of(&changed).to_string()), "{error}");
         fs_err::write(set.path(package), "short").unwrap();
-        let error = set.verify(package).unwrap_err().to_string().replace(root.as_str(), "dist");
+        let error = set.verify(package).unwrap_err().explanation().to_string().replace(root.as_str(), "dist");
         insta::assert_snapshot!(error, @r"
         dist/lab/debian12/x86_64/mesos.rpm is not the package that was built: its size is 5 bytes, but build.json lists 17 bytes
         Rebuild it, or copy the repository again from the machine that built it.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use model::HostName;
+use model::diagnostic::Explain as _;
 use rustix::net::{AddressFamily, SocketType};
 use transport::ssh::{Limits, SshConnector, SshOptions, Target};
 use transport::{Connector, Session, TransportError};
@@ -235,7 +236,7 @@ pub fn refusal(options: SshOptions) -> String {
         Ok(_) => panic!("connected"),
         Err(error) => {
             assert!(error.is_unreachable());
-            error.to_string()
+            error.explanation().to_string()
         }
     }
 }

@@ -10,7 +10,7 @@ pub mod ssh;
 
 pub use command::Command;
 
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain, Explanation};
 use model::{HostName, HostPath};
 
 /// The result of a finished remote command. A status other than 0 is a result, not an error.
@@ -97,12 +97,20 @@ pub trait Connector: Sync {
 
 /// Why a host could not be reached, or why a connection to it was lost.
 #[derive(Debug, thiserror::Error)]
-#[error("{explanation}")]
+#[error("{}", explanation.message)]
 pub struct TransportError {
     explanation: Explanation,
     kind: Kind,
     #[source]
     source: Option<Box<dyn std::error::Error + Send + Sync>>,
+}
+
+impl Explain for TransportError {
+    fn explanation(&self) -> Explanation {
+        let mut explanation = self.explanation.clone();
+        explanation.causes.extend(Explanation::of(self).causes);
+        explanation
+    }
 }
 
 /// The state of the connection when an error occurred.
@@ -118,7 +126,7 @@ enum Kind {
 
 impl From<local::NoThread> for TransportError {
     fn from(error: local::NoThread) -> Self {
-        Self::unreachable(Explanation::new(error.cause(), local::NoThread::HELP))
+        Self::unreachable(error)
     }
 }
 
@@ -144,11 +152,6 @@ impl TransportError {
     pub fn caused_by(mut self, source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
         self.source = Some(source.into());
         self
-    }
-
-    /// The error's message and its help text, as separate fields.
-    pub fn explanation(&self) -> &Explanation {
-        &self.explanation
     }
 
     /// Whether the host was never reached.

@@ -235,7 +235,7 @@ fn drain(cluster: &mut Cluster) -> String {
     assert_eq!(predicted, if cluster.done.is_empty() { result.clone() } else { Ok(()) });
     match result {
         Ok(()) => String::new(),
-        Err(Stop::Because(why)) => why.cause,
+        Err(Stop::Because(why)) => why.message,
         Err(Stop::Host) => "interrupted".to_owned(),
     }
 }
@@ -390,7 +390,7 @@ fn a_replica_ends_only_when_the_last_one_is_back() {
     cluster.app[0]["deployments"] = json!([{}]);
     let stopped = procedure("2 web.1 web.2", "1 web.1").run(&mut cluster);
     assert!(
-        matches!(stopped, Err(Stop::Because(why)) if why.cause.starts_with("timed out after 1m waiting for /web to have a ready task on another agent"))
+        matches!(stopped, Err(Stop::Because(why)) if why.message.starts_with("timed out after 1m waiting for /web to have a ready task on another agent"))
     );
     assert!(cluster.done.is_empty());
 }
@@ -423,5 +423,5 @@ fn a_split_ends_only_when_the_agent_has_registered_again() {
         )
     };
     assert_eq!(split(true), Ok(()));
-    assert!(matches!(split(false), Err(Stop::Because(why)) if why.cause.contains("has not re-registered")));
+    assert!(matches!(split(false), Err(Stop::Because(why)) if why.message.contains("has not re-registered")));
 }

@@ -124,8 +124,8 @@ fn a_record_cannot_lead_out_of_the_volumes() {
     assert!(
         Recovery::parse("/db", text.replace("db#data", "../..").as_bytes())
             .unwrap_err()
-            .cause
+            .message
             .contains("damaged")
     );
-    assert!(Recovery::parse("/db", br#"{"format": 2}"#).unwrap_err().cause.contains("later version"));
+    assert!(Recovery::parse("/db", br#"{"format": 2}"#).unwrap_err().message.contains("later version"));
 }

@@ -146,7 +146,9 @@ fn addresses(question: &Question, answer: Option<&Answer>) -> Result<BTreeSet<Ip
                 listed.filter_map(|address| address.as_str()?.parse().ok()).collect();
             if found.is_empty() { Err("cannot resolve the name".to_owned()) } else { Ok(found) }
         }
-        (_, Some(Answer::Bytes(bytes))) => Ok(dns::addresses(bytes)?.into_iter().map(IpAddr::from).collect()),
+        (_, Some(Answer::Bytes(bytes))) => {
+            Ok(dns::addresses(bytes).map_err(|error| error.message)?.into_iter().map(IpAddr::from).collect())
+        }
         _ => Err("no response over UDP".to_owned()),
     }
 }

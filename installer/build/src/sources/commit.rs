@@ -144,8 +144,7 @@ impl WantedCommit<'_> {
         self.context.started(from);
         let repository = git::fetch(own, from, self.commit).map_err(|error| match error {
             GitError::Problem(problem) => {
-                let cause = format!("cannot reach {from}: {}", problem.cause);
-                self.context.wanted.unreachable(Explanation { cause, ..problem })
+                self.context.wanted.unreachable(problem.prefixed(format!("cannot reach {from}: ")))
             }
             error => self.error(error, own),
         })?;

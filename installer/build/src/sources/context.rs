@@ -95,8 +95,10 @@ impl Context<'_> {
             }
         }
         failed.dedup();
-        let all =
-            |last: Explanation| Explanation { cause: [failed, vec![last.cause]].concat().join("; "), ..last };
+        let all = |last: Explanation| Explanation {
+            message: [failed, vec![last.message]].concat().join("; "),
+            ..last
+        };
         if *offline {
             return Err(self.wanted.unavailable(all(format!(
                 "{what} is not in the cache {store}, and --offline prevents downloading it"

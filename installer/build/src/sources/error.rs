@@ -5,13 +5,13 @@ use data::DataError;
 use local::IoError;
 use local::program::ProgramError;
 use model::PackageName;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain, Explanation};
 
 /// Why a source is unavailable. The message includes help.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
     /// The source is missing, does not match the release, or has no known checksum.
-    #[error("source `{name}` of package `{package}`: {problem}")]
+    #[error("source `{name}` of package `{package}`: {}", problem.message)]
     Unavailable {
         /// The package that needs the source.
         package: PackageName,
@@ -21,7 +21,7 @@ pub enum SourceError {
         problem: Explanation,
     },
     /// The source could not be downloaded from any mirror or from upstream.
-    #[error("source `{name}` of package `{package}`: {problem}")]
+    #[error("source `{name}` of package `{package}`: {}", problem.message)]
     Unreachable {
         /// The package that needs the source.
         package: PackageName,
@@ -42,6 +42,19 @@ pub enum SourceError {
     /// An I/O error on this machine.
     #[error(transparent)]
     Io(#[from] IoError),
+}
+
+impl Explain for SourceError {
+    fn explanation(&self) -> Explanation {
+        match self {
+            Self::Unavailable { problem, .. } => problem.clone().with_message(self),
+            Self::Unreachable { problem, .. } => problem.clone().with_message(self),
+            Self::Data(inner) => inner.explanation(),
+            Self::Process(inner) => inner.explanation(),
+            Self::Io(inner) => inner.explanation(),
+            Self::Changed(..) => Explanation::of(self),
+        }
+    }
 }
 
 impl SourceError {

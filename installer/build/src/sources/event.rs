@@ -41,6 +41,9 @@ pub enum SourceEvent {
         source: String,
         /// The error, with its help.
         error: String,
+        /// The help that `error` includes.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        help: Option<String>,
     },
 }
 

@@ -4,7 +4,6 @@ use super::context::Context;
 use super::event::ObtainedFile;
 use super::{Obtained, Options, SourceError, SourceEvent, SourceRequest};
 use data::Data;
-use model::diagnostic::with_causes;
 
 /// Obtains all sources, at most `workers` at once, and sends their events to `observe`. Files without a known digest
 /// are accepted. The results are in the order of `wanted`.
@@ -45,6 +44,9 @@ fn event(wanted: &SourceRequest<'_>, obtained: &Result<Obtained, SourceError>) -
             };
             SourceEvent::SourceObtained { source, how: *how, files: files.iter().map(file).collect() }
         }
-        Err(error) => SourceEvent::SourceFailed { source, error: with_causes(error) + &wanted.remedy() },
+        Err(error) => {
+            let error = wanted.explain(error);
+            SourceEvent::SourceFailed { source, error: error.to_string(), help: error.all_help() }
+        }
     }
 }

@@ -236,7 +236,7 @@ impl<'a> WantedFile<'a> {
         let help = "If upstream replaced the file and you trust the new one, update the checksum in the release \
              or the lock file.";
         let help = (!matches!(how, SourceLocation::Mirror)).then(|| help.to_owned());
-        Err(self.context.wanted.unavailable(Explanation { cause, help }))
+        Err(self.context.wanted.unavailable(Explanation { help, ..Explanation::from(cause) }))
     }
 
     pub(super) fn obtained(&self, how: SourceLocation, path: Utf8PathBuf, digest: Digest) -> Obtained {

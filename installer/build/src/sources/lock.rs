@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use model::{Digest, Format, LaterFormat};
 
-use model::diagnostic::{Diagnostics, Document, Source};
+use model::diagnostic::{Diagnostics, Document, Explain, Explanation, Source};
 
 const FORMAT: Format = Format(2);
 
@@ -40,6 +40,15 @@ pub enum LockError {
     /// The file was written by a newer version of the tool.
     #[error("{0} {1}")]
     Later(String, LaterFormat),
+}
+
+impl Explain for LockError {
+    fn explanation(&self) -> Explanation {
+        match self {
+            Self::Diagnostics(inner) => inner.explanation(),
+            Self::Later(_, later) => later.explanation().with_message(self),
+        }
+    }
 }
 
 /// The contents of a lock file: the digest and size of each source file, by URL.
@@ -96,6 +105,8 @@ pub struct Changed {
     is: Digest,
     is_size: u64,
 }
+
+impl Explain for Changed {}
 
 impl Lock {
     /// Parses a lock file.
@@ -173,7 +184,7 @@ mod tests {
         let mut lock = Lock::default();
         lock.add("https://a.example/x", seen("old")).unwrap();
         lock.add("https://a.example/x", seen("old")).unwrap();
-        let changed = lock.add("https://a.example/x", seen("newer")).unwrap_err().to_string();
+        let changed = lock.add("https://a.example/x", seen("newer")).unwrap_err().explanation().to_string();
         for part in ["https://a.example/x", &Digest::of("old").to_string(), &Digest::of("newer").to_string()]
         {
             assert!(changed.contains(part), "{changed}");
@@ -184,7 +195,8 @@ mod tests {
     #[test]
     fn errors_in_a_lock_are_told_with_their_place() {
         let text = "[\"https://a.example/x\"]\nsha256 = \"abc\"\nsize = 1\n";
-        let diagnostic = Lock::parse(&Source::new("sources.lock", text)).unwrap_err().to_string();
+        let diagnostic =
+            Lock::parse(&Source::new("sources.lock", text)).unwrap_err().explanation().to_string();
         assert!(diagnostic.starts_with("sources.lock:2:"), "{diagnostic}");
     }
 

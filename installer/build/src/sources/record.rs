@@ -5,6 +5,7 @@ use super::files::is_secure_url;
 use super::{Lock, LockOrigin, Locked, Options, Source, SourceError, SourceEvent, SourceRequest, given_file};
 use data::Data;
 use model::Digest;
+use model::diagnostic::Explanation;
 
 /// The result of [`record`].
 #[derive(Debug, Default)]
@@ -60,11 +61,11 @@ pub fn record(
         }
         recorded.failed += 1;
         let name = source.name.to_owned();
-        let error = format!(
-            "the URL does not use TLS, so the download could be modified in transit\nDownload and verify \
-             the file yourself, then pass it: --source {name}=FILE"
+        let error = Explanation::new(
+            "the URL does not use TLS, so the download could be modified in transit",
+            format!("Download and verify the file yourself, then pass it: --source {name}=FILE"),
         );
-        observe(SourceEvent::SourceFailed { source: name, error });
+        observe(SourceEvent::SourceFailed { source: name, error: error.to_string(), help: error.help });
     }
     for (source, result) in trusted.iter().zip(fetch(data, &trusted, options, workers, observe)?) {
         let Ok(obtained) = result else {

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::SourceError;
 use super::image_name::{self, Image};
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain as _, Explanation};
 use model::{Digest, PackageName};
 
 /// The source of a component.
@@ -241,22 +241,17 @@ pub struct SourceRequest<'a> {
 }
 
 impl SourceRequest<'_> {
-    /// Returns a help line, preceded by a newline, that explains how to supply the source instead of downloading it.
-    /// Returns an empty string for sources that cannot be overridden, and for those whose own error message already
-    /// gives this advice.
-    pub fn remedy(&self) -> String {
-        let name = self.name;
+    /// Adds help on supplying this source by hand to `error`.
+    pub fn explain(&self, error: &SourceError) -> Explanation {
+        let (name, error) = (self.name, error.explanation());
         match (self.source, self.source.file()) {
-            (Source::Git { .. }, _) => {
-                format!(
-                    "\nTo avoid the download, supply a clone: --source {name}=DIR, or {name}.git in a \
-                     --mirror directory"
-                )
-            }
-            (Source::Download { .. } | Source::Image { .. }, Some(file)) => {
-                format!("\nTo avoid the download, supply a copy of {file}: --source {name}=FILE")
-            }
-            _ => String::new(),
+            (Source::Git { .. }, _) => error.with_help(format!(
+                "To avoid the download, supply a clone: --source {name}=DIR, or {name}.git in a --mirror \
+                 directory"
+            )),
+            (Source::Download { .. } | Source::Image { .. }, Some(file)) => error
+                .with_help(format!("To avoid the download, supply a copy of {file}: --source {name}=FILE")),
+            _ => error,
         }
     }
 

@@ -11,7 +11,7 @@ use config::desired::DesiredHost;
 use config::inventory::Inventory;
 use config::resolve::Cluster;
 use facts::Facts;
-use model::diagnostic::{Explanation, suggestion};
+use model::diagnostic::{Explain as _, Explanation, suggestion};
 use planner::plan::{self, HostPlan, PlanError};
 use repository::{PackageSet, Repository, signature};
 
@@ -59,7 +59,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let packages = match &repository {
         Ok(repository) => Some(pick(repository.sets(), args.distro.as_deref())?),
         Err(error) => {
-            eprintln!("{error}\nThe steps list packages without their versions.");
+            eprintln!("{}\nThe steps list packages without their versions.", error.explanation());
             None
         }
     };

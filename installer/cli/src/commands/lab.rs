@@ -281,9 +281,9 @@ fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
 
 fn with_settings_of_init(contents: Contents, data: &data::Data) -> Result<Contents, Failure> {
     contents.with_settings_of(&init::default_inventory(data)?).map_err(|error| {
-        Failure::usage(format!(
-            "cannot parse the inventory that `init` prints: {error}fix {}",
-            init::TEMPLATE
+        Failure::usage(Explanation::new(
+            format!("cannot parse the inventory that `init` prints: {error}").trim_end(),
+            format!("fix {}", init::TEMPLATE),
         ))
     })
 }

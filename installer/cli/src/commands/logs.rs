@@ -22,7 +22,7 @@ use deploy::host::{Cancel, HostError};
 use deploy::run::{HostRun, outcome_of};
 use facts::redact::Redactor;
 use facts::{Logs, LogsQuery};
-use model::diagnostic::{Explanation, Spanned, parse_duration, quantity, with_causes};
+use model::diagnostic::{Explain as _, Explanation, Spanned, parse_duration, quantity};
 
 /// The maximum number of hosts whose logs are in memory at once, unless `--forks` is given.
 const FORKS: usize = 8;
@@ -126,7 +126,7 @@ fn make_directory(directory: &Utf8Path) -> io::Result<()> {
 /// Collects the logs of one host into the output directory, and returns a report that says whether that succeeded.
 fn report(cluster: &Cluster, host: &mut HostRun<'_>, args: &Args, cancel: &Cancel) -> HostReport {
     let (name, desired) = (host.name().clone(), host.desired().clone());
-    let described = |error: &HostError| (outcome_of(error), Some(with_causes(error)));
+    let described = |error: &HostError| (outcome_of(error), Some(error.explanation()));
     let (outcome, error) = match &mut host.connection {
         Err(error) => described(error),
         Ok(_) if cancel.is_cancelled() => described(&HostError::Interrupted),
@@ -143,7 +143,7 @@ fn report(cluster: &Cluster, host: &mut HostRun<'_>, args: &Args, cancel: &Cance
             saved.map_or_else(|error| described(&error), |()| (Outcome::Unchanged, None))
         }
     };
-    HostReport { name, outcome, changes: 0, error, services: None, drift: None }
+    HostReport::new(name, outcome, 0, error.as_ref())
 }
 
 fn save(directory: &Utf8Path, logs: &Logs, redactor: &Redactor) -> io::Result<()> {

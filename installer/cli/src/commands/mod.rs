@@ -32,7 +32,7 @@ use std::time::Instant;
 use anstream::ColorChoice;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use crate::line::{Answer, Line, Summary};
+use crate::line::{Line, Summary};
 use crate::report::{Log, json_line};
 use crate::support::{dash, examples, help};
 
@@ -190,7 +190,7 @@ fn with_summary(
     run(common).inspect_err(|failure| {
         let summary = Summary::without_hosts(command, begun);
         if let Some(mut journal) = common.journal.get().and_then(|file| Log::open(file).ok()) {
-            journal.line(&Line::from(Answer::Error { message: &failure.message(), exit: failure.status() }));
+            journal.line(&Line::from(failure.answer()));
             journal.line(&Line::from(&summary));
         }
         if common.json {

@@ -13,7 +13,7 @@ use crate::report::{Paint as _, eprintln, json_line, println};
 use crate::support::load;
 use config::desired::{DesiredHost, ManagedBlock, ManagedFile};
 use model::HostPath;
-use model::diagnostic::quantity;
+use model::diagnostic::{Explain, Explanation, quantity};
 use repository::signature;
 
 /// The marker file that identifies a directory written by `render`.
@@ -36,16 +36,22 @@ pub struct Args {
 /// Why the output directory was not written.
 #[derive(Debug, thiserror::Error)]
 enum Error {
-    #[error(
-        "{0} is not empty, and was not written by an earlier `render`\nchoose another directory, or empty \
-         this one first"
-    )]
+    #[error("{0} is not empty, and was not written by an earlier `render`")]
     Foreign(Utf8PathBuf),
-    #[error(
-        "cannot write the rendered files to {directory}\ncheck that the directory is writable and that \
-         the disk has free space"
-    )]
+    #[error("cannot write the rendered files to {directory}")]
     Io { directory: Utf8PathBuf, source: io::Error },
+}
+
+impl Explain for Error {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Foreign(..) => error.with_help("choose another directory, or empty this one first"),
+            Self::Io { .. } => {
+                error.with_help("check that the directory is writable and that the disk has free space")
+            }
+        }
+    }
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {

@@ -9,7 +9,7 @@ use crate::alike::Addresses;
 use crate::journal::{JournalError, Run, page};
 use crate::report::{eprintln, print, println, show_paragraphs, show_runs};
 use crate::support::journals;
-use model::diagnostic::{elapsed, quantity};
+use model::diagnostic::{Explain as _, elapsed, quantity};
 
 /// Arguments of `report`.
 #[derive(Debug, clap::Args)]
@@ -44,7 +44,7 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
         for file in journals::all().iter().rev() {
             match Run::read(&fs_err::read_to_string(file).unwrap_or_default()) {
                 Ok(run) => runs.push(run),
-                Err(later @ JournalError::Later(_)) => eprintln!("{file}: {later}"),
+                Err(later @ JournalError::Later(_)) => eprintln!("{file}: {}", later.explanation()),
                 Err(JournalError::NoRun) => {}
             }
         }
@@ -96,5 +96,5 @@ fn show(run: &Run) {
 
 fn read(file: &Utf8PathBuf) -> Result<Run, Failure> {
     let text = model::text::decode(&fs_err::read(file).map_err(Failure::usage)?);
-    Run::read(&text).map_err(|error| Failure::usage(format!("{file}: {error}")))
+    Run::read(&text).map_err(|error| Failure::usage(error.explanation().prefixed(format!("{file}: "))))
 }

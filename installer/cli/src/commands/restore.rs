@@ -52,7 +52,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     args.mixed.check(&prepared)?;
     let powered_off = args.powered_off(&prepared.cluster)?;
     if let Some(mismatch) = Restoration::new(&prepared.cluster, &archive, &prepared.run).mismatch() {
-        return Err(Failure::new(Exit::Refused, format!("{name} {mismatch}")));
+        return Err(Failure::new(Exit::Refused, mismatch.prefixed(format!("{name} "))));
     }
     let how = Change { command: "restore", yes: args.yes, dry_run: args.dry_run, saved: None, skip };
     change(common, &prepared, &how, |_| {

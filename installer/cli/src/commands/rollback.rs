@@ -12,7 +12,7 @@ use crate::support::volumes::VolumeArgs;
 use crate::support::{finish, journals};
 use deploy::mission::{NoTarget, Rollback, earlier_runs};
 use deploy::run::{HostRun, Run};
-use model::diagnostic::{commas, with_causes};
+use model::diagnostic::{Explain as _, commas};
 use model::{HostName, RunName};
 
 /// Arguments of `rollback`.
@@ -86,7 +86,7 @@ fn list(common: &Common, prepared: &Prepared) -> Result<Exit, Failure> {
     let runs = earlier_runs(&run.histories()?, is_ours);
     let totals = finish::totals(&run, |_| false);
     let silent = |host: &HostRun<'_>| {
-        Some(format!("{}: {}", host.name(), with_causes(host.connection.as_ref().err()?)))
+        Some(format!("{}: {}", host.name(), host.connection.as_ref().err()?.explanation()))
     };
     let silent: Vec<String> = run.hosts.iter().filter_map(silent).collect();
     drop(run);

@@ -13,6 +13,7 @@ use crate::support::source_args::SourceArgs;
 use build::sources::{self, LockOrigin, NewRecord, Options, Source, SourceRequest};
 use build::{Distro, Release, os_release};
 use data::Data;
+use model::diagnostic::Explain as _;
 
 /// Arguments of `sources`.
 #[derive(Debug, clap::Args)]
@@ -312,10 +313,11 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
     for (source, _) in &wanted {
         let problem = sources::verify(&chosen.data, source, &chosen.options).err();
         wrong += usize::from(problem.is_some());
-        let problem = problem.map(|error| model::diagnostic::with_causes(&error));
+        let help = problem.as_ref().and_then(|error| error.explanation().all_help());
+        let problem = problem.map(|error| error.explanation().to_string());
         if common.json {
             let ok = problem.is_none();
-            json_line(Answer::SourceVerified { name: source.name, ok, error: problem.as_deref() });
+            json_line(Answer::SourceVerified { name: source.name, ok, error: problem.as_deref(), help });
         } else {
             println!("{}", problem.unwrap_or_else(|| format!("{}: verified", source.name)));
         }

@@ -18,7 +18,7 @@ use deploy::run::{HostRun, Run};
 use facts::finding::Finding;
 use facts::redact::Redactor;
 use facts::{leaders, problems};
-use model::diagnostic::{commas, quantity, with_causes};
+use model::diagnostic::{Explain as _, Explanation, commas, quantity};
 use model::{HostName, UnitName};
 use planner::checks::MOUNTS;
 
@@ -47,7 +47,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     }
     let totals = Totals::count(status.reports().map(|report| report.outcome));
     let (hosts, failed) = (status.hosts, status.of_applications.iter().filter(|it| it.fails()).count());
-    let drift = |status: &Result<HostStatus, String>| status.as_ref().ok()?.drift.as_ref().ok().copied();
+    let drift = |status: &Result<HostStatus, Explanation>| status.as_ref().ok()?.drift.as_ref().ok().copied();
     let changes = hosts.iter().filter_map(|(_, status)| drift(status)).sum();
     let summary = Summary::new("status", totals, changes, begun);
     let mut text = count_services(&hosts, changes);
@@ -60,7 +60,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 
 /// The data that `status` shows: the services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
-    hosts: Vec<(HostName, Result<HostStatus, String>)>,
+    hosts: Vec<(HostName, Result<HostStatus, Explanation>)>,
     /// One output line for each host that is the elected leader of a replicated service, such as ZooKeeper.
     leaders: Vec<String>,
     findings: Vec<Finding>,
@@ -139,8 +139,8 @@ fn last_lines(cluster: &Cluster, host: &mut HostRun<'_>, unit: &UnitName) -> Opt
 }
 
 /// Returns the state of one host's services, and the number of changes needed for the host to match the inventory.
-fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
-    let facts = &host.connection.as_ref().map_err(|error| with_causes(error))?.facts;
+fn of_host(host: &HostRun<'_>) -> Result<HostStatus, Explanation> {
+    let facts = &host.connection.as_ref().map_err(|error| error.explanation())?.facts;
     let services = problems(&host.desired().units, facts).into_iter().map(|(unit, problem)| {
         let now = facts.units.get(&unit.name).filter(|now| now.load != "not-found");
         let package = unit.packages.first().and_then(|name| facts.packages.get(name));
@@ -159,7 +159,7 @@ fn of_host(host: &HostRun<'_>) -> Result<HostStatus, String> {
 
 /// Returns the outcome that `status` reports for a host. `Changed` means here that the host is healthy but differs from
 /// the inventory.
-fn outcome(status: &Result<HostStatus, String>) -> Outcome {
+fn outcome(status: &Result<HostStatus, Explanation>) -> Outcome {
     match status {
         Err(_) => Outcome::Unreachable,
         Ok(status) if status.services.iter().any(|service| !service.healthy) => Outcome::Failed,
@@ -168,19 +168,16 @@ fn outcome(status: &Result<HostStatus, String>) -> Outcome {
     }
 }
 
-fn report(name: &HostName, status: &Result<HostStatus, String>) -> HostReport {
+fn report(name: &HostName, status: &Result<HostStatus, Explanation>) -> HostReport {
     let (services, changes, error) = match status {
         Ok(HostStatus { services, drift: Ok(changes) }) => (services.clone(), *changes, None),
-        Ok(HostStatus { services, drift: Err(error) }) => (services.clone(), 0, Some(error.clone())),
-        Err(error) => (Vec::new(), 0, Some(error.clone())),
+        Ok(HostStatus { services, drift: Err(error) }) => (services.clone(), 0, Some(error)),
+        Err(error) => (Vec::new(), 0, Some(error)),
     };
     let drift = Some(error.is_none().then_some(changes).into());
     HostReport {
-        name: name.clone(),
-        outcome: outcome(status),
-        changes,
-        error,
         drift,
         services: Some(services),
+        ..HostReport::new(name.clone(), outcome(status), changes, error)
     }
 }

@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 use super::{CheckRun, HostRun, Run, StepRun};
 use crate::alike::Addresses;
 use deploy::event::{Event, JOURNAL, RunBegun};
+use model::diagnostic::{Explain, Explanation};
 use model::{HostName, LaterFormat};
 use planner::plan::HostPlan;
 
@@ -17,14 +18,22 @@ use planner::plan::HostPlan;
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
     /// The file contains no run.
-    #[error(
-        "the file is not a recorded run: it has no `run-started` event\nSpecify a recorded run, a file \
-         written by `--log-file`, or a file with `--json` output."
-    )]
+    #[error("the file is not a recorded run: it has no `run-started` event")]
     NoRun,
     /// The journal was written by a newer version of the tool.
     #[error("the journal {0}")]
     Later(LaterFormat),
+}
+
+impl Explain for JournalError {
+    fn explanation(&self) -> Explanation {
+        match self {
+            Self::NoRun => Explanation::of(self).with_help(
+                "Specify a recorded run, a file written by `--log-file`, or a file with `--json` output.",
+            ),
+            Self::Later(later) => later.explanation().with_message(self),
+        }
+    }
 }
 
 #[derive(Deserialize)]

@@ -9,7 +9,7 @@ use config::desired::{DesiredHost, Probe};
 use config::resolve::Cluster;
 use facts::finding::{Finding, Level};
 use model::HostName;
-use model::diagnostic::{few, quantity};
+use model::diagnostic::{Explanation, few, quantity};
 
 /// Counts the passed, failed and skipped checks. Failed checks are also listed by name, because they may have scrolled
 /// out of view.
@@ -27,7 +27,7 @@ pub fn count_checks(checks: &[Finding]) -> String {
 
 /// Formats the numbers of healthy and unhealthy services. The numbers of unreachable hosts and of `pending` changes are
 /// added unless they are zero.
-pub fn count_services(hosts: &[(HostName, Result<HostStatus, String>)], pending: usize) -> String {
+pub fn count_services(hosts: &[(HostName, Result<HostStatus, Explanation>)], pending: usize) -> String {
     let services = hosts.iter().flat_map(|(_, status)| status).flat_map(|status| &status.services);
     let healthy = services.clone().filter(|service| service.healthy).count();
     let mut text =

@@ -93,7 +93,7 @@ impl Steps {
                 self.running.retain(|(other, _), _| other != host);
                 Some(Finished { text: format!("{host}: {step}"), took: None })
             }
-            Event::StepFinished { host, index, step, duration, error: None } => {
+            Event::StepFinished { host, index, step, duration, error: None, .. } => {
                 match self.running.remove(&(host.clone(), *index)) {
                     Some(topic) => self.finish_one(host, topic),
                     None => Some(Finished { text: format!("{host}: {step}"), took: Some(*duration) }),
@@ -145,6 +145,7 @@ mod tests {
                 step: format!("step {index}"),
                 duration: Duration::ZERO,
                 error: (failing == Some(index)).then(String::new),
+                help: None,
             });
         }
         let mut steps = Steps::new(verbosity);

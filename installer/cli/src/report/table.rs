@@ -15,7 +15,7 @@ use apps::view::View;
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;
 use model::HostName;
-use model::diagnostic::{commas, elapsed, quantity, shortened};
+use model::diagnostic::{Explanation, commas, elapsed, quantity, shortened};
 
 /// The maximum number of characters in a cell.
 const LONGEST_CELL: usize = 5000;
@@ -115,11 +115,14 @@ pub struct HostStatus {
     /// The host's services.
     pub services: Vec<Service>,
     /// The number of changes that the host needs to match the inventory, or the reason why that number is unknown.
-    pub drift: Result<usize, String>,
+    pub drift: Result<usize, Explanation>,
 }
 
 /// A table of hosts with their services.
-pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_of: AddressOf<'_>) -> String {
+pub fn show_services(
+    hosts: &[(HostName, Result<HostStatus, Explanation>)],
+    address_of: AddressOf<'_>,
+) -> String {
     let mut table = table(["host", "service", "version", "state", "health", "drift"]);
     let rows = hosts.iter().map(|(host, status)| (host.as_str(), status, rows_of_services(status).concat()));
     for (names, status) in rows_of(rows, hosts.len(), address_of) {
@@ -132,7 +135,7 @@ pub fn show_services(hosts: &[(HostName, Result<HostStatus, String>)], address_o
 
 /// The problems of hosts and their services, as paragraphs.
 pub fn show_problems(
-    hosts: &[(HostName, Result<HostStatus, String>)],
+    hosts: &[(HostName, Result<HostStatus, Explanation>)],
     is_verbose: bool,
     address_of: AddressOf<'_>,
 ) -> String {
@@ -147,7 +150,7 @@ pub fn show_problems(
 }
 
 /// Returns the table rows for one host's services, without the column for the host name.
-fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
+fn rows_of_services(status: &Result<HostStatus, Explanation>) -> Vec<Vec<String>> {
     let Ok(HostStatus { services, drift: changes }) = status else {
         return vec![vec!["-".to_owned(), "-".to_owned(), "unreachable".red()]];
     };
@@ -168,10 +171,10 @@ fn rows_of_services(status: &Result<HostStatus, String>) -> Vec<Vec<String>> {
     rows
 }
 
-fn problems_of(status: &Result<HostStatus, String>, is_verbose: bool) -> Vec<String> {
+fn problems_of(status: &Result<HostStatus, Explanation>, is_verbose: bool) -> Vec<String> {
     let HostStatus { services, drift } = match status {
         Ok(status) => status,
-        Err(error) => return vec![error.clone()],
+        Err(error) => return vec![error.to_string()],
     };
     let of_service = |service: &Service| {
         let problem = format!("{}: {}", service.name, service.problem.as_ref()?);
@@ -235,7 +238,7 @@ pub fn show_apps(view: &View) -> String {
     format!("{table}\n{causes}")
 }
 
-fn drift(changes: &Result<usize, String>) -> String {
+fn drift(changes: &Result<usize, Explanation>) -> String {
     match changes {
         Err(_) => "unknown".yellow(),
         Ok(0) => "none".green(),

@@ -46,7 +46,7 @@ impl Transfers {
                 bars.end(source);
                 bars.line(&format!("{}     {source} ({how})", "ready".green()));
             }
-            SourceEvent::SourceFailed { source, error } => {
+            SourceEvent::SourceFailed { source, error, .. } => {
                 bars.end(source);
                 bars.line(&format!("{}    {error}", "failed".red()));
             }

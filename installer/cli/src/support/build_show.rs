@@ -10,7 +10,7 @@ use crate::escape::escape;
 use crate::report::{Bars, Format, Log, Paint as _, json_line};
 use build::{BuildError, BuildEvent, Difference, Progress, Reason};
 use model::PackageName;
-use model::diagnostic::with_causes;
+use model::diagnostic::{Explain as _, Explanation};
 
 /// Limits how often a progress line is printed for a package's build, when there are no progress bars. A short build
 /// prints no progress line.
@@ -152,17 +152,17 @@ impl Shown {
     }
 
     /// Writes the results of all packages as JUnit XML, including `error` if the build failed as a whole.
-    pub(crate) fn junit(&self, file: &Utf8Path, error: Option<&BuildError>) -> Result<(), String> {
+    pub(crate) fn junit(&self, file: &Utf8Path, error: Option<&BuildError>) -> Result<(), Explanation> {
         let mut suite = TestSuite::new("build");
         suite.add_test_cases(self.told.iter().filter_map(case));
         if let Some(error) = error.filter(|error| !matches!(error, BuildError::Failed { .. })) {
-            let status = failure(NonSuccessKind::Error, "the build failed", &with_causes(error));
+            let status = failure(NonSuccessKind::Error, "the build failed", &error.explanation().to_string());
             suite.add_test_case(TestCase::new("build", status));
         }
         let mut report = Report::new("calico-mesos-install");
         report.add_test_suite(suite);
         let text = report.to_string().map_err(|error| format!("cannot write {file}: {error}"))?;
-        local::save(file, text.as_bytes()).map_err(|error| with_causes(&error))
+        local::save(file, text.as_bytes()).map_err(Explanation::from)
     }
 }
 

@@ -1,12 +1,12 @@
 //! Exit statuses, and the output of failed commands.
 
-use std::error::Error;
+use std::any::Any;
 use std::process::ExitCode;
 
 use super::diagnostics;
 use crate::line::Answer;
 use crate::report::{Paint as _, eprintln, json_line, plain};
-use model::diagnostic::{Diagnostics, with_causes};
+use model::diagnostic::{Diagnostics, Explanation};
 
 /// The exit status of a command; the numbers are part of the interface for scripts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,23 +63,32 @@ impl From<Exit> for ExitCode {
 #[derive(Debug)]
 pub struct Failure {
     exit: Exit,
-    error: Box<dyn Error + Send + Sync>,
+    error: Box<Explanation>,
+    /// Set if the error consists of errors in files, which are shown with their source lines.
+    diagnostics: Option<Diagnostics>,
 }
 
 impl Failure {
     /// A failure with the status `exit`.
-    pub fn new(exit: Exit, error: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
-        Self { exit, error: error.into() }
+    pub fn new(exit: Exit, error: impl Into<Explanation> + Any) -> Self {
+        let diagnostics = (&error as &dyn Any).downcast_ref().cloned();
+        Self { exit, error: Box::new(error.into()), diagnostics }
     }
 
     /// A failure with exit status 2.
-    pub fn usage(error: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
+    pub fn usage(error: impl Into<Explanation> + Any) -> Self {
         Self::new(Exit::Usage, error)
     }
 
     /// Returns the error message: the operation, the cause and the help.
     pub(crate) fn message(&self) -> String {
-        plain(&with_causes(self.error.as_ref()))
+        plain(&self.error.to_string())
+    }
+
+    /// The error as one line of `--json` or of a journal.
+    pub(crate) fn answer(&self) -> Answer<'static> {
+        let help = self.error.all_help().map(|help| plain(&help));
+        Answer::Error { message: self.message(), help, exit: self.status() }
     }
 
     /// The process exit status for this failure, as a number.
@@ -87,22 +96,21 @@ impl Failure {
         self.exit as u8
     }
 
-    /// Prints the error as JSON lines: one for each diagnostic, or a single line of the form
-    /// `{"type":"error","message":…,"exit":N}`.
+    /// Prints the error as JSON lines: one for each diagnostic, or a single `error` line.
     pub(crate) fn json_lines(&self) {
-        match self.error.downcast_ref::<Diagnostics>() {
+        match &self.diagnostics {
             Some(found) => diagnostics::print_json(found),
-            None => json_line(Answer::Error { message: &self.message(), exit: self.status() }),
+            None => json_line(self.answer()),
         }
     }
 
     /// Prints the error with its causes and returns the exit status.
     pub fn show(self) -> ExitCode {
-        if let Some(diagnostics) = self.error.downcast_ref::<Diagnostics>() {
+        if let Some(diagnostics) = &self.diagnostics {
             diagnostics::show(diagnostics);
             return self.exit.into();
         }
-        eprintln!("{} {}", "error:".red().bold(), with_causes(self.error.as_ref()));
+        eprintln!("{} {}", "error:".red().bold(), self.error);
         self.exit.into()
     }
 }

@@ -21,7 +21,7 @@ use deploy::mission::Converge;
 use deploy::run::{Render, Run, RunError, RunOptions};
 use model::HostName;
 use model::PackageKey;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain as _, Explanation};
 use planner::plan::{self, PlanError};
 use repository::{Repository, RepositoryError, signature};
 use transport::ssh::SshConnector;
@@ -272,8 +272,7 @@ fn open_repository(
     }
     let errors = missing.into_iter().map(|(package, roles)| {
         let required_by = Vec::from_iter(roles).join(" and ");
-        PlanError::NoPackage { package, required_by, repository: repo.to_string() }.to_string()
+        PlanError::NoPackage { package, required_by, repository: repo.to_string() }.explanation()
     });
-    let errors: Vec<_> = errors.collect();
-    if errors.is_empty() { Ok(Some(repository)) } else { Err(Failure::usage(errors.join("\n"))) }
+    Explanation::all(errors).map(Failure::usage).map_or(Ok(Some(repository)), Err)
 }

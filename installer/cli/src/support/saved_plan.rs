@@ -14,7 +14,7 @@ use config::inventory::{Inventory, Tls};
 use config::resolve::Cluster;
 use deploy::event::HostReport;
 use model::Format;
-use model::diagnostic::{Explanation, commas};
+use model::diagnostic::{Explain as _, Explanation, commas};
 use planner::plan::{Action, HostPlan, drift};
 
 /// The format version of saved plans.

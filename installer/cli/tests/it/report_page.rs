@@ -84,6 +84,7 @@ fn journal_of(inventory: &str) -> String {
             outcome,
             changes,
             error: error.map(ToOwned::to_owned),
+            help: None,
             services: None,
             drift: None,
         };
@@ -112,7 +113,10 @@ fn journal_of(inventory: &str) -> String {
             at += if fails { 9000 } else { took };
             let duration = Duration::from_millis(if fails { 9000 } else { took });
             let error = fails.then(|| JOURNAL.to_owned());
-            event(at, Event::StepFinished { host: name.clone(), index, step: text, duration, error });
+            event(
+                at,
+                Event::StepFinished { host: name.clone(), index, step: text, duration, error, help: None },
+            );
         }
         let error = format!("wait for mesos-slave.service to be healthy: {JOURNAL}");
         reports.push(match name.as_str() {

@@ -7,19 +7,19 @@ use std::sync::{Mutex, PoisonError};
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Inventory, Parsed, PathBase, is_piped};
-use model::diagnostic::{Diagnostic, Diagnostics, Source};
+use model::diagnostic::{Diagnostic, Diagnostics, Explain, Explanation, Source};
 
 /// The inventory cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// The file does not exist.
-    #[error("inventory {path} does not exist\ncreate one with `calico-mesos-install init > {path}`")]
+    #[error("inventory {path} does not exist")]
     Missing {
         /// The path as given.
         path: Utf8PathBuf,
     },
     /// The file exists but cannot be read.
-    #[error("cannot read the inventory {path}\nmake sure that it is a file and readable by you")]
+    #[error("cannot read the inventory {path}")]
     Unreadable {
         /// The path as given.
         path: Utf8PathBuf,
@@ -32,6 +32,19 @@ pub enum LoadError {
     /// The file's text encoding is not recognized.
     #[error("{0}")]
     NotText(Diagnostics),
+}
+
+impl Explain for LoadError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Missing { path } => {
+                error.with_help(format!("create one with `calico-mesos-install init > {path}`"))
+            }
+            Self::Unreadable { .. } => error.with_help("make sure that it is a file and readable by you"),
+            Self::TooLarge(..) | Self::NotText(..) => error,
+        }
+    }
 }
 
 /// Reads the inventory at `path` along with its included files. The path `-` stands for standard input.

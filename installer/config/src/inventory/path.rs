@@ -45,7 +45,7 @@ impl TryFrom<String> for LocalPath {
 impl LocalPath {
     /// Parses `text` as a path, and reports errors at `place`.
     pub(super) fn at(text: &str, place: &Place) -> Result<Self, Diagnostic> {
-        Self::try_from(text.to_owned()).map_err(|error| Diagnostic::new(place, error.cause).help(error.help))
+        Self::try_from(text.to_owned()).map_err(|error| Diagnostic::explained(place, error.into()))
     }
 
     /// Resolves the path relative to the file that contains `place`.

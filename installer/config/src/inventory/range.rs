@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use model::diagnostic::InvalidValue;
+use model::diagnostic::{Explain, Explanation, InvalidValue};
 
 /// The maximum number of strings that a pattern may expand to.
 const LARGEST: usize = 10_000;
@@ -29,7 +29,7 @@ enum Part {
 
 /// An invalid range.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{message}\n{help}")]
+#[error("{message}")]
 pub struct RangeError {
     /// The byte offsets of the error in the text that was parsed.
     pub span: Range<usize>,
@@ -37,6 +37,12 @@ pub struct RangeError {
     pub message: String,
     /// The help text.
     pub help: String,
+}
+
+impl Explain for RangeError {
+    fn explanation(&self) -> Explanation {
+        Explanation::of(self).with_help(&self.help)
+    }
 }
 
 impl From<RangeError> for InvalidValue {
@@ -350,7 +356,7 @@ mod tests {
     fn what_is_not_a_range_is_refused_with_its_place() {
         let refusal = |text: &str| {
             let error = Pattern::parse(text).unwrap_err();
-            format!("{} → `{}`", error.to_string().replace('\n', "; "), &text[error.span])
+            format!("{} → `{}`", error.explanation().to_string().replace('\n', "; "), &text[error.span])
         };
         let texts = [
             "a{1..3",

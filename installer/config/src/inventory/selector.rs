@@ -1,13 +1,13 @@
 //! Host selectors: `--limit agent-*,@master,!agent-7`.
 
 use std::collections::BTreeSet;
-use std::fmt;
+
 use std::str::FromStr;
 
 use globset::{Glob, GlobMatcher};
 
 use model::HostName;
-use model::diagnostic::{Explanation, closest, list};
+use model::diagnostic::{Explain, Explanation, closest, list};
 
 /// A comma-separated list of terms that select hosts: a name, a glob, or `@name` for a role or group. A term with a
 /// leading `!` excludes hosts. If the list has only exclusions, they are applied to the set of all hosts.
@@ -31,7 +31,8 @@ enum What {
 }
 
 /// A selector that is invalid or matches no host.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.explanation().message)]
 pub enum SelectorError {
     /// The selector has an empty term, as in `a,,b`.
     Empty(String),
@@ -53,9 +54,8 @@ pub enum SelectorError {
     Nothing(String),
 }
 
-impl SelectorError {
-    /// The cause and the help, as separate fields.
-    pub fn explanation(&self) -> Explanation {
+impl Explain for SelectorError {
+    fn explanation(&self) -> Explanation {
         match self {
             Self::Empty(selector) => Explanation::new(
                 format!("the host selector `{selector}` has an empty item"),
@@ -73,14 +73,6 @@ impl SelectorError {
         }
     }
 }
-
-impl fmt::Display for SelectorError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.explanation())
-    }
-}
-
-impl std::error::Error for SelectorError {}
 
 /// A host that a selector can match.
 #[derive(Debug, Clone)]
@@ -249,7 +241,8 @@ mod tests {
             ("both", vec!["agent", "master"], vec!["gpu", "rack_a"]),
         ]
         .map(|(name, roles, groups)| (name.parse().unwrap(), roles, groups));
-        let selector: Selector = text.parse().map_err(|error: SelectorError| error.to_string())?;
+        let selector: Selector =
+            text.parse().map_err(|error: SelectorError| error.explanation().to_string())?;
         let selected = selector.select(hosts.iter().map(|(name, roles, groups)| Candidate {
             name,
             roles: roles.clone(),
@@ -257,7 +250,7 @@ mod tests {
         }));
         selected
             .map(|names| names.iter().map(ToString::to_string).collect())
-            .map_err(|error| error.to_string())
+            .map_err(|error| error.explanation().to_string())
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::{Cluster, ClusterHost};
 use crate::inventory::{Inventory, PolicyTable, Selector, SelectorError};
 use crate::roles::RolePolicy;
 use model::HostName;
-use model::diagnostic::{self, Diagnostic, Diagnostics, Place, Spanned, closest};
+use model::diagnostic::{self, Diagnostic, Diagnostics, Explain as _, Place, Spanned, closest};
 use policy::{
     Applied, Declared, DeclaredList, Direction, Group, Kind, MOST_GROUPS, MOST_RULES, NameError, Profile,
     Rule, Side, Site, SiteHost, Tag, WrittenRule,

@@ -9,7 +9,7 @@ use crate::inventory::{Parsed, PathBase};
 use crate::resolve::Resolved;
 use crate::roles::Catalogue;
 use data::Data;
-use model::diagnostic::Source;
+use model::diagnostic::{Explain as _, Source};
 
 struct Bench(tempfile::TempDir);
 
@@ -98,7 +98,7 @@ fn errors_are_told_without_what_is_secret() {
     let bench = Bench::new();
     let said = |text: &str| {
         bench.write(text);
-        let said = bench.load(Access::Issue).unwrap_err().to_string();
+        let said = bench.load(Access::Issue).unwrap_err().explanation().to_string();
         assert!(!said.contains("hidden"), "{said}");
         said.split_once('\n').unwrap().1.to_owned()
     };
@@ -118,7 +118,7 @@ fn errors_are_told_without_what_is_secret() {
     );
     bench.write("");
     fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
-    assert!(bench.load(Access::Read).unwrap_err().to_string().contains("chmod 600"));
+    assert!(bench.load(Access::Read).unwrap_err().explanation().to_string().contains("chmod 600"));
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_secret_of_the_environment_is_used_and_never_written() {
         assert!(!fs_err::read_to_string(bench.path()).unwrap().contains("hidden"));
         // The file now contains a generated secret, so this mode is rejected.
         fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
-        assert!(bench.load(Access::Read).unwrap_err().to_string().contains("chmod 600"));
+        assert!(bench.load(Access::Read).unwrap_err().explanation().to_string().contains("chmod 600"));
     }
 }
 
@@ -153,7 +153,7 @@ fn no_secret_is_generated_in_place_of_a_missing_variable() {
         let text = format!("gate_key = {value}\n");
         bench.write(&text);
         for access in [Access::Read, Access::Issue] {
-            let said = bench.load(access).unwrap_err().to_string();
+            let said = bench.load(access).unwrap_err().explanation().to_string();
             assert!(said.contains(cause) && !said.contains("hidden"), "{said}");
         }
         assert_eq!(fs_err::read_to_string(bench.path()).unwrap(), text);

@@ -3,15 +3,14 @@
 use std::io;
 
 use camino::Utf8PathBuf;
+use model::diagnostic::{Explain, Explanation};
 use openssl::error::ErrorStack;
 
 /// Why certificates are unavailable, and how to fix it.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A CA file cannot be read or written.
-    #[error(
-        "{what}\nMake sure that you have read and write access to the certificate directory (`[tls] dir`)."
-    )]
+    #[error("{what}")]
     File {
         /// A description of the file operation that failed.
         what: String,
@@ -23,7 +22,7 @@ pub enum TlsError {
     #[error("{0} {1}")]
     Later(Utf8PathBuf, model::LaterFormat),
     /// The whole file is encrypted, for example by git-crypt.
-    #[error("cannot use {path}; {remedy}")]
+    #[error("cannot use {path}")]
     Locked {
         /// The file.
         path: Utf8PathBuf,
@@ -31,11 +30,7 @@ pub enum TlsError {
         remedy: String,
     },
     /// A file is damaged.
-    #[error(
-        "{path} is damaged: it contains no {what}\nRestore the file from a backup, or delete it if there \
-         is no backup.\nIf you delete a host's certificate or key, the tool issues a new one. If the CA's \
-         files are lost, all hosts get new certificates."
-    )]
+    #[error("{path} is damaged: it contains no {what}")]
     Damaged {
         /// The file.
         path: Utf8PathBuf,
@@ -48,20 +43,14 @@ pub enum TlsError {
     /// A private key is encrypted.
     #[error(
         "{path} is encrypted with a passphrase, and the tool cannot prompt for it when issuing \
-         certificates\nRemove the passphrase, and keep the key readable only by you: `openssl pkey -in \
-         {path} -out new.key && chmod 600 new.key && mv new.key {path}`; or issue the host certificates \
-         yourself, with `[tls] mode = \"files\"`."
+         certificates"
     )]
     Encrypted {
         /// The file.
         path: Utf8PathBuf,
     },
     /// The CA's key or certificate is missing, or the two do not match.
-    #[error(
-        "the CA in {dir} is incomplete: {name}.key and {name}.pem must both exist and match\nRestore the \
-         missing file from a backup. If there is no backup, rename or move the directory; all hosts then \
-         get new certificates."
-    )]
+    #[error("the CA in {dir} is incomplete: {name}.key and {name}.pem must both exist and match")]
     HalfAnAuthority {
         /// The CA directory.
         dir: Utf8PathBuf,
@@ -69,10 +58,7 @@ pub enum TlsError {
         name: String,
     },
     /// A certificate must be issued, but the CA key is not on this machine.
-    #[error(
-        "{host} needs a new certificate, but the CA key {key} is missing\nRun `plan` on the machine that \
-         has the key, or restore the key from a backup. If the key is lost, see docs/tls.md."
-    )]
+    #[error("{host} needs a new certificate, but the CA key {key} is missing")]
     NoKey {
         /// The path of the CA key.
         key: Utf8PathBuf,
@@ -80,7 +66,7 @@ pub enum TlsError {
         host: model::HostName,
     },
     /// The cryptographic library reported an error.
-    #[error("{what}\nPlease report this bug.")]
+    #[error("{what}")]
     Library {
         /// A description of the OpenSSL operation that failed.
         what: String,
@@ -88,6 +74,40 @@ pub enum TlsError {
         #[source]
         source: ErrorStack,
     },
+}
+
+impl Explain for TlsError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::File { .. } => error.with_help(
+                "Make sure that you have read and write access to the certificate directory (`[tls] \
+                 dir`).",
+            ),
+            Self::Later(_, later) => later.explanation().with_message(self),
+            Self::Locked { remedy, .. } => error.with_help(remedy),
+            Self::Damaged { .. } => error.with_help(
+                "Restore the file from a backup, or delete it if there is no backup.\nIf you delete a \
+                 host's certificate or key, the tool issues a new one. If the CA's files are lost, all \
+                 hosts get new certificates.",
+            ),
+            Self::Exposed(inner) => inner.explanation(),
+            Self::Encrypted { path } => error.with_help(format!(
+                "Remove the passphrase, and keep the key readable only by you: `openssl pkey -in {path} \
+                 -out new.key && chmod 600 new.key && mv new.key {path}`; or issue the host certificates \
+                 yourself, with `[tls] mode = \"files\"`."
+            )),
+            Self::HalfAnAuthority { .. } => error.with_help(
+                "Restore the missing file from a backup. If there is no backup, rename or move the \
+                 directory; all hosts then get new certificates.",
+            ),
+            Self::NoKey { .. } => error.with_help(
+                "Run `plan` on the machine that has the key, or restore the key from a backup. If the key \
+                 is lost, see docs/tls.md.",
+            ),
+            Self::Library { .. } => error.with_help("Please report this bug."),
+        }
+    }
 }
 
 impl TlsError {

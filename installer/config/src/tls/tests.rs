@@ -10,7 +10,7 @@ use crate::inventory::{Parsed, PathBase};
 use crate::resolve::Resolved;
 use crate::roles::Catalogue;
 use data::Data;
-use model::diagnostic::Source;
+use model::diagnostic::{Explain as _, Source};
 
 /// A time in the past, so that any check against OpenSSL's own clock would fail.
 fn now() -> Timestamp {
@@ -319,7 +319,7 @@ fn a_directory_that_others_can_write_is_refused() {
         // Another user may have planted a key there, so both reading and issuing must fail.
         for access in [Access::Read, Access::Issue] {
             let refused = bench.load(access, later(24 * 360)).unwrap_err();
-            assert!(refused.to_string().contains("chmod go-w"), "{refused}");
+            assert!(refused.explanation().to_string().contains("chmod go-w"), "{refused}");
         }
     }
     assert_eq!(keys(), before);

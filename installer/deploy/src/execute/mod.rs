@@ -18,6 +18,7 @@ use crate::host::{Cancel, Host, HostError, Progress, Reminder, StepFailed};
 use config::receipt::Receipt;
 use facts::FactsQuery;
 use model::Digest;
+use model::diagnostic::{Explain as _, Explanation};
 use planner::plan::{Action, HostPlan};
 use planner::rollout::{Graph, IfLeader, Node, NodeId};
 
@@ -250,20 +251,21 @@ fn do_batch(host: &mut dyn Host, batch: &[usize], plan: &HostPlan, events: &Even
         }
         Progress::Waits(..) => {}
     });
-    let finished = |position: usize, error: Option<String>| {
+    let finished = |position: usize, error: Option<&Explanation>| {
         let (index, step) = (batch[position], actions[position].to_string());
         events.send(Event::StepFinished {
             host: name.clone(),
             index,
             step,
             duration: begun.elapsed(),
-            error,
+            error: error.map(Explanation::to_string),
+            help: error.and_then(Explanation::all_help),
         });
     };
     let done = result.as_ref().map_or_else(|failed| failed.done.min(batch.len() - 1), |()| batch.len());
     (0..done).for_each(|position| finished(position, None));
     let failed = result.err().map(|StepFailed { error, .. }| {
-        finished(done, Some(error.to_string()));
+        finished(done, Some(&error.explanation()));
         (actions[done].to_string(), error)
     });
     NodeResult { changes: actions[..done].iter().filter(|action| action.changes_host()).count(), failed }

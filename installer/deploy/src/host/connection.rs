@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::{HostError, Reconnect, store};
 use facts::{CACHE_DIR, Nonce, STATE_DIR};
-use model::diagnostic::beginning;
+use model::diagnostic::{Explain as _, beginning};
 use planner::plan::CONFIRM_SCRIPT;
 use transport::{Command, Held, Output, Session, TransportError, Upload};
 
@@ -228,7 +228,7 @@ impl<'a> Connection<'a> {
                 Err(error) if error.is_lost() => error,
                 result => return result,
             };
-            let cause = error.to_string();
+            let cause = error.explanation();
             self.reconnect(error, Interrupted::Transfer)?;
             let length = self.transfer(|_| ask_length.clone())?;
             let length = String::from_utf8_lossy(&length.stdout).trim().parse().ok();
@@ -243,10 +243,10 @@ impl<'a> Connection<'a> {
             // Apply `STALL_TIMEOUT` only from the second lost connection on. The first connection may have died long
             // before, while it was idle.
             if retries > RETRIES || (retries > 1 && advanced.elapsed() > STALL_TIMEOUT) {
-                return Err(TransportError::broken(format!(
+                return Err(TransportError::broken(cause.prefixed(format!(
                     "the upload stalled at {farthest} of {size} bytes on {retries} consecutive \
-                     connections: {cause}"
-                )));
+                     connections: "
+                ))));
             }
         }
     }
@@ -287,7 +287,11 @@ impl<'a> Connection<'a> {
                 }
                 // The lock script reports that a command was killed or that the host reverted changes. The plan no
                 // longer matches the host, so fail.
-                Ok((_, Some(left))) => return Err(TransportError::broken(format!("{error}\n{left}"))),
+                Ok((_, Some(left))) => {
+                    return Err(TransportError::broken(
+                        error.explanation().with_message(format!("{error}\n{left}")),
+                    ));
+                }
                 Err(HostError::Transport(again)) if again.is_lost() => {}
                 Err(HostError::Transport(again))
                     if again.is_unreachable() && matches!(interrupted, Interrupted::Transfer) => {}

@@ -5,7 +5,7 @@ use std::fmt;
 
 use facts::ParseFactsError;
 use model::UnitName;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain, Explanation};
 use transport::{Output, TransportError};
 
 /// How many of the last lines of a command's output are shown in an error message.
@@ -18,34 +18,23 @@ pub(super) const JOURNAL: usize = 200;
 /// The maximum length, in characters, of an output or journal line in an error message.
 const WIDTH: usize = 400;
 
-/// An error from an operation on a host. The message includes the help text.
+/// An error from an operation on a host.
 #[derive(Debug, thiserror::Error)]
 pub enum HostError {
     /// The connection failed.
     #[error(transparent)]
     Transport(#[from] TransportError),
     /// Another run holds the host's lock.
-    #[error(
-        "another run holds the host's lock: {holder}\nWait for that run to finish, and run the command \
-         again. The lock is released when that run has disconnected and its last command has \
-         exited.\nMore: docs/troubleshooting.md#another-run-holds-the-lock"
-    )]
+    #[error("another run holds the host's lock: {holder}")]
     Locked {
         /// The run that holds the lock, with that run's start time.
         holder: String,
     },
     /// The host's response is invalid.
-    #[error(
-        "the host returned an invalid response\nMore: \
-         docs/troubleshooting.md#the-hosts-answer-cannot-be-relied-on"
-    )]
+    #[error("the host returned an invalid response")]
     Facts(#[source] ParseFactsError),
     /// A remote command failed.
-    #[error(
-        "{}\nFix the cause on the host, and run the command again.\n\
-         More: docs/troubleshooting.md#a-command-ended-with-another-status-than-0",
-        command_cause(command, *status, output)
-    )]
+    #[error("{}", command_cause(command, *status, output))]
     Command {
         /// A description of the command that failed.
         command: String,
@@ -55,20 +44,13 @@ pub enum HostError {
         output: Tail,
     },
     /// An uploaded package does not have the expected digest.
-    #[error(
-        "{package} was damaged during the upload, so the uploaded file was deleted\nRun the command \
-         again. If the error recurs, check the host's disk and memory.\nMore: \
-         docs/troubleshooting.md#a-package-arrived-damaged"
-    )]
+    #[error("{package} was damaged during the upload, so the uploaded file was deleted")]
     Damaged {
         /// The package whose uploaded file was damaged.
         package: String,
     },
     /// A unit is not healthy.
-    #[error(
-        "{unit} {what}{journal}\nSee the full log with `journalctl -u {unit}` on the host, fix the cause, \
-         and run the command again.\nMore: docs/troubleshooting.md#a-service-does-not-become-healthy"
-    )]
+    #[error("{unit} {what}{journal}")]
     Unhealthy {
         /// The systemd unit that is not healthy.
         unit: UnitName,
@@ -81,13 +63,12 @@ pub enum HostError {
         is_displaced: bool,
     },
     /// A multi-step procedure, such as draining an agent, stopped before it was complete.
-    #[error("{0}")]
+    #[error("{}", .0.without_help())]
     Stopped(Explanation),
     /// The host rolled back changes because no new connection confirmed them.
     #[error(
         "the tool did not confirm the changes over a new SSH connection within {within}, so the host \
-         reverted them and is reachable again\n{why}\nFix the change that blocks access to the host, and \
-         run the command again. If the steps only took too long, raise `[rollout] confirm_within`."
+         reverted them and is reachable again\n{why}"
     )]
     Undone {
         /// How long the host waited for the confirmation before it reverted the changes, formatted for the message.
@@ -98,8 +79,7 @@ pub enum HostError {
     /// The host is unreachable after changes that affect connectivity, and has not reverted those changes.
     #[error(
         "cannot connect to the host after these changes, and the host has not reverted them after \
-         {within}\nThe connection failed: {why}\nLog in at the host's console, and revert the changes with \
-         `systemctl start calico-mesos-install-undo`."
+         {within}: {why}"
     )]
     CutOff {
         /// The time after which the host should have reverted the unconfirmed changes, formatted for the message.
@@ -108,11 +88,7 @@ pub enum HostError {
         why: String,
     },
     /// The host has not returned from a reboot.
-    #[error(
-        "the host has not come back from the reboot after {within}: {why}\nCheck the host's console. Once \
-         it is back, reboot the remaining hosts with `--limit`; for a slow host, pass a longer \
-         `--timeout`.\nMore: docs/maintenance.md#when-a-run-stops"
-    )]
+    #[error("the host has not come back from the reboot after {within}: {why}")]
     NotBack {
         /// How long the tool waited for the host to come back, formatted for the message.
         within: String,
@@ -120,13 +96,10 @@ pub enum HostError {
         why: String,
     },
     /// An internal error.
-    #[error(
-        "internal error; the panic message shows the location\nPlease report this bug, and run the \
-         command again."
-    )]
+    #[error("internal error; the panic message shows the location")]
     Internal,
     /// The run was interrupted.
-    #[error("interrupted\nRun the same command again to finish.")]
+    #[error("interrupted")]
     Interrupted,
     /// A step is missing its payload, the data that is needed to execute it.
     #[error(transparent)]
@@ -140,6 +113,54 @@ pub enum HostError {
         #[source]
         source: std::io::Error,
     },
+}
+
+impl Explain for HostError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Transport(inner) => inner.explanation(),
+            Self::Locked { .. } => error
+                .with_help(
+                    "Wait for that run to finish, and run the command again. The lock is released when that \
+                     run has disconnected and its last command has exited.",
+                )
+                .with_page("docs/troubleshooting.md#another-run-holds-the-lock"),
+            Self::Facts(..) => {
+                error.with_page("docs/troubleshooting.md#the-hosts-answer-cannot-be-relied-on")
+            }
+            Self::Command { .. } => error
+                .with_help("Fix the cause on the host, and run the command again.")
+                .with_page("docs/troubleshooting.md#a-command-ended-with-another-status-than-0"),
+            Self::Damaged { .. } => error
+                .with_help("Run the command again. If the error recurs, check the host's disk and memory.")
+                .with_page("docs/troubleshooting.md#a-package-arrived-damaged"),
+            Self::Unhealthy { unit, .. } => error
+                .with_help(format!(
+                    "See the full log with `journalctl -u {unit}` on the host, fix the cause, and run the \
+                     command again."
+                ))
+                .with_page("docs/troubleshooting.md#a-service-does-not-become-healthy"),
+            Self::Stopped(explanation) => explanation.clone(),
+            Self::Undone { .. } => error.with_help(
+                "Fix the change that blocks access to the host, and run the command again. If the steps \
+                 only took too long, raise `[rollout] confirm_within`.",
+            ),
+            Self::CutOff { .. } => error.with_help(
+                "Log in at the host's console, and revert the changes with `systemctl start \
+                 calico-mesos-install-undo`.",
+            ),
+            Self::NotBack { .. } => error
+                .with_help(
+                    "Check the host's console. Once it is back, reboot the remaining hosts with `--limit`; \
+                     for a slow host, pass a longer `--timeout`.",
+                )
+                .with_page("docs/maintenance.md#when-a-run-stops"),
+            Self::Internal => error.with_help("Please report this bug, and run the command again."),
+            Self::Interrupted => error.with_help("Run the same command again to finish."),
+            Self::NoPayload(..) | Self::Local { .. } => error,
+        }
+    }
 }
 
 impl HostError {

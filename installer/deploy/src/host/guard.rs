@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use facts::STATE_DIR;
-use model::diagnostic::write_duration;
+use model::diagnostic::{Explain as _, write_duration};
 use planner::plan::CONFIRM_SCRIPT;
 use transport::{Command, Session, TransportError};
 

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use facts::BOOT_ID;
-use model::diagnostic::write_duration;
+use model::diagnostic::{Explain as _, write_duration};
 use transport::{Command, Output};
 
 use super::connection::Connection;

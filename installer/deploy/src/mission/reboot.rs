@@ -9,7 +9,7 @@ use config::resolve::Cluster;
 use facts::finding::{Finding, Level};
 use facts::{Facts, leaders};
 use model::HostName;
-use model::diagnostic::with_causes;
+use model::diagnostic::Explain as _;
 use planner::checks;
 use planner::plan::reboot::{self, RebootOptions};
 use planner::plan::{HostPlan, PlanError};
@@ -68,7 +68,8 @@ impl<'a> Reboot<'a> {
                 Ok(true) => {}
                 Ok(false) => drop(self.boots.remove(&host)),
                 Err(error) => {
-                    let seen = format!("cannot evaluate the `--if` command: {}", with_causes(&error));
+                    let seen =
+                        format!("cannot evaluate the `--if` command: {}", error.explanation().without_help());
                     let remedy = "Make the command exit with status 0 if the host needs a reboot, and with \
                          status 1 if not.";
                     self.undecided.push(

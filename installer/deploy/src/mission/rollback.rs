@@ -16,6 +16,7 @@ use config::receipt::Origin;
 use facts::Facts;
 use facts::finding::Finding;
 use facts::history::{EarlierState, RecordError, as_of};
+use model::diagnostic::{Explain, Explanation};
 use model::{Digest, HostName, RunName};
 use planner::checks;
 use planner::plan::{self, Action, HostPlan, PlanError};
@@ -54,6 +55,9 @@ pub struct EarlierRun {
     pub counts: bool,
     /// Why a host cannot return to this run, including the help text. Only the first such host is reported.
     pub error: Option<String>,
+    /// The help that `error` includes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub help: Option<String>,
     /// The cause of `error` in one line, without the help text.
     #[serde(skip)]
     pub cause: Option<String>,
@@ -63,17 +67,26 @@ pub struct EarlierRun {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoTarget {
     /// No host has a record of the run.
-    #[error("no host has a record of run `{run}`\nList the recorded runs with `rollback --list`.")]
+    #[error("no host has a record of run `{run}`")]
     Unknown {
         /// The requested run name.
         run: String,
     },
     /// No run is recorded before the latest one.
-    #[error(
-        "there is no earlier run to roll back to; nothing was changed\nEach host stores the last ten \
-         runs; `rollback --list` shows them."
-    )]
+    #[error("there is no earlier run to roll back to; nothing was changed")]
     None,
+}
+
+impl Explain for NoTarget {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Unknown { .. } => error.with_help("List the recorded runs with `rollback --list`."),
+            Self::None => {
+                error.with_help("Each host stores the last ten runs; `rollback --list` shows them.")
+            }
+        }
+    }
 }
 
 /// Lists all runs recorded on the hosts, oldest first, with the hosts and packages that they changed. `is_ours` reports
@@ -104,6 +117,7 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
         packages: packages.into_iter().collect(),
         current: false,
         error: error(name).map(|error| error.to_string()),
+        help: error(name).and_then(|error| error.all_help()),
         cause: error(name).map(|error| error.headline().to_owned()),
     };
     let mut runs: Vec<EarlierRun> = runs.into_iter().map(run).collect();

@@ -120,15 +120,12 @@ impl Run<'_> {
             match with_read_only_host(connection, connect, cancel, |on| procedure.dry_run(on, view)) {
                 Ok(resident) => host.resident = resident,
                 Err(Stop::Host) => {}
-                Err(Stop::Because(Explanation { cause, help })) => {
+                Err(Stop::Because(why)) => {
                     // If the run also starts or restarts another agent, report only a warning instead of a failure.
                     // That agent may provide the missing capacity before this host is drained.
                     let is_sure = renewed.iter().all(|other| other == host.name());
                     let level = if is_sure { Level::Failed } else { Level::Warned };
-                    return Some(Finding {
-                        remedy: help,
-                        ..Finding::new("drain", Some(host.name()), level, cause)
-                    });
+                    return Some(Finding::explained("drain", Some(host.name()), level, why));
                 }
             }
             None
@@ -155,14 +152,16 @@ impl Run<'_> {
             self.hosts.iter_mut().for_each(|host| host.resident.retain(|task| !view.runs(task)));
         }
         for host in self.hosts.iter_mut().filter(|host| !host.resident.is_empty()) {
-            let Some(report) = &mut host.report else { continue };
-            report.outcome = Outcome::Failed;
-            report.error = Some(format!(
-                "timed out after {} waiting for these tasks to restart with their persistent volumes: \
-                 {}\nMarathon keeps waiting for these tasks. Run `apps list` to see why they do not start.",
+            let Some(report) = &host.report else { continue };
+            let changes = report.changes.saturating_sub(host.earlier);
+            let message = format!(
+                "timed out after {} waiting for these tasks to restart with their persistent volumes: {}",
                 write_duration(within),
                 few(std::mem::take(&mut host.resident))
-            ));
+            );
+            let help =
+                "Marathon keeps waiting for these tasks. Run `apps list` to see why they do not start.";
+            host.report(Outcome::Failed, changes, Some(Explanation::new(message, help)));
         }
     }
 

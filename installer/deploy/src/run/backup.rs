@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use model::diagnostic::with_causes;
+use model::diagnostic::Explain as _;
 
-use super::host_run::{outcome_of, with_help};
+use super::host_run::{explain, outcome_of};
 use super::{HostRun, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use crate::execute::execute_step;
@@ -77,7 +77,7 @@ impl Run<'_> {
                 manifest.parts.iter().filter(|part| part.host == host.resolved.name).enumerate()
             {
                 if let Err((step, error)) = execute_step(connected.host.as_mut(), plan, index, events) {
-                    host.report(outcome_of(&error), 0, Some(format!("{step}: {}", with_help(&error))));
+                    host.report(outcome_of(&error), 0, Some(explain(&error).prefixed(format!("{step}: "))));
                     return Ok(false);
                 }
                 writer.end_part(part)?;
@@ -88,8 +88,11 @@ impl Run<'_> {
 }
 
 fn candidate<'h>(host: &'h HostRun<'_>) -> Candidate<'h> {
-    let facts =
-        host.connection.as_ref().map(|connected| &connected.facts).map_err(|error| with_causes(error));
+    let facts = host
+        .connection
+        .as_ref()
+        .map(|connected| &connected.facts)
+        .map_err(|error| error.explanation().to_string());
     let answers = host.answers.as_deref().unwrap_or_default();
     Candidate { host: host.resolved, desired: host.desired(), facts, answers }
 }

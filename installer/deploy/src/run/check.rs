@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use model::HostName;
+use model::diagnostic::{Explain as _, Explanation};
 
 use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
@@ -143,14 +144,12 @@ impl Run<'_> {
 
     /// Excludes the hosts of `findings` from the run.
     fn exclude(&mut self, findings: &[Finding]) {
-        let mut reasons: BTreeMap<&HostName, Vec<String>> = BTreeMap::new();
-        for Finding { name, host, seen, remedy, .. } in findings {
-            let why = format!("{name}: {seen}\n{}", remedy.as_deref().unwrap_or_default());
-            host.iter().for_each(|host| reasons.entry(host).or_default().push(why.clone()));
+        let mut reasons: BTreeMap<&HostName, Vec<Explanation>> = BTreeMap::new();
+        for finding in findings {
+            finding.host.iter().for_each(|host| reasons.entry(host).or_default().push(finding.explanation()));
         }
         for host in &mut self.hosts {
-            if let Some(why) = reasons.get(host.name()) {
-                let why = why.join("\n");
+            if let Some(why) = reasons.get(host.name()).cloned().and_then(Explanation::all) {
                 host.report(Outcome::Skipped, 0, Some(why.clone()));
                 host.plan = Some(Err(CannotPlan::Excluded(why)));
             }
@@ -166,15 +165,14 @@ impl Run<'_> {
     pub(crate) fn refuse_foreign_hosts(&self) -> Result<(), RunError> {
         let foreign = |host: &HostRun<'_>| match &host.plan {
             Some(Err(CannotPlan::Plan(error @ PlanError::ForeignHost { .. }))) => {
-                Some(format!("{}: {error}", host.name()))
+                Some(error.explanation().prefixed(format!("{}: ", host.name())))
             }
             Some(_) | None => None,
         };
-        let foreign: Vec<String> = self.hosts.iter().filter_map(foreign).collect();
-        if foreign.is_empty() || self.has_plans() {
-            return Ok(());
+        match Explanation::all(self.hosts.iter().filter_map(foreign)) {
+            Some(foreign) if !self.has_plans() => Err(RunError::ForeignHost(foreign)),
+            _ => Ok(()),
         }
-        Err(RunError::ForeignHost(foreign.join("\n")))
     }
 
     /// On hosts with an unhealthy service, looks up which processes listen on the services' ports, because another

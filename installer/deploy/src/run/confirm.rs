@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use model::diagnostic::with_causes;
+use model::diagnostic::Explanation;
 use model::{Digest, RoleName};
 
-use super::host_run::{UNKNOWN_REMEDY, outcome_of, with_help};
+use super::host_run::{UNKNOWN_REMEDY, explain, outcome_of};
 use super::{ConnectedHost, HostRun, Mission, Run, RunError, Target};
 use crate::event::{Event, Events, Outcome, Phase};
 use crate::execute::Executed;
@@ -73,11 +73,11 @@ impl Confirm<'_> {
         // If the run has already changed the host, any error makes the host count as failed, even an interrupt.
         let outcome = |error: &HostError| if changes > 0 { Outcome::Failed } else { outcome_of(error) };
         if let Some((step, error)) = failed {
-            let why = format!("{step}: {}", with_help(&error));
+            let why = explain(&error).prefixed(format!("{step}: "));
             return host.report(outcome(&error), changes, Some(why));
         }
         if let Some(why) = skipped {
-            return host.report(Outcome::Skipped, changes, Some(why));
+            return host.report(Outcome::Skipped, changes, Some(why.into()));
         }
         let is_affected = host.is_affected(&self.started);
         let inert = host.inert_files(&self.started).filter(|_| is_affected && self.is_last_round);
@@ -93,7 +93,7 @@ impl Confirm<'_> {
             left => Ok(left),
         });
         match confirmed {
-            Err(error) => host.report(outcome(&error), changes, Some(with_help(&error))),
+            Err(error) => host.report(outcome(&error), changes, Some(explain(&error))),
             Ok(Some(left)) => host.report(Outcome::Failed, changes, Some(left)),
             Ok(None) if changes > 0 => host.report(Outcome::Changed, changes, None),
             Ok(None) => host.report(Outcome::Unchanged, 0, None),
@@ -108,7 +108,7 @@ impl Confirm<'_> {
         target: &Target,
         connected: &mut ConnectedHost<'_>,
         is_affected: bool,
-    ) -> Result<Option<String>, HostError> {
+    ) -> Result<Option<Explanation>, HostError> {
         // If the run will make another plan, to add or remove more members of a replicated service, gather the full set
         // of facts. The checks of that next plan need them all.
         let query = if self.is_last_round { FactsQuery::confirming } else { FactsQuery::about };
@@ -121,7 +121,7 @@ impl Confirm<'_> {
             let plan = match self.mission.remaining(target, &facts) {
                 Ok(HostPlan { steps, .. }) if steps.is_empty() => return Ok(None),
                 Ok(plan) => plan,
-                Err(error) => return Ok(Some(with_causes(&error))),
+                Err(error) => return Ok(Some(error.into())),
             };
             polls += 1;
             let settling = plan.settling(&facts).filter(|_| is_affected && polls < MAX_POLLS);
@@ -177,15 +177,16 @@ impl Confirm<'_> {
     }
 }
 
-fn differs(plan: &HostPlan, facts: &Facts) -> String {
+fn differs(plan: &HostPlan, facts: &Facts) -> Explanation {
     if let Some(unknown) = plan.steps.iter().map(|step| step.unknown(facts)).collect::<Option<Vec<String>>>()
     {
-        return format!("{}\n{UNKNOWN_REMEDY}", unknown.join("; "));
+        return Explanation::new(unknown.join("; "), UNKNOWN_REMEDY);
     }
     let left: String =
         plan.steps.iter().map(|step| format!("\n    {} ({})", step.action, step.reason)).collect();
-    format!(
-        "all steps were completed, but the host still differs from the inventory:{left}\nAnother program \
-         on the host may be reverting the changes. See the differences with `calico-mesos-install plan`."
+    Explanation::new(
+        format!("all steps were completed, but the host still differs from the inventory:{left}"),
+        "Another program on the host may be reverting the changes. See the differences with \
+         `calico-mesos-install plan`.",
     )
 }

@@ -1,7 +1,7 @@
 //! Errors that stop a run as a whole.
 
 use facts::finding::Finding;
-use model::diagnostic::Diagnostics;
+use model::diagnostic::{Diagnostics, Explain, Explanation};
 use planner::archive::ArchiveError;
 use planner::plan::PlanError;
 use repository::RepositoryError;
@@ -32,28 +32,48 @@ pub enum RunError {
     #[error(transparent)]
     Archive(#[from] ArchiveError),
     /// The plans have a dependency cycle. The text lists steps that are part of the cycle or depend on it.
-    #[error(
-        "cannot execute the plan, because its steps have a dependency cycle: {0}\nThis is a bug in the \
-         tool: please report it with the inventory. If the inventory has several changes, applying them in \
-         separate runs may avoid the cycle."
-    )]
+    #[error("cannot execute the plan, because its steps have a dependency cycle: {0}")]
     Cycle(String),
     /// Hosts belong to another cluster, or were installed under another name.
-    #[error("{0}\nNothing was changed.")]
-    ForeignHost(String),
+    #[error("{}", .0.without_help())]
+    ForeignHost(Explanation),
     /// Other runs hold the locks of all hosts.
-    #[error("{0}")]
-    Locked(String),
+    #[error("{}", .0.without_help())]
+    Locked(Explanation),
     /// Changes of an interrupted run could not be undone.
     #[error("cannot undo the changes of an interrupted run")]
     Unfinished(Vec<Finding>),
     /// The run undid the changes of an interrupted run and made a new plan, which the operator then rejected.
     #[error(
         "the plan changed during the run, and the new plan was not confirmed or differs from the saved \
-         plan\nReview the plan, and run the command again."
+         plan"
     )]
     Unconfirmed,
     /// No threads are available.
     #[error(transparent)]
     Threads(#[from] rayon::ThreadPoolBuildError),
+}
+
+impl Explain for RunError {
+    fn explanation(&self) -> Explanation {
+        let error = Explanation::of(self);
+        match self {
+            Self::Repository(inner) => inner.explanation(),
+            Self::NoPackage(inner) => inner.explanation(),
+            Self::Packages(inner) => inner.explanation(),
+            Self::Archive(inner) => inner.explanation(),
+            Self::Cycle(..) => error.with_help(
+                "This is a bug in the tool: please report it with the inventory. If the inventory has \
+                 several changes, applying them in separate runs may avoid the cycle.",
+            ),
+            Self::ForeignHost(hosts) => hosts.clone().and("Nothing was changed.".into()),
+            Self::Locked(explanation) => explanation.clone(),
+            Self::Unconfirmed => error.with_help("Review the plan, and run the command again."),
+            Self::Render(..)
+            | Self::Checks(..)
+            | Self::Whole(..)
+            | Self::Unfinished(..)
+            | Self::Threads(..) => error,
+        }
+    }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::diagnostic::{Explain as _, Explanation};
 use model::{HostName, HostPath};
 use rayon::prelude::*;
 
@@ -238,13 +239,12 @@ impl Run<'_> {
     /// Refuses to continue if other runs hold the locks of all hosts.
     pub(super) fn refuse_locked(&self) -> Result<(), RunError> {
         let held = |host: &HostRun<'_>| match &host.connection {
-            Err(error @ HostError::Locked { .. }) => Some(format!("{}: {error}", host.name())),
+            Err(error @ HostError::Locked { .. }) => {
+                Some(error.explanation().prefixed(format!("{}: ", host.name())))
+            }
             Ok(_) | Err(_) => None,
         };
-        let held: Vec<String> = self.hosts.iter().filter_map(held).collect();
-        match !held.is_empty() && held.len() == self.hosts.len() {
-            true => Err(RunError::Locked(held.join("\n"))),
-            false => Ok(()),
-        }
+        let all_held: Option<Vec<_>> = self.hosts.iter().map(held).collect();
+        all_held.and_then(Explanation::all).map(RunError::Locked).map_or(Ok(()), Err)
     }
 }

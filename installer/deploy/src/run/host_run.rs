@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use model::diagnostic::{shortened, with_causes};
+use model::diagnostic::{Explain, Explanation};
 use model::{HostName, RoleName, UnitName};
 
 use super::{Mission, Target};
@@ -20,7 +20,7 @@ use planner::plan::{self, Action, AwaitHealthy, HostPlan, PackageChange, PlanErr
 use planner::rollout::PlannedHost;
 use repository::{PackageSet, RepositoryError};
 
-/// The maximum length of a reported error, in characters.
+/// The maximum length of each part of a reported error, in characters.
 const ERROR_LIMIT: usize = 8000;
 
 /// The help text that is shown when a setting or another value could not be read from a host.
@@ -41,6 +41,8 @@ pub struct HostRun<'a> {
     pub(super) answers: Option<Vec<(Question, Answer)>>,
     /// The result for this host; `None` until it is known.
     pub report: Option<HostReport>,
+    /// The error of the latest report, which has it only as text.
+    pub(super) error: Option<Explanation>,
     /// The host's desired state according to the inventory.
     pub(super) inventory: Arc<DesiredHost>,
     /// The state that the current command wants for the host. It can differ from `inventory`, for example in a
@@ -82,8 +84,18 @@ pub enum CannotPlan {
     #[error(transparent)]
     Repository(#[from] RepositoryError),
     /// A check excluded the host from the run.
-    #[error("{0}")]
-    Excluded(String),
+    #[error("{}", .0.without_help())]
+    Excluded(Explanation),
+}
+
+impl Explain for CannotPlan {
+    fn explanation(&self) -> Explanation {
+        match self {
+            Self::Plan(inner) => inner.explanation(),
+            Self::Repository(inner) => inner.explanation(),
+            Self::Excluded(explanation) => explanation.clone(),
+        }
+    }
 }
 
 impl ConnectedHost<'_> {
@@ -117,6 +129,7 @@ impl<'a> HostRun<'a> {
             questions: Vec::new(),
             answers: None,
             report: None,
+            error: None,
             inventory,
             target: None,
             executed: Executed::default(),
@@ -167,16 +180,16 @@ impl<'a> HostRun<'a> {
     /// # Errors
     /// The host has no plan. Also fails if no change is known but a setting is unreadable, because that setting may
     /// still differ.
-    pub fn known_drift(&self) -> Result<usize, String> {
+    pub fn known_drift(&self) -> Result<usize, Explanation> {
         let (Some(plan), Some(facts)) = (self.drift(), self.facts()) else {
-            return Err("the host has no plan".to_owned());
+            return Err("the host has no plan".into());
         };
-        let plan = plan.map_err(|error| with_causes(error))?;
+        let plan = plan.map_err(CannotPlan::explanation)?;
         let unread = plan.steps.iter().filter(|step| step.is_only_unread(self.desired(), facts));
         let unread: Vec<String> = unread.filter_map(|step| step.unknown(facts)).collect();
         let changes = plan.changes() - unread.len();
         let unknown = [&*unread, &self.unknown].concat();
-        if changes == 0 && !unknown.is_empty() { Err(unknown.join("; ")) } else { Ok(changes) }
+        if changes == 0 && !unknown.is_empty() { Err(unknown.join("; ").into()) } else { Ok(changes) }
     }
 
     /// Describes the host's settings that could not be read. They may differ from the inventory although the plan has
@@ -280,7 +293,7 @@ impl<'a> HostRun<'a> {
         let connected = match &self.connection {
             Ok(connected) => connected,
             Err(error) => {
-                let (outcome, text) = (outcome_of(error), with_help(error));
+                let (outcome, text) = (outcome_of(error), explain(error));
                 return self.report(outcome, 0, Some(text));
             }
         };
@@ -318,7 +331,7 @@ impl<'a> HostRun<'a> {
             }
         };
         if let Err(error) = &plan {
-            self.report(Outcome::Failed, 0, Some(with_causes(error)));
+            self.report(Outcome::Failed, 0, Some(error.explanation()));
         }
         self.plan = Some(match plan {
             // The host's run record is unusable for a rollback, so the host is left unchanged. Give it an empty plan,
@@ -400,7 +413,7 @@ impl<'a> HostRun<'a> {
 
     /// Excludes the host from the run because of an error.
     pub(super) fn exclude_with_error(&mut self, error: HostError) {
-        self.report(outcome_of(&error), 0, Some(with_help(&error)));
+        self.report(outcome_of(&error), 0, Some(explain(&error)));
         (self.plan, self.connection) = (None, Err(error));
     }
 
@@ -413,25 +426,19 @@ impl<'a> HostRun<'a> {
     /// Marks the host as skipped, because it could not join its replicated service, such as ZooKeeper or etcd.
     pub(super) fn report_not_joined(&mut self) {
         let changes = self.report.take().map_or(0, |report| report.changes.saturating_sub(self.earlier));
-        let why = "the host has not joined its ensemble, because the existing members are not ready to add \
-             it\nCheck the members with `calico-mesos-install verify`, and run the command again.";
-        self.report(Outcome::Skipped, changes, Some(why.to_owned()));
+        let why = Explanation::new(
+            "the host has not joined its ensemble, because the existing members are not ready to add it",
+            "Check the members with `calico-mesos-install verify`, and run the command again.",
+        );
+        self.report(Outcome::Skipped, changes, Some(why));
     }
 
-    /// Sets the result for this host. An error message that includes long output from the host is shortened. The help
-    /// text is not lost, because it is at the start of the message.
-    pub(super) fn report(&mut self, outcome: Outcome, changes: usize, error: Option<String>) {
+    /// Sets the result for this host. An error message that includes long output from the host is shortened.
+    pub(super) fn report(&mut self, outcome: Outcome, changes: usize, error: Option<Explanation>) {
         let changes = self.earlier + changes;
         let outcome = if outcome == Outcome::Unchanged && changes > 0 { Outcome::Changed } else { outcome };
-        let error = error.map(|error| shortened(error, ERROR_LIMIT));
-        self.report = Some(HostReport {
-            name: self.resolved.name.clone(),
-            outcome,
-            changes,
-            error,
-            services: None,
-            drift: None,
-        });
+        self.error = error.map(|error| error.shortened(ERROR_LIMIT));
+        self.report = Some(HostReport::new(self.name().clone(), outcome, changes, self.error.as_ref()));
     }
 }
 
@@ -444,11 +451,10 @@ pub fn outcome_of(error: &HostError) -> Outcome {
     }
 }
 
-/// Formats an error with its causes. For an unreachable host, adds a link to the troubleshooting guide.
-pub(super) fn with_help(error: &HostError) -> String {
-    let more = match error.is_unreachable() {
-        true => "\nMore: docs/troubleshooting.md#a-host-cannot-be-reached",
-        false => "",
-    };
-    format!("{}{more}", with_causes(error))
+/// Explains an error. For an unreachable host, adds a link to the troubleshooting guide.
+pub(super) fn explain(error: &HostError) -> Explanation {
+    match error.is_unreachable() {
+        true => error.explanation().with_page("docs/troubleshooting.md#a-host-cannot-be-reached"),
+        false => error.explanation(),
+    }
 }

@@ -2,7 +2,7 @@
 //! as refused, because a refusal means that nothing was changed.
 
 use facts::finding::Finding;
-use model::diagnostic::with_causes;
+use model::diagnostic::{Explain as _, Explanation};
 
 use super::{HostRun, Run, RunError};
 use crate::event::Outcome;
@@ -17,38 +17,34 @@ impl Run<'_> {
                 (findings.as_slice(), Vec::new())
             }
             RunError::ForeignHost(why) => (&[][..], vec![why.clone()]),
-            other => (&[][..], vec![with_causes(other)]),
+            other => (&[][..], vec![other.explanation()]),
         };
         let is_about = |finding: &Finding, host: &HostRun<'_>| finding.host.as_ref() == Some(host.name());
         let is_general = |finding: &&Finding| !self.hosts.iter().any(|host| is_about(finding, host));
-        general.extend(findings.iter().filter(is_general).map(text));
+        general.extend(findings.iter().filter(is_general).map(Finding::explanation));
         let is_waiting = |host: &HostRun<'_>| host.report.is_none() && host.is_busy();
         let any_waits = self.hosts.iter().any(is_waiting);
 
         for host in &mut self.hosts {
-            let mut reasons: Vec<String> =
-                findings.iter().filter(|it| is_about(it, host)).map(text).collect();
+            let mut reasons: Vec<Explanation> =
+                findings.iter().filter(|it| is_about(it, host)).map(Finding::explanation).collect();
             if is_waiting(host) || !any_waits {
                 reasons.extend(general.iter().cloned());
             }
             if !reasons.is_empty() {
                 let report = host.report.take();
                 let changes = report.as_ref().map_or(0, |report| report.changes.saturating_sub(host.earlier));
-                let own = report.and_then(|report| report.error).filter(|own| !reasons.contains(own));
-                let why = Vec::from_iter(own.into_iter().chain([format!("{STOPPED}:")]).chain(reasons));
-                host.report(Outcome::Failed, changes, Some(why.join("\n")));
+                let own = report.and(host.error.take()).filter(|own| !reasons.contains(own));
+                let why = own.into_iter().chain([format!("{STOPPED}:").into()]).chain(reasons);
+                host.report(Outcome::Failed, changes, Explanation::all(why));
             } else if is_waiting(host) {
                 host.report(
                     Outcome::Skipped,
                     0,
-                    Some(format!("{STOPPED}, because a check failed on another host")),
+                    Some(format!("{STOPPED}, because a check failed on another host").into()),
                 );
             }
         }
         self.report_rest();
     }
-}
-
-fn text(Finding { name, seen, remedy, .. }: &Finding) -> String {
-    format!("{name}: {seen}\n{}", remedy.as_deref().unwrap_or_default())
 }

@@ -37,7 +37,7 @@ use crate::host::{Cancel, Connect};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, Ensembles, FormerRoles};
 use facts::finding::Finding;
-use model::diagnostic::Diagnostics;
+use model::diagnostic::{Diagnostics, Explanation};
 use planner::ensemble::{Peers, Round};
 use planner::plan::{self, HostPlan, PlanError};
 use repository::VerifiedPackages;
@@ -311,10 +311,10 @@ impl<'a> Run<'a> {
                 0 if host.deferred.is_some() => {
                     let why = "the ensemble members on this host were not stopped, because the remaining \
                          members do not have a copy of the data yet";
-                    (Outcome::Skipped, Some(why.to_owned()))
+                    (Outcome::Skipped, Some(why.into()))
                 }
                 0 => (Outcome::Unchanged, None),
-                _ => (Outcome::Skipped, Some("interrupted before anything was changed".to_owned())),
+                _ => (Outcome::Skipped, Some("interrupted before anything was changed".into())),
             };
             host.report(outcome, 0, error);
         }
@@ -326,9 +326,9 @@ impl<'a> Run<'a> {
         for host in self.hosts.iter_mut().filter(|host| host.report.is_none()) {
             let changes = host.drift().and_then(Result::ok).map_or(0, HostPlan::changes);
             match host.stops_early.take() {
-                Some(why) => host.report(Outcome::Skipped, changes, Some(why)),
+                Some(why) => host.report(Outcome::Skipped, changes, Some(why.into())),
                 None if !host.unknown.is_empty() => {
-                    host.report(Outcome::Failed, changes, host.unknown_drift())
+                    host.report(Outcome::Failed, changes, host.unknown_drift().map(Explanation::from))
                 }
                 None if changes > 0 => host.report(Outcome::Changed, changes, None),
                 None => host.report(Outcome::Unchanged, 0, None),

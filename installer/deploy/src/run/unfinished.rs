@@ -46,12 +46,9 @@ impl Run<'_> {
                 let finding = match record {
                     Ok(record) if host.is_undone(&record) || is_ignored(&record) => continue,
                     Ok(record) => record.finding(self.is_in_use(&record.host)),
-                    Err(Explanation { cause, help }) => {
-                        let seen = format!("a file in {UNFINISHED_DIR} {cause}");
-                        Finding {
-                            remedy: help,
-                            ..Finding::new(CHECK.name, Some(host.name()), Level::Failed, seen)
-                        }
+                    Err(error) => {
+                        let error = error.prefixed(format!("a file in {UNFINISHED_DIR} "));
+                        Finding::explained(CHECK.name, Some(host.name()), Level::Failed, error)
                     }
                 };
                 if !findings.contains(&finding) {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use model::diagnostic::{commas, with_causes};
+use model::diagnostic::{Explain as _, commas};
 use model::{HostName, RoleName, UnitName};
 
 use super::{HostRun, Mission, Run, RunError};
@@ -309,7 +309,7 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
     let check = |name: &str, ok, seen: String| Finding::proof(name, Some(host.name()), ok, seen);
     let connected = match &host.connection {
         Ok(connected) => connected,
-        Err(error) => return vec![check("reachable", false, with_causes(error))],
+        Err(error) => return vec![check("reachable", false, error.explanation().to_string())],
     };
     let units = problems(&host.desired().units, &connected.facts);
     let sick: Vec<String> = units
@@ -336,7 +336,7 @@ fn of_host(host: &HostRun<'_>) -> Vec<Finding> {
             });
             (false, format!("`apply` would: {}", commas(steps)))
         }
-        Some(Err(error)) => (false, with_causes(error)),
+        Some(Err(error)) => (false, error.explanation().to_string()),
     };
     vec![check("services-healthy", healthy, seen), check("no-drift", drift.0, drift.1)]
 }

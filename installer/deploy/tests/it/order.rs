@@ -10,6 +10,7 @@ use deploy::host::{Cancel, Connect as _, HostError, await_healthy};
 use deploy::mission::Converge;
 use deploy::run::RunError;
 use facts::{Answer, Facts, Listener, Process, UnitFacts, problems};
+use model::diagnostic::Explain as _;
 use planner::memory::UPTIME;
 
 /// The hosts on which a unit is restarted, in order.
@@ -568,7 +569,7 @@ fn a_healthy_unit_counts_as_back_once_it_has_rejoined() {
         || await_healthy(&mut *bench.hosts.connect(&name).unwrap(), &unit, &Cancel::default(), &mut |_| {});
     wait().unwrap();
     bench.hosts.host("a").lines.insert("script".into(), "it follows no leader".into());
-    assert!(wait().unwrap_err().to_string().contains("it follows no leader"));
+    assert!(wait().unwrap_err().explanation().to_string().contains("it follows no leader"));
 }
 
 #[test]
@@ -605,7 +606,10 @@ fn a_dry_run_refuses_a_cycle_as_the_run_does() {
     hosts.iter_mut().for_each(|host| host.units[1].needs.push("net-modules".parse().unwrap()));
     let planned = bench.plan(&hosts, &Converge { repository: Some(&packages.repository) }).unwrap_err();
     assert!(planned.to_string().contains("dependency cycle: set pool to `pool 0` on a"), "{planned}");
-    assert_eq!(bench.try_apply(&hosts, &packages).unwrap_err().to_string(), planned.to_string());
+    assert_eq!(
+        bench.try_apply(&hosts, &packages).unwrap_err().explanation().to_string(),
+        planned.to_string()
+    );
     assert!(bench.hosts.all().all(|host| host.done.is_empty() && host.receipt.is_none()));
 }
 

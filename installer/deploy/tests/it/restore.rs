@@ -12,6 +12,7 @@ use deploy::host::memory::MemoryHost;
 use deploy::mission::{Converge, Restore};
 use deploy::run::RunError;
 use model::RoleName;
+use model::diagnostic::Explain as _;
 use planner::archive::Archive;
 use planner::checks;
 use planner::plan::{Action, SetPolicy};
@@ -82,7 +83,7 @@ impl Site {
         let before = self.bench.states();
         let refusal = match self.restore(powered_off).unwrap_err() {
             RunError::Whole(findings) => findings[0].seen.clone(),
-            error => error.to_string(),
+            error => error.explanation().to_string(),
         };
         assert!(self.bench.states() == before);
         refusal
@@ -270,7 +271,7 @@ fn the_operator_is_told_what_differs_from_the_backup() {
     assert_eq!(Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch(), None);
     site.archive.manifest.cluster = "other".to_owned();
     let mismatch = Restoration::new(&site.bench.cluster, &site.archive, "run").mismatch();
-    assert!(mismatch.unwrap().contains("is a backup of the cluster `other`"));
+    assert!(mismatch.unwrap().message.contains("is a backup of the cluster `other`"));
 
     site.archive.manifest.parts.clear();
     let warnings = Restoration::new(&site.bench.cluster, &site.archive, "run").consequences();

@@ -2,12 +2,12 @@
 
 use std::net::IpAddr;
 
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain, Explanation};
 use model::{HostName, HostPath, LaterFormat, RoleName, UnitName};
 
 /// Why a host cannot return to an earlier run. The message includes the help text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}", self.explanation())]
+#[error("{}", self.explanation().message)]
 pub enum RecordError {
     /// A later version of the tool wrote the record.
     Later(LaterFormat),
@@ -62,9 +62,8 @@ pub enum RecordError {
     },
 }
 
-impl RecordError {
-    /// The cause and the help, as separate fields.
-    pub fn explanation(&self) -> Explanation {
+impl Explain for RecordError {
+    fn explanation(&self) -> Explanation {
         match self {
             Self::Later(later) => later.explanation().prefixed("the run record "),
             Self::Damaged(why) => Explanation::new(

@@ -256,7 +256,10 @@ fn the_history_of_a_master_does_not_count_towards_the_size_limit() {
     };
     let large = state(&framework(2), &vec![framework(1000); 17].join(","));
     assert_eq!(served("/state", &large).body().unwrap(), state(&framework(2), ""));
-    assert_eq!(served("/other", &large).body().unwrap_err(), "the response exceeds the limit of 16 MiB");
+    assert_eq!(
+        served("/other", &large).body().unwrap_err().message,
+        "the response exceeds the limit of 16 MiB"
+    );
 
     let of_agent = r#"{"frameworks":[{"completed_tasks":[1]}],"completed_frameworks":[2],"id":"a"}"#;
     let without_history = r#"{"slaves":[],"frameworks":[{"completed_tasks":[1]}],"elected_time":1}"#;

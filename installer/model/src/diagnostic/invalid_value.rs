@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use super::Explanation;
+use super::{Explain, Explanation};
 
 /// The delimiter in the encoded form of an `InvalidValue`. That form consists of this character, the length of the
-/// cause, this character again, the cause, and the help.
+/// message, this character again, the message, and the help.
 const MARK: char = '\u{1f}';
 
-/// Why a value cannot be parsed, and what to write instead. It is displayed on one line, as `cause: help`.
+/// Why a value cannot be parsed, and what to write instead. It is displayed on one line, as `message: help`.
 ///
 /// Serde passes a conversion error to the deserializer only as `impl Display`, which would merge the two fields. The
 /// alternate format (`{:#}`) therefore encodes both fields, and this crate's deserializer recovers them with `decode`.
@@ -16,25 +16,25 @@ const MARK: char = '\u{1f}';
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InvalidValue {
     /// What is wrong with the value.
-    pub cause: String,
+    pub message: String,
     /// How to fix it.
     pub help: String,
 }
 
 impl InvalidValue {
-    /// A cause with its help.
-    pub fn new(cause: impl Into<String>, help: impl Into<String>) -> Self {
-        Self { cause: cause.into(), help: help.into() }
+    /// A message with its help.
+    pub fn new(message: impl Into<String>, help: impl Into<String>) -> Self {
+        Self { message: message.into(), help: help.into() }
     }
 
-    /// Recovers the cause and the help from `error`, if `error` is an `InvalidValue` behind `dyn Display`. For any
-    /// other error, the whole message becomes the cause and there is no help.
+    /// Recovers the message and the help from `error`, if `error` is an `InvalidValue` behind `dyn Display`. For any
+    /// other error, the whole text becomes the message and there is no help.
     pub(super) fn decode(error: &dyn fmt::Display) -> Explanation {
         let encoded = format!("{error:#}");
         let decoded = || {
             let (length, fields) = encoded.strip_prefix(MARK)?.split_once(MARK)?;
-            let (cause, help) = fields.split_at_checked(length.parse().ok()?)?;
-            Some(Explanation::new(cause, help))
+            let (message, help) = fields.split_at_checked(length.parse().ok()?)?;
+            Some(Explanation::new(message, help))
         };
         decoded().unwrap_or_else(|| error.to_string().into())
     }
@@ -42,17 +42,23 @@ impl InvalidValue {
 
 impl fmt::Display for InvalidValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { cause, help } = self;
-        // The encoding stores the length of the cause instead of putting a separator between the fields, because both
+        let Self { message, help } = self;
+        // The encoding stores the length of the message instead of putting a separator between the fields, because both
         // fields can quote arbitrary input.
         match f.alternate() {
-            true => write!(f, "{MARK}{}{MARK}{cause}{help}", cause.len()),
-            false => write!(f, "{cause}: {help}"),
+            true => write!(f, "{MARK}{}{MARK}{message}{help}", message.len()),
+            false => write!(f, "{message}: {help}"),
         }
     }
 }
 
 impl std::error::Error for InvalidValue {}
+
+impl Explain for InvalidValue {
+    fn explanation(&self) -> Explanation {
+        Explanation::new(&self.message, &self.help)
+    }
+}
 
 #[cfg(test)]
 mod tests {

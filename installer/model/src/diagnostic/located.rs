@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use super::Explanation;
-use super::Place;
 use super::words::suggestion;
+use super::{Explain, Explanation, Place};
 
 /// An error in a file: its location, its cause and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +55,7 @@ impl Diagnostic {
 
     /// A diagnostic with the cause and help of `explanation`.
     pub fn explained(place: &Place, explanation: Explanation) -> Self {
-        explanation.help.into_iter().fold(Self::new(place, explanation.cause), Self::help)
+        Self { help: explanation.all_help(), ..Self::new(place, explanation.without_help()) }
     }
 
     /// Adds a short label to show at the location.
@@ -182,3 +181,5 @@ impl fmt::Display for Diagnostics {
 }
 
 impl std::error::Error for Diagnostics {}
+
+impl Explain for Diagnostics {}

@@ -25,7 +25,7 @@ mod words;
 pub use document::Document;
 pub use duration::{DURATION, TimeSpan, elapsed, parse_duration, write_duration};
 pub use expected::STRING_OR;
-pub use explanation::Explanation;
+pub use explanation::{Explain, Explanation};
 pub use invalid_value::InvalidValue;
 pub use located::{Diagnostic, Diagnostics, Related};
 pub use number_or_text::NumberOrText;

@@ -157,14 +157,8 @@ pub fn quantity(count: usize, one: &str) -> String {
 }
 
 /// Formats an error followed by all its causes, one per line.
-pub fn with_causes(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        text.push_str(&format!("\n  because: {error}"));
-        cause = error.source();
-    }
-    text
+pub fn with_causes(error: &impl super::Explain) -> String {
+    error.explanation().to_string()
 }
 
 #[cfg(test)]

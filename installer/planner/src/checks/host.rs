@@ -8,7 +8,7 @@ use super::{Input, Problem, Subject};
 use crate::plan::{Action, PackageChange, PlanError};
 use config::desired::SystemSetting;
 use facts::{CACHE_DIR, Facts, ModuleState, STATE_DIR};
-use model::diagnostic::{Explanation, commas, few};
+use model::diagnostic::{Explain as _, commas, few};
 use model::{Digest, HostPath, KeyKind};
 
 /// The space in bytes that must remain free after an installation, for rpm's database and the services' first files.
@@ -25,8 +25,8 @@ const MEMORY: (u64, u64) = (256 << 20, 1 << 30);
 /// Reports each host whose planning failed with an error that `concerns` selects.
 fn planning_problems(input: &Input<'_>, concerns: fn(&PlanError) -> bool) -> Vec<Problem> {
     let refused = |subject: &Subject<'_>| {
-        let Explanation { cause, help } = subject.plan.err().filter(|error| concerns(error))?.explanation();
-        Some(subject.exclude(cause, help.unwrap_or_default()))
+        let error = subject.plan.err().filter(|error| concerns(error))?.explanation();
+        Some(subject.exclude(error.without_help(), error.all_help().unwrap_or_default()))
     };
     input.hosts.iter().filter_map(refused).collect()
 }

@@ -1,14 +1,13 @@
 //! Planning errors.
 
-use std::fmt;
-
 use facts::STATE_DIR;
 use facts::history::RecordError;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain, Explanation};
 use model::{HostName, HostPath, PackageName, RunName, UnitName};
 
 /// Why a host cannot be planned. The host was not changed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.explanation().message)]
 pub enum PlanError {
     /// The host does not run systemd.
     NotSystemd {
@@ -69,9 +68,8 @@ pub enum PlanError {
     },
 }
 
-impl PlanError {
-    /// The cause and the help, as separate fields.
-    pub fn explanation(&self) -> Explanation {
+impl Explain for PlanError {
+    fn explanation(&self) -> Explanation {
         match self {
             Self::NotSystemd { init } => Explanation::new(
                 format!("the host does not run systemd (PID 1 is `{init}`)"),
@@ -93,9 +91,12 @@ impl PlanError {
                 ),
                 "Restore the receipt from a backup of the host. If there is no backup, delete the receipt \
                  and run `apply` to create a new one. A later `reset` then does not remove anything that \
-                 was installed before that `apply`.\nMore: docs/troubleshooting.md#the-receipt-is-damaged",
-            ),
-            Self::LaterReceipt(later) => format!("the receipt {STATE_DIR}/receipt.json {later}").into(),
+                 was installed before that `apply`.",
+            )
+            .with_page("docs/troubleshooting.md#the-receipt-is-damaged"),
+            Self::LaterReceipt(later) => {
+                later.explanation().prefixed(format!("the receipt {STATE_DIR}/receipt.json "))
+            }
             Self::NoPackageManager { os } => Explanation::new(
                 format!(
                     "the host ({os}) has no usable package manager: neither dnf nor yum with rpm was found"
@@ -119,15 +120,9 @@ impl PlanError {
                 format!("{unit} is masked, so it cannot be started"),
                 format!("Run `systemctl unmask {unit}` on the host, then run the command again."),
             ),
-            Self::Record { run, error } => format!("cannot roll back to run {run}: {error}").into(),
+            Self::Record { run, error } => {
+                error.explanation().prefixed(format!("cannot roll back to run {run}: "))
+            }
         }
     }
 }
-
-impl fmt::Display for PlanError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.explanation())
-    }
-}
-
-impl std::error::Error for PlanError {}

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use model::diagnostic::few;
+use model::diagnostic::{Explanation, few};
 use model::{HostName, RoleName};
 
 use super::scope::Restoration;
@@ -43,18 +43,21 @@ impl<'a> Restoration<'a> {
 
     /// Returns an error message if the backup cannot be restored with this inventory: it is from a cluster with another
     /// name, or no host can load its data.
-    pub fn mismatch(&self) -> Option<String> {
+    pub fn mismatch(&self) -> Option<Explanation> {
         let (theirs, ours) = (&self.manifest.cluster, &self.cluster.name);
         if theirs != ours {
-            return Some(format!(
-                "is a backup of the cluster `{theirs:.100}`, but the inventory describes `{ours}`\nUse a \
-                 backup of `{ours}`, or the inventory of the other cluster."
+            return Some(Explanation::new(
+                format!("is a backup of the cluster `{theirs:.100}`, but the inventory describes `{ours}`"),
+                format!("Use a backup of `{ours}`, or the inventory of the other cluster."),
             ));
         }
         let roles = few(self.manifest.parts.iter().map(|part| &part.role));
         let remedy = "Use the inventory and the `--roles` that the backup was made with.";
         self.restored.is_empty().then(|| {
-            format!("contains data for {roles}, which no host in the inventory can restore\n{remedy}")
+            Explanation::new(
+                format!("contains data for {roles}, which no host in the inventory can restore"),
+                remedy,
+            )
         })
     }
 

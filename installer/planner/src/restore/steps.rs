@@ -103,7 +103,7 @@ impl Restoration<'_> {
     /// replaced.
     fn after_replacement(&self, desired: &DesiredHost, facts: &Facts) -> Facts {
         let mut facts = facts.clone();
-        facts.policy = Some(Arc::new(Err("it is restored from the backup".to_owned())));
+        facts.policy = Some(Arc::new(Err("it is restored from the backup".into())));
         facts.files.retain(|path, _| !self.replaces(desired, path));
         for unit in desired.units.iter().filter(|unit| self.concerned.contains(&unit.role)) {
             facts.settings.retain(|name, _| unit.settings.iter().all(|setting| setting.name != *name));

@@ -1,4 +1,5 @@
 use super::*;
+use model::diagnostic::Explain as _;
 
 /// Two keys, and files signed with them.
 struct Signed {
@@ -106,7 +107,7 @@ fn only_what_one_of_the_keys_has_signed_is_accepted() {
     let rpm = signed.rpm(Some("ours"));
     assert_eq!(judged(&rpm, &ours), None);
     assert_eq!(judged(&rpm, &[ours.clone(), other.clone()].concat()), None);
-    let error = verify_packages([rpm.as_path()], &other).unwrap_err().to_string();
+    let error = verify_packages([rpm.as_path()], &other).unwrap_err().explanation().to_string();
     assert!(error.contains("tiny.rpm is signed with the key"), "{error}");
     assert!(error.contains(other[0].fingerprint.as_str()) && error.contains("other@example.org"), "{error}");
     let whole = fs_err::read(&rpm).unwrap();

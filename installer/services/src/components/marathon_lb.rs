@@ -62,7 +62,7 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
     let check = |ok, seen: String| Finding::proof(NAME, Some(&host.name), ok, seen);
     let skipped = |why: String| Finding::new(NAME, Some(&host.name), Level::Skipped, why);
     let config = config(host).map(|question| asked.answer(&question).body());
-    let config = match config.unwrap_or_else(|| Err("no response".to_owned())) {
+    let config = match config.unwrap_or_else(|| Err("no response".into())) {
         Ok(config) => config,
         Err(why) => return check(false, format!("/_haproxy_getconfig: {why}")),
     };

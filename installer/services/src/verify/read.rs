@@ -51,10 +51,10 @@ pub(super) fn label(rule: &VerifyRule, host: &ClusterHost) -> String {
 /// The response is invalid or reports an error.
 pub(super) fn read_answer(rule: &VerifyRule, answer: &Answer) -> Result<Json, String> {
     let text = match &rule.ask {
-        Ask::Http { .. } => answer.body()?,
+        Ask::Http { .. } => answer.body().map_err(|error| error.message)?,
         Ask::Dns { .. } => {
             let Answer::Bytes(bytes) = answer else { return Err("no response over UDP".to_owned()) };
-            let found = dns::addresses(bytes)?;
+            let found = dns::addresses(bytes).map_err(|error| error.message)?;
             return Ok(found.into_iter().map(|address| address.to_string()).collect());
         }
         Ask::Line { .. } => answer.text().ok_or_else(|| answer.absence())?,

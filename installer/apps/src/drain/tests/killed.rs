@@ -99,7 +99,7 @@ fn the_volumes_of_an_unfinished_drain_are_not_taken_for_orphans() {
     assert_eq!(orphans(&mut cluster), 0);
     let stopped = procedure("1 web.3", "1 web.3").run(&mut cluster);
     assert!(
-        matches!(stopped, Err(Stop::Because(why)) if why.cause.starts_with("an unfinished drain has scaled down /web"))
+        matches!(stopped, Err(Stop::Because(why)) if why.message.starts_with("an unfinished drain has scaled down /web"))
     );
     cluster.records.clear();
     assert_eq!(orphans(&mut cluster), 2);

@@ -11,7 +11,7 @@ use config::resolve::ClusterHost;
 use deploy::host::{Host, HostError};
 use deploy::run::Run;
 use facts::{Answer, HttpRequest, Question};
-use model::diagnostic::{Explanation, with_causes};
+use model::diagnostic::{Explain, Explanation, with_causes};
 
 /// A reachable Marathon instance. Any instance will do, because each knows all apps.
 pub(in crate::commands) struct Marathon<'f, 'h> {
@@ -31,6 +31,15 @@ pub(in crate::commands) enum MarathonError {
     Host(#[from] HostError),
     /// Marathon rejected the request.
     Api(#[from] ApiError),
+}
+
+impl Explain for MarathonError {
+    fn explanation(&self) -> Explanation {
+        match self {
+            Self::Host(inner) => inner.explanation(),
+            Self::Api(inner) => inner.explanation(),
+        }
+    }
 }
 
 impl MarathonError {

@@ -15,7 +15,7 @@ use apps::api::{AppState, Call};
 use apps::recovery::{Choice, Recovery, Step};
 use apps::view::App;
 use deploy::host::HostError;
-use model::diagnostic::{Explanation, with_causes};
+use model::diagnostic::{Explain as _, Explanation, with_causes};
 use transport::Command;
 
 /// The pause between two polls of the application's state in Marathon.
@@ -101,7 +101,9 @@ fn require_no_concurrent_run(session: &Session<'_, '_>) -> Result<(), Failure> {
         .iter()
         .filter_map(|host| Some((host.name(), host.connection.as_ref().err()?)));
     match errors.find(|(_, error)| matches!(error, HostError::Locked { .. })) {
-        Some((host, error)) => Err(Failure::new(Exit::Locked, format!("{host}: {error}"))),
+        Some((host, error)) => {
+            Err(Failure::new(Exit::Locked, error.explanation().prefixed(format!("{host}: "))))
+        }
         None => Ok(()),
     }
 }

@@ -17,7 +17,7 @@ use deploy::run::{HostRun, Run};
 use facts::finding::Finding;
 use facts::{Answer, Question};
 use model::HostName;
-use model::diagnostic::with_causes;
+use model::diagnostic::{Explain as _, with_causes};
 
 /// Keeps two runs of this tool from launching test tasks at the same time, because they would remove each other's
 /// tasks.
@@ -28,7 +28,7 @@ use model::diagnostic::with_causes;
 pub(in crate::commands) fn refuse_second_run(run: &Run<'_>) -> Result<(), Failure> {
     let hosts: Vec<&HostRun<'_>> = run.hosts.iter().filter(|host| host.resolved.has("marathon")).collect();
     let held = hosts.iter().filter_map(|host| match &host.connection {
-        Err(error @ HostError::Locked { .. }) => Some(format!("{}: {error}", host.name())),
+        Err(error @ HostError::Locked { .. }) => Some(format!("{}: {}", host.name(), error.explanation())),
         Ok(_) | Err(_) => None,
     });
     let held: Vec<String> = held.collect();

@@ -9,7 +9,7 @@ use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use deploy::run::HostRun;
 use facts::Question;
-use model::diagnostic::{Explanation, with_causes};
+use model::diagnostic::{Explain as _, Explanation};
 use policy::{DesiredPolicy, Stored, import};
 
 pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
@@ -37,7 +37,7 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
         let remedy = "Run `status` to check the cluster's services.";
         Failure::new(
             Exit::HostFailed,
-            Explanation::new(format!("cannot read the policy on {}: {cause}", host.name()), remedy),
+            cause.prefixed(format!("cannot read the policy on {}: ", host.name())).with_help(remedy),
         )
     });
     drop(run);
@@ -59,9 +59,9 @@ pub(super) fn run(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-fn read(host: &mut HostRun<'_>, desired: &DesiredPolicy) -> Result<Stored, String> {
-    let connected = host.connection.as_mut().map_err(|error| with_causes(error))?;
+fn read(host: &mut HostRun<'_>, desired: &DesiredPolicy) -> Result<Stored, Explanation> {
+    let connected = host.connection.as_mut().map_err(|error| error.explanation())?;
     let question = Question::Script(desired.program.read(desired.has_networks, false));
-    let answers = connected.host.ask(&[question], Duration::ZERO).map_err(|error| with_causes(&error))?;
+    let answers = connected.host.ask(&[question], Duration::ZERO)?;
     answers.first().unwrap_or(&facts::Answer::Nothing).policy()
 }

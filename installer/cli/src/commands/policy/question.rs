@@ -6,7 +6,7 @@ use crate::commands::{Common, Exit, Failure};
 use crate::line::Answer;
 use crate::report::{Paint as _, json_line, println};
 use model::HostName;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain as _, Explanation};
 use policy::{Declared, Packet, Party, Ports, Service, Verdict};
 
 /// The connection to evaluate.
@@ -73,8 +73,11 @@ pub(super) fn answer(
     (from, to): (&str, &str),
     args: &Args,
 ) -> Result<Exit, Failure> {
-    let party =
-        |option, text| declared.party(text).map_err(|error| Failure::usage(format!("{option}: {error}")));
+    let party = |option, text| {
+        declared
+            .party(text)
+            .map_err(|error| Failure::usage(error.explanation().prefixed(format!("{option}: "))))
+    };
     let (sender, receiver, packet) = (party("--from", from)?, party("--to", to)?, args.packet()?);
     if !sender.is_task() && !receiver.is_task() {
         return Err(Failure::usage(Explanation::new(

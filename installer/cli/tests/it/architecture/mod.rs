@@ -1,6 +1,7 @@
 //! What Cargo cannot enforce about the structure of the code, checked in its syntax trees.
 
 mod crates;
+mod errors;
 mod modules;
 mod purity;
 mod source;

@@ -7,6 +7,7 @@ use planner::archive::{Archive, ArchiveError, Manifest, Writer};
 use tar::{EntryType, Header};
 
 use crate::stored::{Directory, assert_later, path};
+use model::diagnostic::Explain as _;
 
 fn stored() -> Archive {
     Archive::open(&path("backups", "format-1.backup")).unwrap()
@@ -65,7 +66,7 @@ fn a_backup_that_is_cut_or_altered_anywhere_is_refused() {
     let whole = fs_err::read(directory.path("backup")).unwrap();
     directory.open(&whole).unwrap();
     for at in 0..whole.len() {
-        let refusal = directory.open(&whole[..at]).unwrap_err().to_string();
+        let refusal = directory.open(&whole[..at]).unwrap_err().explanation().to_string();
         assert!(at < 512 || refusal.contains("is truncated"), "{at}: {refusal}");
         let mut altered = whole.clone();
         altered[at] ^= 1;
@@ -91,7 +92,7 @@ fn a_backup_with_a_path_out_of_its_directory_is_refused_and_replaces_no_other() 
         (part(EntryType::Link, 0o644, "./a", "b", ""), "hard link"),
         (part(EntryType::Regular, 0o4755, "./a", "", ""), "setuid or setgid"),
     ] {
-        let refusal = directory.back_up(&part).unwrap_err().to_string();
+        let refusal = directory.back_up(&part).unwrap_err().explanation().to_string();
         assert!(refusal.contains(why), "{refusal}");
     }
     assert_eq!(fs_err::read(directory.path("backup")).unwrap(), earlier);

@@ -12,6 +12,7 @@ use facts::finding::{Finding, Level};
 use facts::history::{EarlierState, RecordError, RunRecord, StoredRecord, as_of};
 use facts::{Facts, FactsQuery, FileFacts, InstalledPackage, STATE_DIR};
 use model::Digest;
+use model::diagnostic::Explain as _;
 use planner::checks::{self, Input, Subject};
 use planner::plan::{self, Action, HostPlan, PackageChange};
 use serde_json::{Value as Json, json};
@@ -44,7 +45,7 @@ fn receipts_open_whole() {
         let written: Json = serde_json::from_str(&receipt(release).to_text()).unwrap();
         assert_eq!(written, json(release, "receipt.json"));
     }
-    assert_later(&Receipt::from_text(LATER.as_bytes()).unwrap_err().to_string());
+    assert_later(&Receipt::from_text(LATER.as_bytes()).unwrap_err().explanation().to_string());
 }
 
 /// The folders that `reset --purge-data` deletes on a master with this receipt and the record of a release. All its
@@ -145,7 +146,7 @@ fn records_of_all_formats_open_whole() {
         }
         assert_eq!(each(&json!(packages), "sha256"), each(&record["packages"], "sha256"));
     }
-    assert_later(&read(&serde_json::from_str(LATER).unwrap(), &lab).unwrap_err().to_string());
+    assert_later(&read(&serde_json::from_str(LATER).unwrap(), &lab).unwrap_err().explanation().to_string());
 }
 
 #[test]
@@ -181,7 +182,7 @@ fn earlier_records_do_not_bring_back_other_members_or_directories() {
         (lab("[[hosts]]", more), lab("[vars]", "[vars]\nzookeeper_data_dir = \"/srv/zookeeper\""));
     for record in records() {
         assert!(
-            read(&record, &grown).unwrap_err().to_string().contains("have changed since"),
+            read(&record, &grown).unwrap_err().explanation().to_string().contains("have changed since"),
             "{}",
             record["format"]
         );

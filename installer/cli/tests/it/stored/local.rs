@@ -5,7 +5,7 @@ use config::inventory::{Parsed, PathBase};
 use config::secrets;
 use config::tls::{self, Access};
 use data::Data;
-use model::diagnostic::Source;
+use model::diagnostic::{Explain as _, Source};
 use repository::PackageSet;
 use serde_json::{Value as Json, json};
 
@@ -98,7 +98,7 @@ fn a_later_manifest_is_neither_used_nor_replaced() {
     let (directory, set) = (Directory::new(), format!("dist/lab/debian12/{}", std::env::consts::ARCH));
     let file = format!("{set}/build.json");
     directory.write(&file, LATER);
-    assert_later(&PackageSet::open(&directory.path(&set)).unwrap_err().to_string());
+    assert_later(&PackageSet::open(&directory.path(&set)).unwrap_err().explanation().to_string());
     assert_later(&directory.run(2, &["build", "--release", "lab", "--out", "dist", "mesos-dns"]));
     assert_eq!(directory.read(&file), LATER);
 }
@@ -115,7 +115,10 @@ fn locks_keep_their_digests() {
         entries.iter().for_each(|(url, entry)| assert_eq!(json!(again.get(url)), json!(entry), "{url}"));
     }
     assert_later(
-        &build::sources::Lock::parse(&Source::new("sources.lock", "format = 99")).unwrap_err().to_string(),
+        &build::sources::Lock::parse(&Source::new("sources.lock", "format = 99"))
+            .unwrap_err()
+            .explanation()
+            .to_string(),
     );
 }
 
@@ -140,8 +143,9 @@ fn load(directory: &Directory, table: &str) -> Result<config::resolve::Cluster, 
     let inventory = Parsed::new(&Source::new("inventory.toml", text.as_str()), &base).inventory;
     let mut cluster = testkit::fixtures::resolve(&text, &Data::built_in()).0;
     tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now())
-        .map_err(|error| error.to_string())?;
-    secrets::load(&inventory, &mut cluster, Access::Issue).map_err(|error| error.to_string())?;
+        .map_err(|error| error.explanation().to_string())?;
+    secrets::load(&inventory, &mut cluster, Access::Issue)
+        .map_err(|error| error.explanation().to_string())?;
     cluster.drafts.save().unwrap();
     Ok(cluster)
 }

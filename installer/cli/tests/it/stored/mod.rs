@@ -10,6 +10,7 @@ mod streams;
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
+use model::diagnostic::Explain as _;
 use serde_json::Value as Json;
 
 /// The folders of the releases' files. The two of version 0.1.0 are named by their commits.

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use super::*;
 use model::HostPath;
+use model::diagnostic::Explain as _;
 
 /// The scripted response to each command, in order.
 type Answers = Arc<Mutex<VecDeque<Result<Output, TransportError>>>>;
@@ -69,7 +70,7 @@ fn with<T>(
     };
     let mut connection = Connection::new(open("").unwrap(), Box::new(move || open(left)));
     connection.lock("me", &Command::new("true")).unwrap();
-    let result = action(&mut connection).map_err(|error| error.to_string());
+    let result = action(&mut connection).map_err(|error| error.explanation().to_string());
     drop(connection);
     let log = log.lock().unwrap().split_off(1);
     (result, log)

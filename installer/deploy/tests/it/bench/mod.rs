@@ -274,7 +274,7 @@ impl Bench {
         let desired: Vec<Arc<DesiredHost>> = desired.iter().cloned().map(Arc::new).collect();
         let mut run = Run::gather(options, &desired).unwrap();
         run.plan(&Converge { repository: Some(&packages.repository) });
-        run.on_all(|host| host.known_drift()).unwrap()
+        run.on_all(|host| host.known_drift().map_err(|error| error.to_string())).unwrap()
     }
 
     /// The failed checks of a verification.

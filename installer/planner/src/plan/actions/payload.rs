@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use model::diagnostic::Explain;
+
 /// The payload of a step: a file's content, a script or a health check.
 ///
 /// It is excluded from the step's JSON, which identifies the content by its digest. A step that was read from a saved plan therefore
@@ -16,6 +18,8 @@ pub struct Payload<T: ?Sized>(Option<Arc<T>>);
      create a new plan"
 )]
 pub struct NoPayload;
+
+impl Explain for NoPayload {}
 
 impl<T: ?Sized> Payload<T> {
     /// A payload with `value`.

@@ -7,6 +7,7 @@ use proptest::test_runner::{Config, TestRunner};
 use transport::ssh::SshOptions;
 use transport::{Command, Held};
 
+use model::diagnostic::Explain as _;
 use system::sshd::{FOR_EVER, Server, connect, ends_at_once};
 
 fn script(text: &str) -> Command {
@@ -51,14 +52,14 @@ fn two_sessions_on_a_connection_are_enough_and_are_tried_without_a_lock() {
     let server = Server::with("MaxSessions 1");
     let mut session = server.session();
     session.run(&Command::new("true")).unwrap();
-    let text = session.run(&Command::new("true")).unwrap_err().to_string();
+    let text = session.run(&Command::new("true")).unwrap_err().explanation().to_string();
     assert!(text.contains("set MaxSessions to at least 2"), "{text}");
 }
 
 #[test]
 fn a_command_that_never_starts_has_not_succeeded() {
     let server = Server::with("ForceCommand echo Please login as the user centos");
-    let text = server.session().run(&Command::new("true")).unwrap_err().to_string();
+    let text = server.session().run(&Command::new("true")).unwrap_err().explanation().to_string();
     assert!(text.contains("did not start the command (exit status 0): Please login as"), "{text}");
 }
 

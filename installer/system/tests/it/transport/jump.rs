@@ -8,6 +8,7 @@ use transport::{Command, Connector, Session};
 
 use super::commands::noise;
 use super::proxy::Proxy;
+use model::diagnostic::Explain as _;
 use system::sshd::{Directory, FOR_EVER, Server, connect, ends_at_once, plain, refusal, user};
 use testkit::eventually::{LIMIT, eventually, so};
 
@@ -214,7 +215,7 @@ fn dead_hosts_behind_a_jump_host_do_not_keep_others_waiting() {
         for name in &dead {
             let connector = &connector;
             scope.spawn(move || {
-                let text = connector.connect(&name.parse().unwrap()).err().unwrap().to_string();
+                let text = connector.connect(&name.parse().unwrap()).err().unwrap().explanation().to_string();
                 assert!(
                     text.contains("the connection from jump host gate timed out after 6s")
                         || text.contains("waiting for a free connection"),
@@ -237,7 +238,7 @@ fn a_jump_host_that_is_lost() {
     let mut session = connector.connect(&"host".parse().unwrap()).unwrap();
     assert!(session.run(&Command::new("true")).unwrap().success());
     proxy.cut();
-    let text = session.run(&Command::new("true")).unwrap_err().to_string();
+    let text = session.run(&Command::new("true")).unwrap_err().explanation().to_string();
     assert!(text.contains("the connection to host (127.0.0.1 port") && text.contains("was lost"), "{text}");
     // The next session gets a new connection to the jump host.
     assert!(

@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use model::HostPath;
+use model::diagnostic::Explain as _;
 use transport::ssh::{Limits, SshOptions};
 use transport::{Command, TransportError, Upload};
 
@@ -28,7 +29,7 @@ fn through(server: &Server, proxy: &Proxy) -> SshOptions {
 fn broken(result: Result<impl Sized, TransportError>) -> String {
     let error = result.err().unwrap();
     assert!(!error.is_unreachable());
-    error.to_string()
+    error.explanation().to_string()
 }
 
 #[test]
@@ -282,7 +283,7 @@ fn a_host_takes_three_descriptors_and_the_end_of_them_is_told() {
         }
     };
     assert!((15..21).contains(&sessions.len()), "{} sessions, then: {error}", sessions.len());
-    let text = error.to_string();
+    let text = error.explanation().to_string();
     assert!(error.is_unreachable() && text.contains("has reached its open file limit"), "{text}");
     assert!(text.contains("ulimit -n 65536"), "{text}");
 }

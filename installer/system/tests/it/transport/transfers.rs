@@ -4,6 +4,7 @@ use std::os::unix::fs::MetadataExt;
 
 use camino::Utf8Path;
 use model::HostPath;
+use model::diagnostic::Explain as _;
 use transport::{Command, Session, Upload};
 
 use super::commands::noise;
@@ -21,7 +22,7 @@ fn upload(
     session
         .upload(&Upload { source, offset, target: &target }, &mut |sent| steps.push(sent))
         .map(|()| steps)
-        .map_err(|error| error.to_string())
+        .map_err(|error| error.explanation().to_string())
 }
 
 #[test]

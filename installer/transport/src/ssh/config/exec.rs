@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Place;
 use crate::TransportError;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain as _, Explanation};
 
 /// The timeout for a `Match exec` command.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -59,7 +59,7 @@ fn run(command: &str) -> Result<bool, String> {
         // The receiver is gone if the timeout has expired.
         let _ = ended.send(child.wait().is_ok_and(|status| status.success()));
     })
-    .map_err(|denied| format!("cannot be monitored: {denied}"))?;
+    .map_err(|denied| format!("cannot be monitored: {}", denied.explanation()))?;
     end.recv_timeout(LIMIT).map_err(|_| {
         // Ignore an error from the kill, because the process may have just exited by itself.
         let _ = rustix::process::kill_process(process, rustix::process::Signal::KILL);

@@ -1,11 +1,12 @@
 use super::*;
+use model::diagnostic::Explain as _;
 
 fn load(text: impl AsRef<[u8]>) -> Result<SshConfig, String> {
     let directory = tempfile::tempdir().unwrap();
     let file = Utf8PathBuf::from_path_buf(directory.path().join("config")).unwrap();
     fs_err::write(&file, text).unwrap();
     let loaded = SshConfig::load(&[Source { file: &file, is_own: true }], Some(Utf8Path::new("/home/op")));
-    loaded.map_err(|error| error.to_string().replace(file.as_str(), "CONFIG"))
+    loaded.map_err(|error| error.explanation().to_string().replace(file.as_str(), "CONFIG"))
 }
 
 fn asked<'a>(name: &'a str, other: &'a str) -> HostQuery<'a> {
@@ -120,7 +121,8 @@ fn a_file_that_others_can_write_is_refused() {
     let file = Utf8PathBuf::from_path_buf(directory.path().join("config")).unwrap();
     fs_err::write(&file, "Match exec true\n").unwrap();
     fs_err::set_permissions(&file, std::fs::Permissions::from_mode(0o666)).unwrap();
-    let error = SshConfig::load(&[Source { file: &file, is_own: true }], None).unwrap_err().to_string();
+    let error =
+        SshConfig::load(&[Source { file: &file, is_own: true }], None).unwrap_err().explanation().to_string();
     assert!(
         error.contains("is writable by other users") && error.contains(&format!("chmod go-w {file}")),
         "{error}"
@@ -133,7 +135,10 @@ fn an_include_that_leads_back_to_itself_ends() {
     let home = Utf8Path::from_path(directory.path()).unwrap();
     let file = home.join("config");
     fs_err::write(&file, format!("Include {file}\n")).unwrap();
-    let error = SshConfig::load(&[Source { file: &file, is_own: true }], Some(home)).unwrap_err().to_string();
+    let error = SshConfig::load(&[Source { file: &file, is_own: true }], Some(home))
+        .unwrap_err()
+        .explanation()
+        .to_string();
     assert!(error.contains("a circular Include"), "{error}");
 }
 

@@ -5,6 +5,7 @@ use camino::Utf8Path;
 use super::*;
 use crate::ssh::config::Source;
 use crate::ssh::options::local_user;
+use model::diagnostic::Explain as _;
 
 fn resolve(config: &str, change: impl FnOnce(&mut SshOptions)) -> Result<Route, String> {
     let directory = tempfile::tempdir().unwrap();
@@ -15,8 +16,9 @@ fn resolve(config: &str, change: impl FnOnce(&mut SshOptions)) -> Result<Route, 
     options.home = Some("/home/op".into());
     change(&mut options);
     let source = Source { file: &file, is_own: true };
-    let config = SshConfig::load(&[source], options.home.as_deref()).map_err(|error| error.to_string())?;
-    route(&options, &config, &"agent-1".parse().unwrap()).map_err(|error| error.to_string())
+    let config = SshConfig::load(&[source], options.home.as_deref())
+        .map_err(|error| error.explanation().to_string())?;
+    route(&options, &config, &"agent-1".parse().unwrap()).map_err(|error| error.explanation().to_string())
 }
 
 fn places(route: &Route) -> Vec<String> {
