@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use model::HostName;
 use model::diagnostic::{commas, quantity};
 
-use crate::plan::{HostPlan, ManualStep, NoPayload};
+use crate::plan::{HostPlan, ManualStep};
 use crate::rollout::{Gate, GateId, Graph, Opens, PlannedHost, graph};
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
@@ -38,12 +38,9 @@ impl<'a> Explanation<'a> {
     }
 
     /// The manual installation steps for one host, in Markdown; empty if the host does not exist.
-    ///
-    /// # Errors
-    /// The plans were read from a file, which omits the file contents and scripts of their steps.
-    pub fn of(&self, host: &HostName) -> Result<String, NoPayload> {
+    pub fn of(&self, host: &HostName) -> String {
         let Some(index) = self.hosts.iter().position(|(desired, _)| desired.host == *host) else {
-            return Ok(String::new());
+            return String::new();
         };
         let (desired, plan) = &self.hosts[index];
         let library = library(&Data::built_in());
@@ -52,7 +49,7 @@ impl<'a> Explanation<'a> {
             let actions = node.steps.iter().map(|step| &plan.steps[*step].action);
             let mut steps: Vec<ManualStep> = Vec::new();
             for action in actions {
-                let mut next = action.kind().manual_step(host)?;
+                let mut next = action.kind().manual_step(host);
                 if action.starts_unit().is_some() {
                     functions.extend(library.unlink(&mut next.commands));
                 }
@@ -72,7 +69,7 @@ impl<'a> Explanation<'a> {
             }
             steps.iter().for_each(|step| page.step(step));
         }
-        Ok(page.text)
+        page.text
     }
 
     fn head(&self, desired: &DesiredHost) -> String {

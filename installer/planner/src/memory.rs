@@ -1,6 +1,7 @@
 //! In-memory hosts for tests. They respond to all queries of a run, and actions change them as they would change real
 //! hosts.
 
+mod actions;
 mod answer;
 mod data;
 mod profiles;
@@ -311,13 +312,13 @@ impl MemoryHost {
     }
 
     /// Whether a new connection to the host would fail.
-    pub(crate) fn is_cut_off(&self) -> bool {
+    fn is_cut_off(&self) -> bool {
         let is_there = |text: &Arc<str>| self.files.values().any(|file| file.content.contains(&**text));
         self.cut_off_by.as_ref().is_some_and(is_there)
     }
 
     /// Describes why a unit is unhealthy; `None` if it is healthy.
-    pub(crate) fn problem(&self, unit: &ManagedUnit) -> Option<String> {
+    fn problem(&self, unit: &ManagedUnit) -> Option<String> {
         if self.sick.contains(&unit.name) {
             return Some("it is sick".to_owned());
         }
@@ -327,7 +328,7 @@ impl MemoryHost {
     }
 
     /// The state of a unit, which is created if unknown.
-    pub(crate) fn unit(&mut self, unit: &UnitName) -> &mut UnitFacts {
+    fn unit(&mut self, unit: &UnitName) -> &mut UnitFacts {
         self.units.entry(unit.clone()).or_insert_with(|| UnitFacts {
             active: "inactive".to_owned(),
             sub: "dead".to_owned(),
@@ -337,7 +338,7 @@ impl MemoryHost {
     }
 
     /// Restarts a unit.
-    pub(crate) fn start(&mut self, unit: &UnitName) {
+    fn start(&mut self, unit: &UnitName) {
         if let Some([agent, other]) = &self.task_units
             && (unit == other || (unit == agent && !std::mem::take(&mut self.forgotten).is_empty()))
         {
@@ -352,7 +353,7 @@ impl MemoryHost {
     }
 
     /// Stops and disables a unit.
-    pub(crate) fn stop(&mut self, unit: &UnitName) {
+    fn stop(&mut self, unit: &UnitName) {
         self.started_with.remove(unit);
         self.pending.remove(unit);
         let unit = self.unit(unit);

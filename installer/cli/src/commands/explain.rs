@@ -74,7 +74,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let hosts = hosts.map_err(Failure::usage)?;
     let Inventory { name, rollout, .. } = &loaded.inventory;
     let explanation = planner::explain::Explanation::new(name, &hosts, *rollout);
-    show_verbatim(&explanation.of(&host).map_err(Failure::usage)?);
+    show_verbatim(&explanation.of(&host));
     Ok(Exit::Done)
 }
 

@@ -120,7 +120,7 @@ fn remedy(saved: &SavedPlan, inventory: &Inventory, plans: &[&HostPlan]) -> Stri
         for step in plan.steps.iter().filter(|step| !agreed.contains(&step.action.saved_form())) {
             match &step.action {
                 Action::WriteFile(write)
-                    if write.file.get().is_ok_and(|file| file.secret || file.note.is_some()) =>
+                    if write.file.try_get().is_some_and(|file| file.secret || file.note.is_some()) =>
                 {
                     paths.extend(secret_paths(inventory));
                 }
@@ -222,7 +222,7 @@ mod tests {
             let Some(Action::WriteFile(write)) = actions.find(|it| matches!(it, Action::WriteFile(_))) else {
                 unreachable!("a bare host gets files")
             };
-            let file = ManagedFile { secret: is_secret, ..write.file.get().unwrap().clone() };
+            let file = ManagedFile { secret: is_secret, ..write.file.get().clone() };
             write.file = Payload::new(file);
             write.digest = model::Digest::of("made in this checkout");
             same(&saved, &inventory, &[&plan]).unwrap_err().message()

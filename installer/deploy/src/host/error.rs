@@ -101,9 +101,7 @@ pub enum HostError {
     /// The run was interrupted.
     #[error("interrupted")]
     Interrupted,
-    /// A step is missing its payload, the data that is needed to execute it.
-    #[error(transparent)]
-    NoPayload(#[from] planner::plan::NoPayload),
+
     /// A local file cannot be read.
     #[error("{what}")]
     Local {
@@ -158,7 +156,7 @@ impl Explain for HostError {
                 .with_page("docs/maintenance.md#when-a-run-stops"),
             Self::Internal => error.with_help("Please report this bug, and run the command again."),
             Self::Interrupted => error.with_help("Run the same command again to finish."),
-            Self::NoPayload(..) | Self::Local { .. } => error,
+            Self::Local { .. } => error,
         }
     }
 }

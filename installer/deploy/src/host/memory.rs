@@ -224,13 +224,12 @@ impl Host for MemorySession<'_> {
                 Some(left) => *left -= 1,
                 None => {}
             }
-            action.waits_for().map_err(|error| StepFailed { done, error: error.into() })?;
             machine.done.push(action.to_string());
             if let Action::AwaitHealthy(wait) = action {
                 machine.failing_units.remove(&wait.unit);
                 machine.deaf &= !std::mem::take(&mut machine.is_electing);
             }
-            action.kind().in_memory(&mut machine.host).map_err(|error| {
+            machine.host.perform(action).map_err(|error| {
                 let output = Tail::of("output", error.to_string());
                 StepFailed {
                     done,

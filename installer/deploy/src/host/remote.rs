@@ -24,7 +24,7 @@ use facts::{
     self, Answer, CACHE_DIR, Facts, FactsQuery, Logs, LogsQuery, Nonce, ParseFactsError, Question, STATE_DIR,
 };
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
-use planner::plan::{Action, Invocation, NoPayload, Remote, ScriptRecord, Transfer, cached_name};
+use planner::plan::{Action, Invocation, Remote, ScriptRecord, Transfer, cached_name};
 use transport::{Command, Connector, Output, Session, Upload};
 
 /// The timeout for reading something from the host.
@@ -318,15 +318,11 @@ impl Host for RemoteHost<'_> {
         actions: &[&Action],
         progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), StepFailed> {
-        let others: Result<Vec<_>, NoPayload> = actions.iter().map(|action| action.waits_for()).collect();
-        let others = others.map_err(|error| StepFailed { done: 0, error: error.into() })?;
-        for others in others.into_iter().flatten() {
+        for others in actions.iter().filter_map(|action| action.waits_for()) {
             let cancel = self.cancel.clone();
             await_healthy(self, others, &cancel, progress).map_err(|error| StepFailed { done: 0, error })?;
         }
-        let remotes: Result<Vec<Remote<'_>>, NoPayload> =
-            actions.iter().map(|action| action.kind().remote(&self.run)).collect();
-        let remotes = remotes.map_err(|error| StepFailed { done: 0, error: error.into() })?;
+        let remotes: Vec<Remote<'_>> = actions.iter().map(|action| action.kind().remote(&self.run)).collect();
         let fetched = self.fetch(&remotes).map_err(|error| StepFailed { done: 0, error })?;
         let mut remotes = remotes.into_iter().peekable();
         let mut done = 0;

@@ -191,7 +191,7 @@ impl<'a> HostRun<'a> {
         }
         let procedure =
             self.plan.as_ref()?.as_ref().ok()?.steps.iter().find_map(|step| match &step.action {
-                Action::Drain(drain) => drain.procedure.get().ok(),
+                Action::Drain(drain) => Some(drain.procedure.get()),
                 _ => None,
             })?;
         Some((procedure, self.connection.as_mut().ok()?.host.as_mut()))

@@ -54,7 +54,7 @@ fn a_unit_that_was_reloaded_reads_the_old_file_again() {
     }
     let done = bench.apply(&hosts, &packages);
     let kept = done.plans[0].steps.iter().find_map(|step| match &step.action {
-        Action::Arm(arm) => arm.kept.get().ok(),
+        Action::Arm(arm) => Some(arm.kept.get()),
         _ => None,
     });
     assert_eq!(*kept.unwrap(), [Kept::File(config()), Kept::Unit(unit(0))]);

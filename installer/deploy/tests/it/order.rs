@@ -652,7 +652,7 @@ fn new_units_are_not_asked_whether_they_have_rejoined() {
     hosts.iter_mut().for_each(|host| host.units[0].rejoined = Some("script".into()));
     let done = Bench::new().apply(&hosts, &crate::bench::packages(&[(1, 0), (1, 0), (1, 0)]));
     let asks = done.plans[0].steps.iter().filter_map(|step| match &step.action {
-        planner::plan::Action::AwaitHealthy(wait) => Some(wait.managed.get().unwrap().rejoined.is_some()),
+        planner::plan::Action::AwaitHealthy(wait) => Some(wait.managed.get().rejoined.is_some()),
         _ => None,
     });
     assert_eq!(Vec::from_iter(asks), [false; 3]);

@@ -513,7 +513,7 @@ fn a_member_that_steps_down_stays_down_until_another_one_leads() {
     .unwrap();
     let unit = others.name.clone();
     let restart = Restart { others: Payload::new(Some(others)), steps_down: true, ..Restart::new(unit) };
-    let Ok(Remote::Run(invocation)) = restart.remote("now") else { panic!("a restart is a command") };
+    let Remote::Run(invocation) = restart.remote("now") else { panic!("a restart is a command") };
     let script = &invocation.command.words()[2];
     let mut shell = place.shell(script, &[place.path("state").as_str(), "a.service"]).spawn().unwrap();
     // A script that ends early would leave the listener waiting for ever.

@@ -281,7 +281,7 @@ fn a_rollback_waits_until_members_have_rejoined_unless_their_ports_change() {
         hosts[2].units[0].health[0].port = port;
         let done = bench.rollback(&hosts, None);
         let mut awaited = done.plans[0].steps.iter().filter_map(|step| match &step.action {
-            Action::AwaitHealthy(wait) => wait.managed.get().ok(),
+            Action::AwaitHealthy(wait) => Some(wait.managed.get()),
             _ => None,
         });
         assert_eq!(awaited.next().unwrap().rejoined.is_some(), waits, "{done:?}");

@@ -12,7 +12,7 @@ pub(super) fn policy(input: &Input<'_>) -> Vec<Problem> {
     for subject in &input.hosts {
         for step in subject.plan.iter().flat_map(|plan| &plan.steps) {
             let Action::SetPolicy(change) = &step.action else { continue };
-            let obstacles = change.obstacles.get().unwrap_or_default();
+            let obstacles = change.obstacles.get();
             problems.extend(
                 obstacles
                     .iter()

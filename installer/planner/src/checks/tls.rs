@@ -88,9 +88,7 @@ pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
 pub(super) fn unsigned_list(input: &Input<'_>) -> Vec<Problem> {
     let Some(Unsigned { key, .. }) = &input.cluster.unsigned else { return Vec::new() };
     let is_stub = |step: &Step| match &step.action {
-        Action::WriteFile(write) => {
-            write.file.get().is_ok_and(|file| file.content.contains(Unsigned::STAND_IN.trim()))
-        }
+        Action::WriteFile(write) => write.file.get().content.contains(Unsigned::STAND_IN.trim()),
         _ => false,
     };
     let problem = |subject: &Subject<'_>| {

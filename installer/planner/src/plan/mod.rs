@@ -30,10 +30,10 @@ mod update;
 
 pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
-    Hold, ImportKey, Invocation, Kept, ManualStep, NoPayload, PackageChange, Packages, Payload, Publish,
-    PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
-    RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
-    UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
+    Hold, ImportKey, Invocation, Kept, ManualStep, PackageChange, Packages, Payload, Publish, PurgeData,
+    Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart, RestoreFile,
+    RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload,
+    WriteBlock, WriteFile, cached_name,
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use diff::unified_diff;

@@ -26,9 +26,7 @@ pub fn with_peers(mut plan: HostPlan, desired: &DesiredHost, peers: &Peers) -> H
             }
             (Some(unit), Action::WriteFile(file)) => file.others = before_restart(&unit, false),
             (_, Action::AwaitHealthy(wait)) if desired.units.iter().all(|unit| unit.name != wait.unit) => {
-                if let Some(all) =
-                    wait.managed.get().ok().and_then(|own| peers.before_leaving(&desired.host, own))
-                {
+                if let Some(all) = peers.before_leaving(&desired.host, wait.managed.get()) {
                     wait.managed = Payload::new(all);
                 }
             }

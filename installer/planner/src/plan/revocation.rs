@@ -13,7 +13,7 @@ pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> 
     let Some(list) = &cluster.revoked else { return plan };
     for step in &mut plan.steps {
         if let Action::WriteFile(write) = &mut step.action
-            && write.file.get().is_ok_and(|file| file.content.trim() == list.pem.trim())
+            && write.file.get().content.trim() == list.pem.trim()
             && let Some(there) = facts.files.get(&write.path).and_then(|now| now.content.as_deref())
             && Revocation::since(there, cluster).is_some_and(|change| !change.replaced.is_empty())
         {

@@ -68,7 +68,7 @@ fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
     let keeps_default = |step: &Step| {
         matches!(&step.action, Action::WriteFile(write) if write.path.as_str() == volumes::DIRECTORY_SETTING
             && write.change == FileChange::Create
-            && write.file.get().is_ok_and(|file| file.content.trim() == volumes::DEFAULT_DIRECTORY))
+            && write.file.get().content.trim() == volumes::DEFAULT_DIRECTORY)
     };
     let is_moved = !identity::changed(steps, &[volumes::DIRECTORY_SETTING.to_owned()]).is_empty();
     stays_stopped || is_moved && !steps.iter().any(keeps_default)

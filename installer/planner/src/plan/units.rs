@@ -228,7 +228,7 @@ fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: 
 /// Whether this write requires a restart of the units that have read the file's current content.
 fn outdates(write: &WriteFile, facts: &Facts) -> bool {
     let old = facts.files.get(&write.path).and_then(|now| now.content.as_deref());
-    old.zip(write.file.get().ok()).is_none_or(|(old, new)| new.outdates(old))
+    old.is_none_or(|old| write.file.get().outdates(old))
 }
 
 /// Returns a reason to restart the unit for each obsolete file that it has read and that has already been deleted. The

@@ -129,7 +129,7 @@ fn who_follows_the_page_does_what_the_plan_does() {
     let graph = explanation.graph();
     for (index, (host, plan)) in hosts.iter().enumerate() {
         let root = tempfile::tempdir().unwrap();
-        let did = follow(&explanation.of(&host.host).unwrap(), root.path());
+        let did = follow(&explanation.of(&host.host), root.path());
         let nodes = graph.nodes.iter().filter(|node| node.host == index);
         let steps: Vec<usize> = nodes.flat_map(|node| node.steps.iter().copied()).collect();
         assert_eq!(steps.len(), plan.steps.len(), "the graph has every step once");

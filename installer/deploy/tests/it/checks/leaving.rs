@@ -167,7 +167,7 @@ fn asked(unit: &ManagedUnit) -> String {
 fn a_member_leaves_only_while_the_remaining_ones_and_the_spare_are_healthy() {
     let (plans, _) = planned(&five_to_three(1));
     let wait = plans[3].steps.iter().find_map(|step| match &step.action {
-        Action::AwaitHealthy(wait) if wait.unit.as_str() == "zookeeper.service" => wait.managed.get().ok(),
+        Action::AwaitHealthy(wait) if wait.unit.as_str() == "zookeeper.service" => Some(wait.managed.get()),
         _ => None,
     });
     assert_eq!(
@@ -182,7 +182,7 @@ fn the_spare_steps_down_only_while_all_remaining_servers_listen() {
     let mut bench = five_to_three(5);
     bench.facts("m1").answers.fill(Answer::Nothing);
     let (plans, _) = planned(&bench);
-    let others = plans[4].steps.iter().find_map(|step| step.action.waits_for().unwrap());
+    let others = plans[4].steps.iter().find_map(|step| step.action.waits_for());
     assert_eq!(asked(others.unwrap()), "srvr 10.0.0.2, srvr 10.0.0.3, tcp 10.0.0.1");
 }
 

@@ -262,14 +262,14 @@ impl Course {
         }
         let unit = if let Action::Stop(stop) = action { Some(&stop.unit) } else { action.starts_unit() };
         if unit.is_some_and(|unit| model_of(unit.as_str()).is_none()) {
-            return action.kind().in_memory(self.world.host(at)).map_err(|error| error.to_string());
+            return self.world.host(at).perform(action).map_err(|error| error.to_string());
         }
-        if let Some(others) = action.waits_for().unwrap().filter(|it| model_of(it.name.as_str()).is_some()) {
+        if let Some(others) = action.waits_for().filter(|it| model_of(it.name.as_str()).is_some()) {
             self.world.await_healthy(at, others)?;
         }
         let (unit, first) = match action {
-            Action::AwaitHealthy(wait) => return self.world.await_healthy(at, wait.managed.get().unwrap()),
-            Action::Start(start) => (&start.unit, start.first.get().unwrap().as_deref()),
+            Action::AwaitHealthy(wait) => return self.world.await_healthy(at, wait.managed.get()),
+            Action::Start(start) => (&start.unit, start.first.get().as_deref()),
             Action::Restart(restart) => {
                 self.world.host(at).pending.extend(restart.steps_down.then(|| restart.unit.clone()));
                 self.change(at, restart.unit.as_str(), "goes down", |_, all, _| {
@@ -282,7 +282,7 @@ impl Course {
             Action::Stop(stop) => {
                 return self.change(at, stop.unit.as_str(), "is stopped", |_, all, host| {
                     all.stop(at);
-                    action.kind().in_memory(host).map_err(|error| error.to_string())
+                    host.perform(action).map_err(|error| error.to_string())
                 });
             }
             Action::Set(set)
@@ -296,13 +296,13 @@ impl Course {
                     set.unit.as_str(),
                     &format!("gets `{}`", set.to),
                     |model, all, host| {
-                        model.set(all, at, host, set.setting.as_str(), set.write.get().unwrap())?;
-                        action.kind().in_memory(host).map_err(|error| error.to_string())
+                        model.set(all, at, host, set.setting.as_str(), set.write.get())?;
+                        host.perform(action).map_err(|error| error.to_string())
                     },
                 );
             }
             _ => {
-                action.kind().in_memory(self.world.host(at)).map_err(|error| error.to_string())?;
+                self.world.host(at).perform(action).map_err(|error| error.to_string())?;
                 if action.held_by().is_some() {
                     self.moment(Some(at));
                 }
@@ -312,7 +312,7 @@ impl Course {
         self.change(at, unit.as_str(), "starts", |model, all, host| {
             all.stop(at);
             model.start(all, at, host, first)?;
-            action.kind().in_memory(host).map_err(|error| error.to_string())
+            host.perform(action).map_err(|error| error.to_string())
         })
     }
 

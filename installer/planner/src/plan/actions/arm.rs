@@ -9,9 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("arm.sh");
@@ -78,28 +76,21 @@ impl ActionKind for Arm {
         false
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let record = |kept: &Kept| match kept {
             Kept::File(path) => format!("file {path}\n"),
             Kept::Firewall => "firewall\n".to_owned(),
             Kept::Sysctl(key) => format!("sysctl {key}\n"),
             Kept::Unit(unit) => format!("unit {unit}\n"),
         };
-        let kept: String = self.kept.get()?.iter().map(record).collect();
+        let kept: String = self.kept.get().iter().map(record).collect();
         let command = Command::script(SCRIPT, [STATE_DIR, &self.seconds.to_string(), UNDO]).stdin(kept);
-        Ok(Remote::Arm { invocation: Invocation::new(self.to_string(), command), within: self.within() })
+        Remote::Arm { invocation: Invocation::new(self.to_string(), command), within: self.within() }
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Keep a second session open", "").text(
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new("Keep a second session open", "").text(
             "The next steps can lock you out of the host. Do not close this session until a new one works.",
-        ))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.kept.get()?;
-        host.before = Some(Box::new(host.clone()));
-        Ok(())
+        )
     }
 }

@@ -8,9 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
-use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, ManualStep, Payload, Remote, Sign};
 use config::desired::{HealthCheck, ManagedUnit, Probe};
 
 /// Waits until a unit is healthy.
@@ -42,25 +40,15 @@ impl ActionKind for AwaitHealthy {
         Some(&self.unit)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::AwaitHealthy(self.managed.get()?))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::AwaitHealthy(self.managed.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let (unit, managed) = (&self.unit, self.managed.get()?);
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        let (unit, managed) = (&self.unit, self.managed.get());
         let timeout = write_duration(managed.timeout);
-        Ok(ManualStep::new(format!("Wait until `{unit}` is healthy"), until_healthy(managed)).text(format!(
-            "This can take up to {timeout}. If it takes longer, check `journalctl -u {unit}`."
-        )))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        let managed = self.managed.get()?;
-        match host.problem(managed) {
-            Some(problem) => Err(format!("{} is not healthy: {problem}", managed.name).into()),
-            None => Ok(()),
-        }
+        ManualStep::new(format!("Wait until `{unit}` is healthy"), until_healthy(managed))
+            .text(format!("This can take up to {timeout}. If it takes longer, check `journalctl -u {unit}`."))
     }
 }
 

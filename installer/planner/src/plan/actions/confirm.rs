@@ -6,9 +6,7 @@ use model::HostName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, ManualStep, Remote, Sign};
 
 /// Confirms the changes since [`Arm`](super::Arm) over a new connection, so that the host keeps them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,26 +27,14 @@ impl ActionKind for Confirm {
         false
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::Confirm)
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::Confirm
     }
 
-    fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Check that the host is still reachable", format!("ssh {host} true")).text(
+    fn manual_step(&self, host: &HostName) -> ManualStep {
+        ManualStep::new("Check that the host is still reachable", format!("ssh {host} true")).text(
             "Run this on another machine, not on the host. If it fails, undo the last steps in the open \
              session.",
-        ))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        let before = host.before.take();
-        match before.filter(|_| host.is_cut_off()) {
-            Some(before) => {
-                *host = *before;
-                Err("it could not be reached, and has undone its last changes".into())
-            }
-            None => Ok(()),
-        }
+        )
     }
 }

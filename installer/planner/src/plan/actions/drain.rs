@@ -6,9 +6,7 @@ use model::{HostName, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, ManualStep, Payload, Remote, Sign};
 use apps::Procedure;
 
 /// Moves the tasks of a unit's service to other hosts before a restart or a stop that would kill them.
@@ -36,28 +34,16 @@ impl ActionKind for Drain {
         Some(&self.unit)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::Procedure(self.procedure.get()?))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::Procedure(self.procedure.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let unit = &self.unit;
-        Ok(ManualStep::new(
+        ManualStep::new(
             format!("Move the tasks of `{unit}` to other hosts"),
             format!("systemctl kill --kill-who=main -s USR1 {unit}"),
         )
-        .text("Wait until the tasks run on other hosts."))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.procedure.get()?;
-        if !host.tasks.is_empty() {
-            host.tasks.clear();
-            let unit = host.unit(&self.unit);
-            unit.active = "inactive".to_owned();
-            unit.sub = "dead".to_owned();
-        }
-        Ok(())
+        .text("Wait until the tasks run on other hosts.")
     }
 }

@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Remote, Sign};
 
 /// Enables a unit, so that it starts at boot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -33,20 +31,14 @@ impl ActionKind for Enable {
         Some(&self.unit)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let unit = &self.unit;
         let command = Command::new("systemctl").args(["enable", "--", unit.as_str()]);
-        Ok(Remote::Run(Invocation::new(format!("systemctl enable -- {unit}"), command)))
+        Remote::Run(Invocation::new(format!("systemctl enable -- {unit}"), command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let unit = &self.unit;
-        Ok(ManualStep::new(format!("Enable `{unit}` at boot"), format!("systemctl enable {unit}")))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.unit(&self.unit).enabled = "enabled".to_owned();
-        Ok(())
+        ManualStep::new(format!("Enable `{unit}` at boot"), format!("systemctl enable {unit}"))
     }
 }

@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Remote, Sign};
 use facts::{CACHE_DIR, STATE_DIR};
 
 const SCRIPT: &str = include_str!("forget.sh");
@@ -29,26 +27,16 @@ impl ActionKind for Forget {
         Sign::Remove
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let command = Command::script(SCRIPT, [STATE_DIR, CACHE_DIR]);
-        Ok(Remote::Run(Invocation::new("remove the tool's own files", command)))
+        Remote::Run(Invocation::new("remove the tool's own files", command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let state = ["pending", "runs", "original", "requirements", "receipt.json", "holder"]
             .map(|name| format!("{STATE_DIR}/{name}"));
         let commands = format!("rm -rf {} {CACHE_DIR}", state.join(" "));
-        Ok(ManualStep::new("Remove the tool's own files", commands)
-            .text("Backups are kept, because they contain files that the tool did not write."))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.receipt = None;
-        host.cache.clear();
-        host.originals.clear();
-        host.records.clear();
-        host.pending.clear();
-        Ok(())
+        ManualStep::new("Remove the tool's own files", commands)
+            .text("Backups are kept, because they contain files that the tool did not write.")
     }
 }

@@ -9,9 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, ON_DISK_SCRIPT, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, ON_DISK_SCRIPT, Remote, Sign};
 use config::shell::{HOLD, joined};
 
 const SCRIPT: &str = include_str!("hold.sh");
@@ -43,31 +41,25 @@ impl ActionKind for Hold {
         if self.packages.is_empty() { Sign::Remove } else { Sign::Add }
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let command = Command::script(&joined([HOLD, ON_DISK_SCRIPT, SCRIPT]), self.names());
-        Ok(Remote::Run(Invocation::new("change the package manager's list of excluded packages", command)))
+        Remote::Run(Invocation::new("change the package manager's list of excluded packages", command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let marked = |names: &str| format!("BEGIN-calico-mesos-install {names} END-calico-mesos-install");
         if self.packages.is_empty() {
             let command = format!("sed -i 's/{}//' /etc/dnf/dnf.conf", marked(".*"));
-            return Ok(ManualStep::new("Remove the hold on packages", command)
-                .text("With yum, the file is /etc/yum.conf."));
+            return ManualStep::new("Remove the hold on packages", command)
+                .text("With yum, the file is /etc/yum.conf.");
         }
         let command = format!(
             r"sed -i '/^\[main\]/a excludepkgs={}' /etc/dnf/dnf.conf",
             marked(&self.names().join(" "))
         );
-        Ok(ManualStep::new("Exclude the packages from system updates", command).text(
+        ManualStep::new("Exclude the packages from system updates", command).text(
             "With yum, the key is `exclude` in /etc/yum.conf. If the file already has the key, append the \
              values to that line.",
-        ))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.held = (!self.packages.is_empty()).then(|| self.packages.clone());
-        Ok(())
+        )
     }
 }

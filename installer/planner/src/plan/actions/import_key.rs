@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 
 /// Writes the key to a temporary file first, because rpm imports keys only from regular files.
 const SCRIPT: &str = "\
@@ -40,22 +38,15 @@ impl ActionKind for ImportKey {
         Sign::Add
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let command = Command::script(SCRIPT, [""; 0]).stdin(self.text.get()?);
-        Ok(Remote::Run(Invocation::new(self.to_string(), command)))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        let command = Command::script(SCRIPT, [""; 0]).stdin(self.text.get());
+        Remote::Run(Invocation::new(self.to_string(), command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let text = self.text.get()?.trim_end();
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        let text = self.text.get().trim_end();
         let commands =
             format!("cat >/root/packages.asc <<'KEY'\n{text}\nKEY\nrpm --import /root/packages.asc");
-        Ok(ManualStep::new("Import the package key", commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.text.get()?;
-        host.keys.insert(self.fingerprint.clone());
-        Ok(())
+        ManualStep::new("Import the package key", commands)
     }
 }

@@ -6,9 +6,7 @@ use model::{HostName, RoleName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, RoleData, Sign};
 
 /// Installs a stopped role's data from the backup part that was unpacked on the host.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -24,8 +22,8 @@ pub struct LoadData {
 }
 
 impl LoadData {
-    fn invocation(&self) -> Result<Invocation, NoPayload> {
-        Ok(self.data.get()?.call(self, "load", self.script.get()?))
+    fn invocation(&self) -> Invocation {
+        self.data.get().call(self, "load", self.script.get())
     }
 }
 
@@ -40,16 +38,11 @@ impl ActionKind for LoadData {
         Sign::Add
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         self.invocation().map(Remote::Run)
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new(self.to_string(), self.invocation()?.command.to_shell()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.data.load(&self.role)
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new(self.to_string(), self.invocation().command.to_shell())
     }
 }

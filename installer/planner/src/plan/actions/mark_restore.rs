@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Remote, Sign};
 use facts::{RESTORE_MARK, STATE_DIR};
 
 /// Creates or removes the marker file that keeps other commands from starting services in the middle of a restore.
@@ -37,17 +35,11 @@ impl ActionKind for MarkRestore {
         Sign::Neutral
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::Run(Invocation::new(self.to_string(), self.command())))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::Run(Invocation::new(self.to_string(), self.command()))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new(self.to_string(), self.command().to_shell()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.data.is_restoring = self.unfinished;
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new(self.to_string(), self.command().to_shell())
     }
 }

@@ -1,8 +1,7 @@
 //! All actions of the tool on hosts: a closed set, with one file for each.
 //!
-//! Each file defines the action's data (its JSON form), its text, its execution on a host ([`Remote`], as data), its
-//! manual form ([`ManualStep`]) and, for tests, its effect on a host in memory. A new action needs such a file and a
-//! variant of [`Action`].
+//! Each file defines the action's data (its JSON form), its text, its execution on a host ([`Remote`], as data) and its
+//! manual form ([`ManualStep`]). A new action needs such a file and a variant of [`Action`].
 
 mod arm;
 mod await_healthy;
@@ -57,7 +56,7 @@ pub use load_data::LoadData;
 pub use manual_step::ManualStep;
 pub use mark_restore::MarkRestore;
 pub use packages::{PackageChange, Packages};
-pub use payload::{NoPayload, Payload};
+pub use payload::Payload;
 pub use publish::Publish;
 pub use purge_data::PurgeData;
 pub use reboot::Reboot;
@@ -91,8 +90,6 @@ use model::{HostName, RoleName, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
 use config::desired::ManagedUnit;
 
 /// Defines the shell function `confirm`, which cancels the automatic rollback that an `Arm` step has scheduled.
@@ -206,8 +203,8 @@ pub trait ActionKind: fmt::Display {
     }
 
     /// The health checks that must pass before the action runs.
-    fn waits_for(&self) -> Result<Option<&ManagedUnit>, NoPayload> {
-        Ok(None)
+    fn waits_for(&self) -> Option<&ManagedUnit> {
+        None
     }
 
     /// The action's changes to a file, as a unified diff.
@@ -233,23 +230,10 @@ pub trait ActionKind: fmt::Display {
     }
 
     /// Describes how to execute the action on a host. `run` is the name of the current run.
-    ///
-    /// # Errors
-    /// The action was read from a saved plan, which omits the file contents and scripts needed to execute it.
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload>;
+    fn remote(&self, run: &str) -> Remote<'_>;
 
     /// The instructions with which an operator can perform the action by hand on `host`.
-    ///
-    /// # Errors
-    /// The action was read from a saved plan, which omits the file contents and scripts needed for the instructions.
-    fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload>;
-
-    /// Executes the action on an in-memory host.
-    ///
-    /// # Errors
-    /// The action fails on that host.
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError>;
+    fn manual_step(&self, host: &HostName) -> ManualStep;
 }
 
 /// The symbol that marks an action in a printed plan.
@@ -354,10 +338,7 @@ impl Action {
     }
 
     /// The health checks that must pass before the action runs.
-    ///
-    /// # Errors
-    /// The action was read from a saved plan, which omits the health checks.
-    pub fn waits_for(&self) -> Result<Option<&ManagedUnit>, NoPayload> {
+    pub fn waits_for(&self) -> Option<&ManagedUnit> {
         self.kind().waits_for()
     }
 

@@ -9,12 +9,8 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::upload::cached_path;
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 use config::shell::{HOLD, with_functions};
-#[cfg(feature = "test-support")]
-use facts::InstalledPackage;
 use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("packages.sh");
@@ -127,7 +123,7 @@ pub struct Built<'a> {
     /// The uploaded RPM.
     pub digest: &'a Digest,
     /// The digest of the RPM header that the package must have once it is installed.
-    header_sha1: &'a Payload<str>,
+    pub(crate) header_sha1: &'a Payload<str>,
 }
 
 /// What is installed after a change to one package.
@@ -195,12 +191,12 @@ impl PackageChange {
     }
 
     /// The input lines that make the host's package script perform this change.
-    fn record(&self) -> Result<String, NoPayload> {
+    fn record(&self) -> String {
         let Built { to: Nevra { name, .. }, digest, header_sha1 } = match self.leaves() {
             Leaves::Built(built) => built,
-            Leaves::Provided(name) => return Ok(format!("install\t{name}\nexpect\t{name}\t-\n")),
-            Leaves::Nothing(from) => return Ok(format!("remove\t{}\n", from.name)),
-            Leaves::Needed(name) => return Ok(format!("unneeded\t{name}\n")),
+            Leaves::Provided(name) => return format!("install\t{name}\nexpect\t{name}\t-\n"),
+            Leaves::Nothing(from) => return format!("remove\t{}\n", from.name),
+            Leaves::Needed(name) => return format!("unneeded\t{name}\n"),
         };
         let (drops, is_there) = match self {
             Self::Repair { from, to, .. } => (superseded(from, to), from.contains(to)),
@@ -214,8 +210,8 @@ impl PackageChange {
         };
         let drops: String = drops.iter().map(|version| format!("drop\t{version}\n")).collect();
         let verb = if is_there { "reinstall" } else { "install" };
-        let (file, sha1) = (cached_path(*digest), header_sha1.get()?);
-        Ok(format!("verify\t{digest}\t{file}\n{drops}{verb}\t{file}\nexpect\t{name}\t{sha1}\n"))
+        let (file, sha1) = (cached_path(*digest), header_sha1.get());
+        format!("verify\t{digest}\t{file}\n{drops}{verb}\t{file}\nexpect\t{name}\t{sha1}\n")
     }
 }
 
@@ -272,21 +268,17 @@ impl ActionKind for Packages {
         Some(&mut self.restarts)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let records: Result<String, NoPayload> = self.changes.iter().map(PackageChange::record).collect();
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        let records: String = self.changes.iter().map(PackageChange::record).collect();
         let command = Command::script(&with_functions(&format!("{HOLD}\n{SCRIPT}")), [STATE_DIR])
-            .args(self.restarts.get()?.iter().map(UnitName::as_str))
-            .stdin(if self.signed { "signed\n" } else { "" }.to_owned() + &records? + "end\n")
+            .args(self.restarts.get().iter().map(UnitName::as_str))
+            .stdin(if self.signed { "signed\n" } else { "" }.to_owned() + &records + "end\n")
             .limit(LIMIT);
         let waits_for = Some("another package manager");
-        Ok(Remote::Run(Invocation {
-            is_detached: true,
-            waits_for,
-            ..Invocation::new(self.to_string(), command)
-        }))
+        Remote::Run(Invocation { is_detached: true, waits_for, ..Invocation::new(self.to_string(), command) })
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let (mut check, mut install, mut remove) = (String::new(), String::new(), String::new());
         let mut names = Vec::new();
         let signed = if self.signed { " --setopt=localpkg_gpgcheck=1" } else { "" };
@@ -313,35 +305,10 @@ impl ActionKind for Packages {
             }
         }
         if names.is_empty() {
-            return Ok(ManualStep::new("Remove the packages", format!("rpm -e{remove}")));
+            return ManualStep::new("Remove the packages", format!("rpm -e{remove}"));
         }
         let remove = if remove.is_empty() { remove } else { format!("rpm -e{remove}\n") };
         let commands = format!("{check}dnf -y{signed} install{install}\n{remove}rpm -q {}", names.join(" "));
-        Ok(ManualStep::new("Install the packages", commands).text("Use yum if dnf is not installed."))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.pending.extend(self.restarts.get()?.iter().cloned());
-        for change in &self.changes {
-            match change.leaves() {
-                Leaves::Built(Built { to, digest, header_sha1 }) => {
-                    if !host.cache.contains_key(&super::cached_name(*digest)) {
-                        return Err(format!("{to} was not uploaded").into());
-                    }
-                    let header_sha1 = header_sha1.get()?.to_owned();
-                    let installed = InstalledPackage { nevra: to.clone(), header_sha1 };
-                    host.packages.insert(to.name.clone(), installed);
-                    host.duplicates.remove(&to.name);
-                }
-                Leaves::Provided(name) => {
-                    let nevra = format!("{name}-1-1.noarch").parse()?;
-                    host.packages
-                        .insert(name.clone(), InstalledPackage { nevra, header_sha1: String::new() });
-                }
-                Leaves::Nothing(_) | Leaves::Needed(_) => drop(host.packages.remove(change.name())),
-            }
-        }
-        Ok(())
+        ManualStep::new("Install the packages", commands).text("Use yum if dnf is not installed.")
     }
 }

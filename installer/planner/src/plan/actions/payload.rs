@@ -1,38 +1,31 @@
-//! The payload of a step: data for its execution that is not part of the shown plan.
+//! Keeps file contents and scripts out of saved plans, journals and debug output.
 
 use std::fmt;
 use std::sync::Arc;
 
-use model::diagnostic::Explain;
-
-/// The payload of a step: a file's content, a script or a health check.
+/// Data that only the execution of a step needs: a file's content, a script or a health check.
 ///
-/// It is excluded from the step's JSON, which identifies the content by its digest. A step that was read from a saved plan therefore
-/// has no payload, and cannot be executed.
+/// It cannot be serialized, so a step that was read from a file has none. Such a step is only shown or compared.
 pub struct Payload<T: ?Sized>(Option<Arc<T>>);
 
-/// The step was read from a saved plan, which omits the data needed to execute it, such as file contents and scripts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "cannot execute a step of a saved plan, because the plan file does not contain the step's data: \
-     create a new plan"
-)]
-pub struct NoPayload;
-
-impl Explain for NoPayload {}
-
 impl<T: ?Sized> Payload<T> {
-    /// A payload with `value`.
     pub fn new(value: impl Into<Arc<T>>) -> Self {
         Self(Some(value.into()))
     }
 
-    /// The data that the step needs for its execution.
-    ///
-    /// # Errors
-    /// The step was read from a saved plan, which omits this data.
-    pub fn get(&self) -> Result<&T, NoPayload> {
-        self.0.as_deref().ok_or(NoPayload)
+    /// # Panics
+    /// The planner has not supplied the data.
+    #[expect(
+        clippy::expect_used,
+        reason = "a default value would write an empty file, or skip a quorum check"
+    )]
+    pub fn get(&self) -> &T {
+        self.try_get().expect("only steps from the planner are executed")
+    }
+
+    /// For code that also handles steps that were read from a file.
+    pub fn try_get(&self) -> Option<&T> {
+        self.0.as_deref()
     }
 }
 

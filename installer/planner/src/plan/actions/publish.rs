@@ -10,9 +10,7 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::manual_step::quoted;
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign, cached_name};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign, cached_name};
 use facts::CACHE_DIR;
 use repository::PackageSet;
 
@@ -39,9 +37,9 @@ impl Publish {
     }
 
     /// Each package's file name in the repository metadata, paired with its file name in the upload directory.
-    fn links(&self) -> Result<impl Iterator<Item = (&Utf8Path, String)>, NoPayload> {
-        let packages = self.set.get()?.manifest.packages.iter();
-        Ok(packages.map(|built| (built.file.as_path(), cached_name(built.sha256))))
+    fn links(&self) -> impl Iterator<Item = (&Utf8Path, String)> {
+        let packages = self.set.get().manifest.packages.iter();
+        packages.map(|built| (built.file.as_path(), cached_name(built.sha256)))
     }
 }
 
@@ -56,32 +54,25 @@ impl ActionKind for Publish {
         Sign::Add
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let files = self.repodata.get()?.iter();
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        let files = self.repodata.get().iter();
         let files = files.map(|(path, bytes)| format!("file\t{path}\t{}\n", BASE64_STANDARD.encode(bytes)));
-        let links = self.links()?.map(|(path, upload)| format!("link\t{path}\t{upload}\n"));
+        let links = self.links().map(|(path, upload)| format!("link\t{path}\t{upload}\n"));
         // Write the metadata last, so that a mirror with metadata is always complete.
         let command = Command::script(SCRIPT, [CACHE_DIR]).stdin(links.chain(files).collect::<String>());
-        Ok(Remote::Run(Invocation::new(self.to_string(), command)))
+        Remote::Run(Invocation::new(self.to_string(), command))
     }
 
-    fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, host: &HostName) -> ManualStep {
         let (repodata, directory) =
-            (self.set.get()?.directory.join("repodata"), format!("{CACHE_DIR}/repository"));
+            (self.set.get().directory.join("repodata"), format!("{CACHE_DIR}/repository"));
         let link = |(path, upload): (&Utf8Path, _)| format!("ln -sf ../{upload} {}\n", quoted(path.as_str()));
         let commands = format!(
             "ssh root@{host} sh -e <<'END'\ninstall -d -m 0755 {directory}\ncd {directory}\n{}END\nscp -rp {} root@{host}:{directory}",
-            self.links()?.map(link).collect::<String>(),
+            self.links().map(link).collect::<String>(),
             quoted(repodata.as_str()),
         );
-        Ok(ManualStep::new("Publish the packages for the other hosts", commands)
-            .text("Run this on the machine where the packages were built."))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.repodata.get()?;
-        host.values.insert(facts::mirror::NAME.parse()?, self.digest.to_string());
-        Ok(())
+        ManualStep::new("Publish the packages for the other hosts", commands)
+            .text("Run this on the machine where the packages were built.")
     }
 }

@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileRecord;
 use super::manual_step::quoted;
-use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, ManualStep, Payload, Remote, Sign};
 
 /// Deletes a service's data directory, or empties it if it is a mount point.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -34,20 +32,13 @@ impl ActionKind for PurgeData {
         Sign::Remove
     }
 
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(FileRecord::new("purge", &self.directory).content(self.mounts.get()?).remote(run, &[]))
+    fn remote(&self, run: &str) -> Remote<'_> {
+        FileRecord::new("purge", &self.directory).content(self.mounts.get()).remote(run, &[])
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let directory = &self.directory;
         let commands = format!("rm -rf --one-file-system {}", quoted(directory.as_str()));
-        Ok(ManualStep::new(format!("Delete `{directory}` and all its contents"), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        let below = format!("{}/", self.directory);
-        host.files.retain(|path, _| !path.as_str().starts_with(&below));
-        Ok(())
+        ManualStep::new(format!("Delete `{directory}` and all its contents"), commands)
     }
 }

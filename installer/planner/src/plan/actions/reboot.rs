@@ -7,9 +7,7 @@ use model::HostName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, ManualStep, Payload, Remote, Sign};
 use config::desired::ManagedUnit;
 
 /// Reboots the host, and waits until it has booted and is reachable again.
@@ -34,22 +32,11 @@ impl ActionKind for Reboot {
         Sign::Restart
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::Reboot { others: self.others.get()?, within: Duration::from_secs(self.seconds) })
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::Reboot { others: self.others.get(), within: Duration::from_secs(self.seconds) }
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Reboot", "systemctl reboot"))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.others.get()?;
-        host.boots += 1;
-        host.lost.append(&mut host.tasks);
-        for (name, unit) in host.units.clone() {
-            if unit.is_enabled() { host.start(&name) } else { host.stop(&name) }
-        }
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new("Reboot", "systemctl reboot")
     }
 }

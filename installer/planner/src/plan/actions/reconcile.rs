@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 
 /// Runs a role's script that reconciles restored data with changes on the host since the backup was made.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -34,16 +32,11 @@ impl ActionKind for Reconcile {
         Sign::Remove
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::Run(Invocation::new(&self.does, Command::new("bash").args(["-c", self.script.get()?]))))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::Run(Invocation::new(&self.does, Command::new("bash").args(["-c", self.script.get()])))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new(&self.does, self.script.get()?.trim_end()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new(&self.does, self.script.get().trim_end())
     }
 }

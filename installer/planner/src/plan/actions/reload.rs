@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Remote, Sign};
 use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("reload.sh");
@@ -36,21 +34,15 @@ impl ActionKind for Reload {
         Some(&self.unit)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let unit = &self.unit;
         let command = Command::script(SCRIPT, [STATE_DIR, unit.as_str()]);
-        Ok(Remote::Run(Invocation::new(format!("reload {unit}"), command)))
+        Remote::Run(Invocation::new(format!("reload {unit}"), command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let unit = &self.unit;
         let commands = format!("systemctl reload-or-restart {unit}");
-        Ok(ManualStep::new(format!("Reload `{unit}`"), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.pending.remove(&self.unit);
-        Ok(())
+        ManualStep::new(format!("Reload `{unit}`"), commands)
     }
 }

@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Remote, Sign};
 
 /// Reloads systemd's unit files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -26,18 +24,12 @@ impl ActionKind for ReloadSystemd {
         Sign::Restart
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let command = Command::new("systemctl").arg("daemon-reload");
-        Ok(Remote::Run(Invocation::new("systemctl daemon-reload", command)))
+        Remote::Run(Invocation::new("systemctl daemon-reload", command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Reload systemd's unit files", "systemctl daemon-reload"))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.units.values_mut().for_each(|unit| unit.needs_reload = false);
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new("Reload systemd's unit files", "systemctl daemon-reload")
     }
 }

@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileRecord;
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, Sign};
 
 /// Removes the tool's block of lines from a file that it shares with others, such as `/etc/hosts`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -41,21 +39,14 @@ impl ActionKind for RemoveBlock {
         Some(&mut self.restarts)
     }
 
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(FileRecord::new("unblock", &self.path).remote(run, self.restarts.get()?))
+    fn remote(&self, run: &str) -> Remote<'_> {
+        FileRecord::new("unblock", &self.path).remote(run, self.restarts.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let path = quoted(self.path.as_str());
         let commands =
             format!("sed -i '/^# BEGIN calico-mesos-install$/,/^# END calico-mesos-install$/d' {path}");
-        Ok(ManualStep::new(format!("Remove the cluster's lines from `{}`", self.path), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.pending.extend(self.restarts.get()?.iter().cloned());
-        host.blocks.remove(&self.path);
-        Ok(())
+        ManualStep::new(format!("Remove the cluster's lines from `{}`", self.path), commands)
     }
 }

@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileRecord;
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, Sign};
 
 /// Removes a file that an earlier run wrote and that the inventory no longer requires.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -51,22 +49,13 @@ impl ActionKind for RemoveFile {
         Some(&mut self.restarts)
     }
 
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, run: &str) -> Remote<'_> {
         let record = FileRecord::new("remove", &self.path).backup(self.backup);
-        Ok(record.remote(run, self.restarts.get()?))
+        record.remote(run, self.restarts.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let path = &self.path;
-        Ok(ManualStep::new(format!("Remove `{path}`"), format!("rm -f {}", quoted(path.as_str()))))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.pending.extend(self.restarts.get()?.iter().cloned());
-        if host.files.remove(&self.path).is_none() {
-            host.forgotten.insert(self.path.clone());
-        }
-        Ok(())
+        ManualStep::new(format!("Remove `{path}`"), format!("rm -f {}", quoted(path.as_str())))
     }
 }

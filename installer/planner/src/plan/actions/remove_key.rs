@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Remote, Sign};
 
 /// Deletes a signing key with `rpmkeys`. Falls back to `rpm -e`, because older versions of rpm store keys as packages.
 /// A missing key is not an error.
@@ -37,19 +35,13 @@ impl ActionKind for RemoveKey {
         Sign::Remove
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let command = Command::script(SCRIPT, [self.fingerprint.as_str()]);
-        Ok(Remote::Run(Invocation::new(self.to_string(), command)))
+        Remote::Run(Invocation::new(self.to_string(), command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let short: String = self.fingerprint.as_str().chars().skip(32).take(8).collect();
-        Ok(ManualStep::new("Remove the package key", format!("rpm -e gpg-pubkey-{short}")))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.keys.remove(&self.fingerprint);
-        Ok(())
+        ManualStep::new("Remove the package key", format!("rpm -e gpg-pubkey-{short}"))
     }
 }

@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
-use super::{ActionKind, ManualStep, NoPayload, Payload, Remote, Sign, await_healthy, start};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, ManualStep, Payload, Remote, Sign, await_healthy, start};
 use config::desired::ManagedUnit;
 
 /// The maximum number of seconds that a leader stays stopped so that another member can be elected. An election takes
@@ -38,7 +36,7 @@ impl Restart {
 
     /// The shell commands that wait until another member has become the leader; `None` unless `steps_down` is set.
     fn election(&self) -> Option<String> {
-        let others = self.others.get().ok()?.as_ref().filter(|_| self.steps_down)?;
+        let others = self.others.try_get()?.as_ref().filter(|_| self.steps_down)?;
         let sign = others.leader.as_deref()?;
         let asks: Vec<String> =
             others.health.iter().map(|check| await_healthy::ask(check, Some(sign))).collect();
@@ -66,30 +64,24 @@ impl ActionKind for Restart {
         Some(&self.unit)
     }
 
-    fn waits_for(&self) -> Result<Option<&ManagedUnit>, NoPayload> {
-        self.others.get().map(Option::as_ref)
+    fn waits_for(&self) -> Option<&ManagedUnit> {
+        self.others.get().as_ref()
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         // Create a marker file before stopping the unit. If this script is killed, the next run finds the file and
         // starts the unit.
         let stop = r#"mkdir -p -- "$state/pending" && : >"$state/pending/$unit" && systemctl stop -- "$unit" || exit"#;
         let script = self.election().map(|pause| format!("{stop}\n{pause}\nstart"));
-        Ok(start::invocation(&self.unit, &self.to_string(), script.as_deref()))
+        start::invocation(&self.unit, &self.to_string(), script.as_deref())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let unit = &self.unit;
         let commands = match self.election() {
             None => format!("systemctl restart {unit}"),
             Some(pause) => format!("systemctl stop {unit}\n{pause}\nsystemctl start {unit}"),
         };
-        Ok(ManualStep::new(format!("Restart `{unit}`"), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.start(&self.unit);
-        Ok(())
+        ManualStep::new(format!("Restart `{unit}`"), commands)
     }
 }

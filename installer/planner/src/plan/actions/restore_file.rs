@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileRecord;
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Remote, Sign};
 use facts::STATE_DIR;
 
 /// Restores the original of a file that an earlier run replaced. If no original was saved, that run must have stopped
@@ -42,19 +40,13 @@ impl ActionKind for RestoreFile {
         Some(Batch::Files)
     }
 
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(FileRecord::new("restore", &self.path).backup(self.backup).remote(run, &[]))
+    fn remote(&self, run: &str) -> Remote<'_> {
+        FileRecord::new("restore", &self.path).backup(self.backup).remote(run, &[])
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let path = quoted(self.path.as_str());
         let command = format!("cp -a --remove-destination {STATE_DIR}/original{path} {path}");
-        Ok(ManualStep::new(format!("Restore `{}`", self.path), command))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.files.extend(host.originals.get(&self.path).map(|file| (self.path.clone(), file.clone())));
-        Ok(())
+        ManualStep::new(format!("Restore `{}`", self.path), command)
     }
 }

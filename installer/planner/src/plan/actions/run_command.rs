@@ -8,9 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 
 const SCRIPT: &str = include_str!("run_command.sh");
 
@@ -38,23 +36,17 @@ impl ActionKind for RunCommand {
         Sign::Add
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let drained = self.drained.get()?.iter().map(UnitName::as_str);
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        let drained = self.drained.get().iter().map(UnitName::as_str);
         let command = Command::script(SCRIPT, [&self.command]).args(drained).limit(LIMIT);
         // Detach the command from the SSH session, because it may be an upgrade that restarts sshd.
-        Ok(Remote::Run(Invocation {
+        Remote::Run(Invocation {
             is_detached: true,
             ..Invocation::new(self.command.replace('\n', "; "), command)
-        }))
+        })
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Run the command", &self.command))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, _host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.drained.get()?;
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new("Run the command", &self.command)
     }
 }

@@ -6,10 +6,8 @@ use model::{HostName, RoleName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, RoleData, Sign};
 use crate::archive::Sink;
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
 
 /// Copies the data of a running role to the backup on the operator's machine.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -28,8 +26,8 @@ pub struct SaveData {
 }
 
 impl SaveData {
-    fn invocation(&self) -> Result<Invocation, NoPayload> {
-        Ok(self.data.get()?.call(self, "save", self.script.get()?))
+    fn invocation(&self) -> Invocation {
+        self.data.get().call(self, "save", self.script.get())
     }
 }
 
@@ -48,23 +46,13 @@ impl ActionKind for SaveData {
         false
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let data = self.data.get()?;
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        let data = self.data.get();
         let remove = data.call("remove the temporary copy of the data", "remove", "");
-        Ok(Remote::Download {
-            make: self.invocation()?,
-            path: data.archive(),
-            sink: self.sink.get()?,
-            remove,
-        })
+        Remote::Download { make: self.invocation(), path: data.archive(), sink: self.sink.get(), remove }
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new(self.to_string(), self.invocation()?.command.to_shell()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(self.sink.get()?.append(&host.data.pack(&self.role, self.script.get()?)?)?)
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new(self.to_string(), self.invocation().command.to_shell())
     }
 }

@@ -7,10 +7,8 @@ use model::{Digest, HostName, RoleName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, RoleData, Sign};
 use crate::archive::Section;
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
 
 /// Sends a role's part of a backup to the host, and unpacks it in one of the tool's directories.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -30,8 +28,8 @@ pub struct SendData {
 }
 
 impl SendData {
-    fn invocation(&self) -> Result<Invocation, NoPayload> {
-        Ok(self.data.get()?.call(self, "unpack", &self.digest.to_string()))
+    fn invocation(&self) -> Invocation {
+        self.data.get().call(self, "unpack", &self.digest.to_string())
     }
 }
 
@@ -46,25 +44,16 @@ impl ActionKind for SendData {
         Sign::Neutral
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(Remote::Send {
-            content: self.content.get()?,
-            path: self.data.get()?.archive(),
-            then: self.invocation()?,
-        })
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        Remote::Send { content: self.content.get(), path: self.data.get().archive(), then: self.invocation() }
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let title = format!(
             "Copy the `{}` part of the backup to `{}`, and unpack it",
             self.role,
-            self.data.get()?.archive()
+            self.data.get().archive()
         );
-        Ok(ManualStep::new(title, self.invocation()?.command.to_shell()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        Ok(host.data.unpack(&self.role, self.content.get()?.clone())?)
+        ManualStep::new(title, self.invocation().command.to_shell())
     }
 }

@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 
 /// Reads the first `$1` bytes of standard input as an argument, and runs the rest as a script with that argument.
 const READ_SCRIPT: &str = r#"set -- "$(head -c "$1")" && eval "$(cat)""#;
@@ -63,24 +61,17 @@ impl ActionKind for Set {
         Some(&self.unit)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let before = self.before.as_deref().unwrap_or_default();
         // Use standard input: the old value and the script can list all hosts, and exceed the argument size limit.
         let command = Command::bash(READ_SCRIPT, [before.len().to_string()])
-            .stdin(format!("{before}{}", self.write.get()?));
-        Ok(Remote::Run(Invocation::new(format!("set {}", self.setting), command)))
+            .stdin(format!("{before}{}", self.write.get()));
+        Remote::Run(Invocation::new(format!("set {}", self.setting), command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let Self { setting, to, fingerprint, .. } = self;
-        let commands = format!("bash -s -- <<'SETTING'\n{}\nSETTING", self.write.get()?.trim_end());
-        Ok(ManualStep::new(format!("Set `{setting}` to {}", Self::shown(to, *fingerprint)), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        self.write.get()?;
-        host.settings.insert(self.setting.clone(), self.to.clone());
-        Ok(())
+        let commands = format!("bash -s -- <<'SETTING'\n{}\nSETTING", self.write.get().trim_end());
+        ManualStep::new(format!("Set `{setting}` to {}", Self::shown(to, *fingerprint)), commands)
     }
 }

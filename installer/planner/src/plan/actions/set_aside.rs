@@ -6,9 +6,7 @@ use model::{HostName, RoleName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, RoleData, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, RoleData, Sign};
 
 /// Moves the data of a stopped role, if it has any, to one of the tool's directories.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -24,8 +22,8 @@ pub struct SetAside {
 }
 
 impl SetAside {
-    fn invocation(&self) -> Result<Invocation, NoPayload> {
-        Ok(self.data.get()?.call(self, "set_aside", &self.directory))
+    fn invocation(&self) -> Invocation {
+        self.data.get().call(self, "set_aside", &self.directory)
     }
 }
 
@@ -40,17 +38,11 @@ impl ActionKind for SetAside {
         Sign::Remove
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         self.invocation().map(Remote::Run)
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new(self.to_string(), self.invocation()?.command.to_shell()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.data.set_aside(&self.role, &self.directory);
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new(self.to_string(), self.invocation().command.to_shell())
     }
 }

@@ -8,9 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 use policy::{Effect, Group, Obstacle};
 
 /// Changes the network policy of the cluster.
@@ -51,18 +49,13 @@ impl ActionKind for SetPolicy {
         Some(&self.diff)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         // Use standard input, because the rules can exceed the argument size limit.
-        let command = Command::new("sh").stdin(self.script.get()?);
-        Ok(Remote::Run(Invocation::new("change the network policy", command)))
+        let command = Command::new("sh").stdin(self.script.get());
+        Remote::Run(Invocation::new("change the network policy", command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new("Set the network policy".to_owned(), self.script.get()?.trim_end().to_owned()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.profiles.write(self.script.get()?)
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new("Set the network policy".to_owned(), self.script.get().trim_end().to_owned())
     }
 }

@@ -9,9 +9,7 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, ScriptRecord, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, ScriptRecord, Sign};
 use config::desired::{Caller, Opening, SystemSetting};
 use config::shell::ENTER;
 use facts::{ACCESS_SET, ZONE_SCRIPT};
@@ -43,18 +41,12 @@ impl ActionKind for SetSystem {
         Some(Batch::System)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(record(&self.setting, true, *self.address.get()?))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        record(&self.setting, true, *self.address.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        Ok(ManualStep::new(format!("Set {}", self.setting), manual_step(&self.setting)))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.system.set(&self.setting);
-        Ok(())
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        ManualStep::new(format!("Set {}", self.setting), manual_step(&self.setting))
     }
 }
 

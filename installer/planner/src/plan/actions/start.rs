@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("start.sh");
@@ -43,26 +41,20 @@ impl ActionKind for Start {
     /// Like a restart, a start needs the unit to be marked on the host when its files change. systemd may already be
     /// starting the unit with the old files. If the run is then interrupted, the mark makes the next run restart it.
     fn must_follow(&self) -> Option<&UnitName> {
-        self.first.get().is_ok_and(Option::is_none).then_some(&self.unit)
+        self.first.try_get().is_some_and(Option::is_none).then_some(&self.unit)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(invocation(&self.unit, &self.to_string(), self.first.get()?.as_deref()))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        invocation(&self.unit, &self.to_string(), self.first.get().as_deref())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let unit = &self.unit;
-        let commands = match self.first.get()? {
+        let commands = match self.first.get() {
             None => format!("systemctl start {unit}"),
             Some(script) => format!("start() {{ systemctl start {unit}; }}\n{}", script.trim()),
         };
-        Ok(ManualStep::new(format!("Start `{unit}`"), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.start(&self.unit);
-        Ok(())
+        ManualStep::new(format!("Start `{unit}`"), commands)
     }
 }
 

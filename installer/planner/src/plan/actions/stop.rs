@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
-use super::{ActionKind, Invocation, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
 use config::desired::Text;
 use facts::STATE_DIR;
 
@@ -33,11 +31,11 @@ impl Stop {
 
     /// Whether this step also runs a script that removes what the stopped service leaves behind.
     pub(crate) fn cleans_up(&self) -> bool {
-        self.cleanup().is_ok_and(|script| !script.is_empty())
+        self.cleanup.try_get().is_some() && !self.cleanup().is_empty()
     }
 
-    fn cleanup(&self) -> Result<&str, NoPayload> {
-        Ok(self.cleanup.get()?.as_deref().unwrap_or_default())
+    pub(crate) fn cleanup(&self) -> &str {
+        self.cleanup.get().as_deref().unwrap_or_default()
     }
 }
 
@@ -52,23 +50,14 @@ impl ActionKind for Stop {
         Sign::Remove
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        let command = Command::bash(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup()?]);
-        Ok(Remote::Run(Invocation::new(self.to_string(), command)))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        let command = Command::bash(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup()]);
+        Remote::Run(Invocation::new(self.to_string(), command))
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let unit = &self.unit;
-        let commands = format!("systemctl disable --now {unit}\n{}", self.cleanup()?);
-        Ok(ManualStep::new(format!("Stop and disable `{unit}`"), commands.trim_end()))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.stop(&self.unit);
-        if self.cleans_up() {
-            host.cleaned.push((self.unit.clone(), self.cleanup()?.to_owned()));
-        }
-        Ok(())
+        let commands = format!("systemctl disable --now {unit}\n{}", self.cleanup());
+        ManualStep::new(format!("Stop and disable `{unit}`"), commands.trim_end())
     }
 }

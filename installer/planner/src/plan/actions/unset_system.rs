@@ -9,9 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
 use super::set_system::{self, firewall};
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, Sign};
 use config::desired::SystemSetting;
 use facts::ACCESS_SET;
 
@@ -51,11 +49,11 @@ impl ActionKind for UnsetSystem {
         Some(Batch::System)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
-        Ok(set_system::record(&self.setting, false, *self.address.get()?))
+    fn remote(&self, _run: &str) -> Remote<'_> {
+        set_system::record(&self.setting, false, *self.address.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
         let commands = match &self.setting {
             // `apply` does not revert kernel modules or kernel parameters; the next boot resets them.
             SystemSetting::Module { name } => format!("modprobe -r {name}"),
@@ -68,12 +66,6 @@ impl ActionKind for UnsetSystem {
             }
             SystemSetting::Permissive => "setenforce 1".to_owned(),
         };
-        Ok(ManualStep::new(format!("Revert {}", self.setting), commands))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.system.unset(&self.setting);
-        Ok(())
+        ManualStep::new(format!("Revert {}", self.setting), commands)
     }
 }

@@ -7,9 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign, Transfer};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, Sign, Transfer};
 use facts::CACHE_DIR;
 use repository::PackageFile;
 
@@ -58,25 +56,19 @@ impl ActionKind for Upload {
         (!self.mirrors.is_empty()).then_some(Batch::Fetch)
     }
 
-    fn remote(&self, _run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, _run: &str) -> Remote<'_> {
         let Self { package, digest, size, mirrors, source } = self;
-        Ok(Remote::Upload(Transfer { package, source: source.get()?, size: *size, digest: *digest, mirrors }))
+        Remote::Upload(Transfer { package, source: source.get(), size: *size, digest: *digest, mirrors })
     }
 
-    fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload> {
-        let (from, to) = (quoted(self.source.get()?.path().as_str()), cached_path(self.digest));
+    fn manual_step(&self, host: &HostName) -> ManualStep {
+        let (from, to) = (quoted(self.source.get().path().as_str()), cached_path(self.digest));
         let mut step =
             ManualStep::new("Copy the packages to the host", format!("scp {from} root@{host}:{to}"));
         step.once = format!("ssh root@{host} install -d -m 0755 {CACHE_DIR}");
-        Ok(step.text(
+        step.text(
             "Run this on the machine where the packages were built. The directory is owned by root, and \
              each file is named after its checksum.",
-        ))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.cache.insert(cached_name(self.digest), self.size);
-        Ok(())
+        )
     }
 }

@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileRecord;
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, Sign};
 
 /// Writes or updates the tool's block of lines in a file that it shares with others, such as `/etc/hosts`.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -52,27 +50,20 @@ impl ActionKind for WriteBlock {
         Some(&mut self.restarts)
     }
 
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
-        let record = FileRecord::new("block", &self.path).content(self.content.get()?);
-        Ok(record.remote(run, self.restarts.get()?))
+    fn remote(&self, run: &str) -> Remote<'_> {
+        let record = FileRecord::new("block", &self.path).content(self.content.get());
+        record.remote(run, self.restarts.get())
     }
 
-    fn manual_step(&self, _host: &HostName) -> Result<ManualStep, NoPayload> {
-        let (path, content) = (quoted(self.path.as_str()), self.content.get()?);
+    fn manual_step(&self, _host: &HostName) -> ManualStep {
+        let (path, content) = (quoted(self.path.as_str()), self.content.get());
         let ours = quoted(&format!("# BEGIN calico-mesos-install\n{content}# END calico-mesos-install"));
         // The shell command reads the whole file into a variable first, because it then overwrites the same file.
         let commands = format!(
             "before=$(cat {path} 2>/dev/null || true)\nprintf '%s\\n' {ours} \"$before\" | install -D -o root -g root \
              -m 0644 /dev/stdin {path}"
         );
-        Ok(ManualStep::new(format!("Add the cluster's lines to `{}`", self.path), commands)
-            .text("They go at the top of the file; the existing lines are kept."))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.pending.extend(self.restarts.get()?.iter().cloned());
-        host.blocks.insert(self.path.clone(), self.content.get()?.into());
-        Ok(())
+        ManualStep::new(format!("Add the cluster's lines to `{}`", self.path), commands)
+            .text("They go at the top of the file; the existing lines are kept.")
     }
 }

@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileRecord;
 use super::manual_step::quoted;
-use super::{ActionKind, Batch, ManualStep, NoPayload, Payload, Remote, Sign};
-#[cfg(feature = "test-support")]
-use crate::memory::{MemoryError, MemoryFile, MemoryHost};
+use super::{ActionKind, Batch, ManualStep, Payload, Remote, Sign};
 use config::desired::{ManagedFile, ManagedUnit};
 
 /// Writes a file, atomically.
@@ -95,10 +93,10 @@ impl ActionKind for WriteFile {
         Some(Batch::Files)
     }
 
-    fn waits_for(&self) -> Result<Option<&ManagedUnit>, NoPayload> {
+    fn waits_for(&self) -> Option<&ManagedUnit> {
         match self.held_by {
-            Some(_) => self.others.get().map(Option::as_ref),
-            None => Ok(None),
+            Some(_) => self.others.get().as_ref(),
+            None => None,
         }
     }
 
@@ -106,42 +104,29 @@ impl ActionKind for WriteFile {
         Some(&mut self.restarts)
     }
 
-    fn remote(&self, run: &str) -> Result<Remote<'_>, NoPayload> {
+    fn remote(&self, run: &str) -> Remote<'_> {
         let mode = self.mode.to_string();
         // Replace the file even if only its owner or mode differ. If they were changed in place, another user could
         // swap in a different file just before, and that file would get the new owner.
-        let verb = if *self.keeps_original.get()? { "take-over" } else { "write" };
-        let record = FileRecord::new(verb, &self.path).backup(self.backup).content(&self.file.get()?.content);
-        Ok(record.attributes(&mode, &self.owner, &self.group).remote(run, self.restarts.get()?))
+        let verb = if *self.keeps_original.get() { "take-over" } else { "write" };
+        let record = FileRecord::new(verb, &self.path).backup(self.backup).content(&self.file.get().content);
+        record.attributes(&mode, &self.owner, &self.group).remote(run, self.restarts.get())
     }
 
-    fn manual_step(&self, host: &HostName) -> Result<ManualStep, NoPayload> {
+    fn manual_step(&self, host: &HostName) -> ManualStep {
         let Self { path, owner, group, mode, .. } = self;
-        let file = self.file.get()?;
+        let file = self.file.get();
         let heading = format!("Write `{path}`");
         if !file.secret {
-            return Ok(ManualStep::new(heading, self.install(&file.content))
-                .text(format!("Owner {owner}, group {group}, mode {mode}.")));
+            return ManualStep::new(heading, self.install(&file.content))
+                .text(format!("Owner {owner}, group {group}, mode {mode}."));
         }
         let commands = format!("chown {owner}:{group} {path}\nchmod {mode} {path}");
-        Ok(ManualStep::new(heading, commands).text(format!(
+        ManualStep::new(heading, commands).text(format!(
             "The content is secret and is not shown here. `calico-mesos-install render` writes it on your \
              own machine, to `{host}{path}` in the output directory. Copy that file to the host. Owner \
              {owner}, group {group}, mode {mode}."
-        )))
-    }
-
-    #[cfg(feature = "test-support")]
-    fn in_memory(&self, host: &mut MemoryHost) -> Result<(), MemoryError> {
-        host.pending.extend(self.restarts.get()?.iter().cloned());
-        let content = self.file.get()?.content.shared();
-        let (owner, group) = (self.owner.clone(), self.group.clone());
-        let before =
-            host.files.insert(self.path.clone(), MemoryFile { content, owner, group, mode: self.mode });
-        if let (Some(before), true) = (before, self.keeps_original.get()?) {
-            host.originals.entry(self.path.clone()).or_insert(before);
-        }
-        Ok(())
+        ))
     }
 }
 
