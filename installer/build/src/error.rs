@@ -54,7 +54,6 @@ pub enum BuildError {
     UnpackagedRequirement {
         /// The name of the distribution profile's file.
         file: String,
-        /// The distribution's name.
         distro: String,
         /// The name of the build requirement that has no package.
         name: String,
@@ -100,7 +99,6 @@ pub enum BuildError {
     NoBackend {
         /// The name of the chosen back end: `mock` or `container`.
         backend: &'static str,
-        /// The missing programs.
         programs: String,
         /// Help text that explains how to install the missing programs.
         remedy: String,
@@ -148,7 +146,6 @@ pub enum BuildError {
     /// rpmbuild failed.
     #[error(transparent)]
     Package(Box<FailedPackage>),
-    /// The run was interrupted.
     #[error("interrupted; finished packages are kept for the next run")]
     Interrupted,
     /// Some packages failed; each failure was reported as an event.
@@ -161,10 +158,7 @@ pub enum BuildError {
     },
     /// Another build is using the output directory.
     #[error("another build is writing to {directory}")]
-    Locked {
-        /// The locked output directory.
-        directory: Utf8PathBuf,
-    },
+    Locked { directory: Utf8PathBuf },
     /// The directory's path contains characters that rpmbuild does not support.
     #[error("rpmbuild cannot build in {directory}: the path contains whitespace, a quote or one of `%\\$,`")]
     DirectoryName {

@@ -139,7 +139,6 @@ pub struct Summary {
     pub release: String,
     /// The name of the distribution profile that the packages were built for.
     pub distro: String,
-    /// The repository directory.
     #[serde(rename = "folder")]
     pub directory: Utf8PathBuf,
     /// The number of built packages.

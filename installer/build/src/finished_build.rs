@@ -16,7 +16,6 @@ const ENVIRONMENT: &str = "environment.json";
 pub(super) struct FinishedBuild {
     /// The paths of the binary RPMs.
     pub(super) rpms: Vec<Utf8PathBuf>,
-    /// The source RPM.
     pub(super) source_rpm: Option<Utf8PathBuf>,
     /// rpmlint's report; `None` if rpmlint is not installed.
     pub(super) lint: Option<String>,

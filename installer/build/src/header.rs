@@ -10,7 +10,6 @@ use repository::{BuiltPackage, SourceRpm};
 
 const DOING: &str = "reading the headers of the built RPMs";
 
-/// The header of an RPM.
 #[derive(Debug, Clone)]
 pub(super) struct Header {
     pub(super) nevra: Nevra,

@@ -23,7 +23,6 @@ const BUILD_ROOT: [&str; 2] = ["rpmbuild", "tar"];
 /// A package with everything that its build depends on.
 #[derive(Debug)]
 pub(super) struct Job {
-    /// The name of the package to build.
     pub(super) package: PackageName,
     /// The version of the software that is packaged.
     pub(super) version: String,

@@ -79,7 +79,6 @@ use supply::Supply;
 pub struct Request<'a> {
     /// The data files: spec templates, releases and distribution profiles.
     pub data: &'a Data,
-    /// The release's name.
     pub release: &'a str,
     /// The packages to build; empty builds the whole release.
     pub packages: &'a [String],

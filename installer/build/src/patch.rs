@@ -19,9 +19,7 @@ use model::{PackageName, Version};
 /// A patch for a version of a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Patch {
-    /// The patch's file name.
     pub(super) name: String,
-    /// The text of the file.
     pub(super) text: String,
 }
 

@@ -69,12 +69,10 @@ impl OutputDirectory {
         Ok(place)
     }
 
-    /// The path of a package's log.
     pub(super) fn log(&self, package: &PackageName) -> Utf8PathBuf {
         self.logs.join(format!("{package}.log"))
     }
 
-    /// The build directory of a package.
     pub(super) fn topdir(&self, package: &PackageName) -> Utf8PathBuf {
         self.work.join("build").join(package.as_str())
     }

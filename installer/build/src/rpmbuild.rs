@@ -41,11 +41,9 @@ pub(super) struct Site<'a> {
 pub(super) struct Built {
     /// The paths of the binary RPMs.
     pub(super) rpms: Vec<Utf8PathBuf>,
-    /// The source RPM.
     pub(super) source_rpm: Utf8PathBuf,
 }
 
-/// Builds the package.
 pub(super) fn build(
     job: &Job,
     distro: &Distro,

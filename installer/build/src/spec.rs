@@ -17,7 +17,6 @@ use repository::Bundled;
 /// A rendered spec with its additional files.
 #[derive(Debug, Clone)]
 pub struct RenderedSpec {
-    /// The text of the rendered spec.
     pub text: String,
     /// The files from `specs/files/` that the spec lists as sources. Templates among them are rendered.
     pub files: BTreeMap<String, Vec<u8>>,

@@ -26,7 +26,6 @@ use policy::DesiredPolicy;
 /// The desired state of one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredHost {
-    /// The host.
     pub host: HostName,
     /// The host's roles in dependency order.
     pub roles: Vec<RoleName>,
@@ -41,8 +40,8 @@ pub struct DesiredHost {
     /// Units that belong to none of the host's current roles, but that an earlier run may have left on the host.
     ///
     /// The list is filled in two stages. Rendering adds the quorum members and the units that run tasks, because these
-    /// must be stopped in the right order. The second stage follows once the host's receipt (its record of earlier
-    /// runs) has been read. That stage adds all other removed units, and gives each unit its cleanup script.
+    /// must be stopped in the right order. The second stage follows once the host's receipt has been read. That stage
+    /// adds all other removed units, and gives each unit its cleanup script.
     pub left: Vec<ManagedUnit>,
     /// The cluster's Calico network policy. It is set only on the one host that applies the policy for the whole
     /// cluster.
@@ -75,7 +74,6 @@ pub struct DesiredHost {
 /// A directory in which a program reads every file as an option.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FlagDirectory {
-    /// The path of the directory.
     pub path: HostPath,
     /// The program that reads the directory.
     pub program: String,
@@ -137,7 +135,6 @@ impl DesiredHost {
 /// A package to be installed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DesiredPackage {
-    /// The package name.
     pub name: PackageName,
     /// The roles that require the package.
     pub roles: Vec<RoleName>,
@@ -158,13 +155,9 @@ impl DesiredPackage {
 /// A file that the tool writes to a host and keeps up to date.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedFile {
-    /// Its content.
     pub content: Text,
-    /// The owner's name.
     pub owner: String,
-    /// The group's name.
     pub group: String,
-    /// Its permissions.
     pub mode: Mode,
     /// The roles that require the file.
     pub roles: Vec<RoleName>,
@@ -208,7 +201,6 @@ impl ManagedFile {
         added.removed_from(&self.content) != old && added.removed_from(old) != *self.content
     }
 
-    /// The digest of the content.
     pub fn digest(&self) -> Digest {
         self.content.digest()
     }
@@ -218,7 +210,6 @@ impl ManagedFile {
 /// block, and the rest of the file is left unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedBlock {
-    /// The lines of the block.
     pub content: Text,
     /// The roles that require the block.
     pub roles: Vec<RoleName>,
@@ -235,7 +226,6 @@ pub const MOUNTS_DROP_IN: &str = "calico-mesos-install-mounts.conf";
 /// A unit that must be enabled, running and healthy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedUnit {
-    /// Its name.
     pub name: UnitName,
     /// The role that defines the unit.
     pub role: RoleName,
@@ -251,15 +241,14 @@ pub struct ManagedUnit {
     /// How the unit's ensemble, the hosts that run the service together, tracks its membership.
     #[serde(skip)]
     pub protocol: Protocol,
-    /// Set on a member that is leaving its ensemble (such as ZooKeeper) but cannot stop yet. The member must keep
-    /// running until the remaining members have removed it from their member lists.
+    /// Set on a member that is leaving its ensemble but cannot stop yet. The member must keep running until the
+    /// remaining members have removed it from their member lists.
     #[serde(skip)]
     pub leaves_last: Option<LeavesLast>,
     /// The number of hosts that may restart the unit at the same time.
     #[serde(default)]
     pub rolling: Rolling,
-    /// A string that identifies the leader of a replicated service: it appears only in the leader's health check
-    /// response.
+    /// A string that identifies the leader of an ensemble: it appears only in the leader's health check response.
     #[serde(default)]
     pub leader: Option<String>,
     /// A string that appears in the leader's health check response once the leader is ready.
@@ -269,8 +258,8 @@ pub struct ManagedUnit {
     /// cluster-wide setting is listed on one host only.
     #[serde(default)]
     pub settings: Vec<Setting>,
-    /// The procedure for starting the unit on a host that has not yet joined the unit's ensemble (such as an etcd
-    /// cluster). `None` if an ordinary start is enough.
+    /// The procedure for starting the unit on a host that has not yet joined the unit's ensemble. `None` if an ordinary
+    /// start is enough.
     #[serde(default)]
     pub first_start: Option<FirstStart>,
     /// The checks that must pass for the unit to count as healthy. In addition, systemd must report the unit as active.
@@ -330,8 +319,8 @@ impl Protocol {
     }
 }
 
-/// Describes the member that leaves its ensemble (such as ZooKeeper) last. This member keeps voting while the remaining
-/// members restart with the shorter member list.
+/// Describes the member that leaves its ensemble last. This member keeps voting while the remaining members restart
+/// with the shorter member list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeavesLast {
     /// The number of other members that also leave the ensemble. They must stop before the remaining members restart.
@@ -427,7 +416,6 @@ impl FirstStart {
 /// A setting that is stored in a service and not in a file of the host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
-    /// Its name.
     pub name: SettingName,
     /// The desired value: what the `read` script prints when the setting is correct, without surrounding white space.
     pub wanted: String,
@@ -464,11 +452,8 @@ impl Setting {
 /// A value that is gathered from a host by running a script.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostFact {
-    /// Its name.
     pub name: FactName,
-    /// The shell script.
     pub script: Text,
-    /// Its type.
     pub kind: FactKind,
 }
 
@@ -498,7 +483,6 @@ impl FactKind {
 /// A health check of a unit, executed on its own host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealthCheck {
-    /// The address to connect to.
     pub address: std::net::IpAddr,
     /// The TCP port to connect to; 0 if the check runs a script instead.
     pub port: u16,
@@ -531,7 +515,6 @@ pub enum Probe {
     },
     /// Sends one line over TCP and expects a substring in the response.
     Line {
-        /// The line to send.
         send: String,
         /// The text that the response must contain.
         contains: String,
@@ -542,7 +525,6 @@ pub enum Probe {
     /// and the tool must not execute a script that comes from there.
     #[serde(skip_deserializing)]
     Script {
-        /// The script.
         script: Text,
         /// The text that the output must contain. Any other output is the reason why the service is unhealthy.
         contains: String,

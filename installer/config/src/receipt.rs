@@ -24,7 +24,6 @@ const FORMAT: Format = Format(2);
 /// whether a change comes from a tool update or from the operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
-    /// The version of the tool.
     pub version: String,
     /// One digest over the inventory and the operator's own roles, templates and specs; `None` if it is not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -58,7 +57,6 @@ impl Origin {
 /// that equal host states have equal receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
-    /// The format version.
     pub format: u32,
     /// The tool version and inputs that produced the host's files.
     #[serde(default = "Origin::unrecorded")]
@@ -70,14 +68,13 @@ pub struct Receipt {
     /// The digest of the host's machine ID when the receipt was written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<Digest>,
-    /// The digest of the member lists of all ensembles, such as ZooKeeper and etcd.
+    /// The digest of the member lists of all ensembles.
     ///
     /// A rollback needs a run record that has the current members, but a host gets a new run record only if something
     /// on it changes. With this digest, a membership change alters the receipt of every host, so every host gets a new
     /// record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Digest>,
-    /// The host's roles.
     pub roles: Vec<RoleName>,
     /// The required packages, each with its installed NEVRA.
     pub packages: BTreeMap<PackageName, Nevra>,
@@ -137,7 +134,6 @@ pub struct Receipt {
 }
 
 impl Receipt {
-    /// An empty receipt for a host.
     pub fn new(cluster: &str, host: HostName) -> Self {
         Self {
             format: FORMAT.0,

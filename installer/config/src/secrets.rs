@@ -32,9 +32,7 @@ pub enum SecretsError {
     /// The file cannot be read.
     #[error("cannot read the secrets file {path}")]
     File {
-        /// The file.
         path: Utf8PathBuf,
-        /// The I/O error.
         #[source]
         source: io::Error,
     },
@@ -47,7 +45,6 @@ pub enum SecretsError {
     /// The file has invalid lines.
     #[error("{path} has errors:\n{}", .diagnostics.join("\n"))]
     Diagnostics {
-        /// The file.
         path: Utf8PathBuf,
         /// The errors, each with its line number.
         diagnostics: Vec<String>,

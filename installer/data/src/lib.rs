@@ -50,17 +50,10 @@ pub enum DataError {
     /// The data file does not exist.
     #[error("the data file {0} does not exist")]
     Missing(Utf8PathBuf),
-    /// The file is not text.
     #[error("{0} is not UTF-8 text")]
     NotText(String),
-    /// An I/O error.
     #[error("cannot read the data files in {directory}")]
-    Unreadable {
-        /// The directory.
-        directory: Utf8PathBuf,
-        /// The cause.
-        source: io::Error,
-    },
+    Unreadable { directory: Utf8PathBuf, source: io::Error },
 }
 
 impl Explain for DataError {
@@ -172,7 +165,6 @@ impl Data {
         self.files.insert(path, file);
     }
 
-    /// Removes a file.
     pub fn remove(&mut self, path: &Utf8Path) {
         self.files.remove(path);
     }

@@ -17,7 +17,6 @@ use planner::plan::{HostPlan, Step};
 #[derive(Debug, Clone)]
 pub struct Events(Sender<Message>);
 
-/// A message to the consumer of events.
 #[derive(Debug)]
 pub enum Message {
     /// An event that is shown to the operator and written to the log files.
@@ -30,7 +29,6 @@ pub enum Message {
 }
 
 impl Events {
-    /// Creates an event channel.
     pub fn channel() -> (Self, Receiver<Message>) {
         let (sender, receiver) = channel();
         (Self(sender), receiver)
@@ -291,7 +289,6 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Counts outcomes.
     pub fn count(outcomes: impl IntoIterator<Item = Outcome>) -> Self {
         let mut totals = Self::default();
         for outcome in outcomes {

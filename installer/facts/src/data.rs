@@ -7,8 +7,8 @@ use model::HostPath;
 const NAME: &str = "found_data";
 
 /// Builds a script that lists which of `directories` already have content that the tool does not know about. A
-/// directory is known if the host's receipt (the record of what the tool installed) lists it, or an earlier `reset`
-/// recorded it. Empty subdirectories and `lost+found` do not count as content, because a new disk has them.
+/// directory is known if the host's receipt lists it, or an earlier `reset` recorded it. Empty subdirectories and
+/// `lost+found` do not count as content, because a new disk has them.
 ///
 /// The script also prints a directory with a `+` prefix if a configuration file in a format 1 run record refers to it.
 /// The release that wrote format 1 used such directories without recording them in the receipt.
@@ -36,8 +36,8 @@ impl Facts {
         self.values.get(NAME).is_some_and(|found| found.split(':').any(|found| found == directory.as_str()))
     }
 
-    /// Repairs the list of data directories in the host's receipt (the record of what the tool installed), for hosts
-    /// that were installed by the tool's first release.
+    /// Repairs the list of data directories in the host's receipt, for hosts that were installed by the tool's first
+    /// release.
     ///
     /// The first release used data directories without recording them. The second release therefore assumed that their
     /// content predated the tool. Such a directory is now recorded as belonging to the tool, unless its service was

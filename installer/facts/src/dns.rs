@@ -7,7 +7,6 @@ use model::diagnostic::Explanation;
 /// The ID that matches a response to its query.
 const ID: [u8; 2] = [0x6d, 0x73];
 
-/// A query for the addresses of a name.
 pub fn query(name: &str) -> Vec<u8> {
     // Recursion desired, one question.
     let mut query = vec![ID[0], ID[1], 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];

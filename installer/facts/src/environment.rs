@@ -12,7 +12,6 @@ use super::{Mounts, ParseFactsError, mounts};
 /// The host facts that the preflight checks use, such as listening ports and kernel modules.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Environment {
-    /// The listening ports.
     pub listeners: Vec<Listener>,
     /// The files in flag directories, in which a program reads every file as an option.
     pub flag_files: Vec<String>,
@@ -34,27 +33,21 @@ pub struct Listener {
     pub udp: bool,
     /// The local IP address that the socket is bound to.
     pub address: String,
-    /// The port.
     pub port: u16,
     /// The listening process, if the host can determine it.
     pub process: Option<Process>,
 }
 
-/// A process of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Process {
-    /// The process ID.
     pub id: u32,
-    /// The process name.
     pub name: String,
     /// The systemd unit or container, derived from the process's cgroup.
     pub unit: Option<String>,
 }
 
-/// The network of an interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Network {
-    /// The interface.
     pub interface: String,
     /// The interface's address with the network's prefix length.
     pub address: IpNet,
@@ -63,7 +56,6 @@ pub struct Network {
 /// The availability of a kernel module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ModuleState {
-    /// The module is loaded.
     Loaded,
     /// The module can be loaded, or is built into the kernel.
     Available,

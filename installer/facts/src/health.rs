@@ -16,8 +16,8 @@ pub fn problems<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<(&'a Managed
     with_answers(units, &facts.answers).map(judged).collect()
 }
 
-/// Returns the units that are currently the elected leader of their replicated service, such as ZooKeeper. `facts` must
-/// contain the responses to the health checks of `units`, in the same order.
+/// Returns the units that are currently the elected leader of their ensemble. `facts` must contain the responses to the
+/// health checks of `units`, in the same order.
 pub fn leaders<'a>(units: &'a [ManagedUnit], facts: &Facts) -> Vec<&'a ManagedUnit> {
     let leading =
         with_answers(units, &facts.answers).filter(|(unit, answers)| says(answers, unit.leader.as_ref()));

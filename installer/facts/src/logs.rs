@@ -39,7 +39,6 @@ pub struct LogsQuery {
 /// The logs received from a host. They may contain secrets.
 #[derive(Debug, Default)]
 pub struct Logs {
-    /// The journals and files.
     pub excerpts: Vec<Excerpt>,
     /// A message for each log or file that is missing or was cut off.
     pub gaps: Vec<String>,
@@ -50,7 +49,6 @@ pub struct Logs {
 pub struct Excerpt {
     /// The path under which the excerpt is saved in the host's output directory. It is relative and contains no `..`.
     pub name: Utf8PathBuf,
-    /// The content.
     pub text: String,
 }
 

@@ -50,7 +50,7 @@ const SINGULAR: &[&str] = &[
 ];
 
 /// Parses a host's response to a facts query. A package, file or unit is kept only if it is listed in the query or in
-/// the host's receipt (the record of what earlier runs installed).
+/// the host's receipt.
 ///
 /// # Errors
 /// The response is incomplete, contains an invalid or unrequested record, or contains a receipt that users other than
@@ -133,8 +133,8 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 let size = record.parsed()?;
                 facts.cache.insert(record.text()?, size);
             }
-            // Check that only root can change the receipt, the record of what earlier runs installed. The receipt
-            // determines which services are stopped and which files are deleted.
+            // Check that only root can change the receipt. The receipt determines which services are stopped and which
+            // files are deleted.
             "above" => {
                 let (owner, mode) = (record.text()?, record.text()?);
                 if owner != "0" || u32::from_str_radix(&mode, 8).map_or(true, |mode| mode & 0o022 != 0) {
@@ -244,7 +244,7 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
 }
 
 /// Discards the information about any package, file or unit that was not requested. An item counts as requested if it
-/// is listed in the query or in the host's receipt (the record of what earlier runs installed).
+/// is listed in the query or in the host's receipt.
 fn retain_requested(query: &FactsQuery, facts: &mut Facts) {
     let Facts { receipt, packages, files, units, blocks, pending, environment, .. } = facts;
     let receipt = receipt.as_ref();

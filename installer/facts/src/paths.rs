@@ -2,8 +2,7 @@
 
 /// The root-owned directory on a host to which packages are uploaded, named by digest.
 pub const CACHE_DIR: &str = "/var/cache/calico-mesos-install";
-/// The root-owned directory on a host that holds the tool's lock, its backups and the receipt (the record of what the
-/// tool installed).
+/// The root-owned directory on a host that holds the tool's lock, its backups and the receipt.
 pub const STATE_DIR: &str = "/var/lib/calico-mesos-install";
 /// The directory on a host in which a run records temporary changes that it has yet to undo, such as an agent drain.
 pub const UNFINISHED_DIR: &str = "/var/lib/calico-mesos-install/unfinished";

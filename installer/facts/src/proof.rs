@@ -10,19 +10,14 @@ use model::PackageName;
 
 /// The input of the cluster checks: the cluster, and the responses of its hosts.
 pub struct Proof<'a> {
-    /// The cluster.
     pub cluster: &'a Cluster,
     /// The queried hosts, in inventory order.
     pub hosts: Vec<Asked<'a>>,
 }
 
-/// A queried host.
 pub struct Asked<'a> {
-    /// The host in the resolved cluster.
     pub host: &'a ClusterHost,
-    /// The host's desired state.
     pub desired: &'a DesiredHost,
-    /// The host's installed packages.
     pub packages: &'a BTreeMap<PackageName, InstalledPackage>,
     /// The host's responses to `services::verify::questions`.
     pub answers: Vec<(Question, Answer)>,

@@ -48,7 +48,6 @@ pub struct FactsQuery {
     pub blocks: BTreeMap<HostPath, Text>,
     /// The host's address, which determines its firewall zone, and the operating system settings to look up.
     pub system: Option<(std::net::IpAddr, Vec<SystemSetting>)>,
-    /// The health checks to run.
     pub probes: Vec<HealthCheck>,
     /// The settings to read from services that keep them in their own data, such as Calico's address pool.
     pub settings: Vec<Setting>,
@@ -60,8 +59,8 @@ pub struct FactsQuery {
     pub facts: Vec<HostFact>,
     /// How long the host sleeps before gathering the facts.
     pub pause: Duration,
-    /// Whether to read the host's receipt, the record of what earlier runs installed. The state of every package, file
-    /// and unit in the receipt is then gathered too.
+    /// Whether to read the host's receipt. The state of every package, file and unit in the receipt is then gathered
+    /// too.
     pub with_receipt: bool,
     /// The ports whose listening processes to look up. This lookup is slower than all the others.
     pub ports: Vec<PortRange>,

@@ -49,7 +49,6 @@ pub enum Question {
     Connect {
         /// The address, or a name that the host can resolve.
         address: String,
-        /// The port.
         port: u16,
     },
     /// An HTTP request. The response contains the headers and the body.
@@ -58,20 +57,12 @@ pub enum Question {
     Line {
         /// The address, or a name that the host can resolve.
         address: String,
-        /// The port.
         port: u16,
         /// The line, without its terminator.
         send: String,
     },
     /// A UDP datagram. The response is the first datagram that the service returns.
-    Datagram {
-        /// The address.
-        address: IpAddr,
-        /// The port.
-        port: u16,
-        /// The content.
-        bytes: Vec<u8>,
-    },
+    Datagram { address: IpAddr, port: u16, bytes: Vec<u8> },
     /// A shell script. The response is its output.
     Script(String),
     /// A lookup with the host's resolver. The response contains the addresses, mixed with other text.
@@ -80,12 +71,10 @@ pub enum Question {
     Install(Vec<NewPackage>),
 }
 
-/// A request over HTTP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
     /// The address, or a name that the host can resolve.
     pub address: String,
-    /// The port.
     pub port: u16,
     /// The method, for example `GET`.
     pub method: &'static str,
@@ -106,7 +95,6 @@ pub enum Answer {
     Bytes(Vec<u8>),
     /// The query failed with an exit status.
     Failed {
-        /// The status.
         status: u8,
         /// The error message.
         said: String,
@@ -155,7 +143,6 @@ impl HttpRequest {
 }
 
 impl Question {
-    /// The query for a health check.
     pub fn of_health(HealthCheck { address, port, probe }: &HealthCheck) -> Self {
         let (address, port) = (*address, *port);
         match probe {
@@ -170,7 +157,6 @@ impl Question {
         }
     }
 
-    /// The timeout for the response.
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
             Self::Connect { .. } | Self::Line { .. } | Self::Resolve(_) => 3,

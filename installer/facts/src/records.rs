@@ -39,18 +39,16 @@ impl fmt::Display for Nonce {
 /// A host's response is not in the expected record format.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ParseFactsError {
-    /// A record is invalid.
     #[error("cannot parse the record `{record}`: {why}")]
     Record {
         /// The record, abbreviated.
         record: String,
-        /// The problem.
         why: String,
     },
     /// The script did not start or did not finish.
     #[error("the response is incomplete: its first or last record is missing")]
     Incomplete,
-    /// Users other than root can modify the receipt, the record of what earlier runs installed on the host.
+    /// Users other than root can modify the receipt.
     #[error(
         "{0} is not owned by root or is writable by other users, so the receipt (the record of what \
          earlier runs installed) cannot be trusted"

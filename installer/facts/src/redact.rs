@@ -114,7 +114,6 @@ impl Redactor {
         Self { known }
     }
 
-    /// The text without secrets.
     pub fn redact(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for secret in &self.known {

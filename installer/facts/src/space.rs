@@ -22,7 +22,6 @@ pub struct Space {
 pub struct Supply {
     /// The amount available to users other than root.
     pub free: u64,
-    /// The total amount.
     pub total: u64,
 }
 

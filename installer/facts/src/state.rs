@@ -105,7 +105,7 @@ pub struct Facts {
     pub blocks: BTreeMap<HostPath, Arc<[u8]>>,
     /// The state of the operating system.
     pub system: System,
-    /// The host's receipt, which records what earlier runs installed. `None` if it is missing or invalid.
+    /// The host's receipt. `None` if it is missing or invalid.
     pub receipt: Option<Receipt>,
     /// Whether the receipt exists and cannot be parsed.
     pub damaged_receipt: bool,
@@ -159,7 +159,7 @@ impl Facts {
         self.units.get(unit).is_some_and(|now| now.load != "not-found")
     }
 
-    /// Whether the tool manages the unit, according to the host's receipt (the record of what earlier runs installed).
+    /// Whether the tool manages the unit, according to the host's receipt.
     pub fn is_ours(&self, unit: &UnitName) -> bool {
         self.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(unit))
     }
@@ -212,14 +212,12 @@ impl Facts {
 /// The program that installs packages and their dependencies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PackageManager {
-    /// dnf.
     Dnf,
     /// yum, on distributions from before dnf.
     Yum,
 }
 
 impl PackageManager {
-    /// The program's name.
     pub fn program(self) -> &'static str {
         match self {
             Self::Dnf => "dnf",
@@ -228,7 +226,6 @@ impl PackageManager {
     }
 }
 
-/// An installed package.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct InstalledPackage {
     /// The package's name, epoch, version, release and architecture.
@@ -242,11 +239,8 @@ pub struct InstalledPackage {
 pub struct FileFacts {
     /// The file's digest; `None` if it is not a regular file.
     pub digest: Option<Digest>,
-    /// The owner's name.
     pub owner: String,
-    /// The group's name.
     pub group: String,
-    /// The permissions.
     pub mode: Mode,
     /// The file type, as printed by `stat`: `regular file`, `directory`, …
     pub kind: String,

@@ -33,7 +33,6 @@ pub struct System {
     pub firewall: Option<Firewall>,
 }
 
-/// A kernel parameter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sysctl {
     /// The parameter's value. Multiple values are separated by spaces.
@@ -42,7 +41,6 @@ pub struct Sysctl {
     pub writable: bool,
 }
 
-/// SELinux's mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SeLinux {
     /// Whether it is enforcing now.
@@ -69,7 +67,6 @@ pub const ACCESS_SET: &str = "calico-mesos-install";
 /// Whether a setting is in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// In effect.
     InEffect,
     /// Not in effect, with the reason.
     Missing(String),
@@ -120,7 +117,6 @@ impl System {
         Ok(())
     }
 
-    /// Whether a setting is in effect.
     pub fn effect(&self, setting: &SystemSetting) -> Effect {
         let missing = |reason: String| Effect::Missing(reason);
         match setting {

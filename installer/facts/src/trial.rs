@@ -18,7 +18,6 @@ pub(super) const SCRIPT: &str = include_str!("trial.sh");
 /// A package to include in a dry run of the package manager.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewPackage {
-    /// The package name.
     pub name: PackageName,
     /// The leading bytes of the RPM, up to the end of its headers. `None` if the package comes from the host's own
     /// repositories.
@@ -48,7 +47,6 @@ pub struct Trial {
 /// A reason why a transaction would fail, with the package manager's message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
-    /// The kind of problem.
     pub kind: RefusalKind,
     /// The package manager's message.
     pub said: String,

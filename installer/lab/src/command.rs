@@ -32,7 +32,6 @@ pub(super) fn lock(layout: &Layout) -> Result<Lock, Error> {
     }
 }
 
-/// An existing lab.
 struct Lab {
     layout: Layout,
     record: Record,
@@ -90,12 +89,9 @@ pub fn down(dir: &Utf8Path) -> Result<Down, Error> {
     Ok(Down { hosts, kept_inventory })
 }
 
-/// The status of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostStatus {
-    /// The host's name.
     pub name: String,
-    /// The host's IP address.
     pub address: Ipv4Addr,
     /// Whether the host is a master or an agent.
     pub role: Role,
@@ -202,7 +198,6 @@ fn set_connected(dir: &Utf8Path, name: &str, connected: bool) -> Result<bool, Er
 /// The parameters for logging in to a host with OpenSSH.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Login {
-    /// The host's address.
     pub address: Ipv4Addr,
     /// The path of the private key.
     pub key: Utf8PathBuf,

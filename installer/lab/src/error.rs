@@ -18,10 +18,7 @@ pub enum Error {
     Missing(Missing),
     /// Another run of this tool holds the lab's lock.
     #[error("the lab in {dir} is locked by another run")]
-    Locked {
-        /// The lab directory.
-        dir: Utf8PathBuf,
-    },
+    Locked { dir: Utf8PathBuf },
     /// There is no lab in this directory.
     #[error("there is no lab in {dir}")]
     NoLab {
@@ -39,7 +36,6 @@ pub enum Error {
     /// No host of the lab has this name.
     #[error("the lab in {dir} has no host `{name}`")]
     UnknownHost {
-        /// The lab directory.
         dir: Utf8PathBuf,
         /// The host name that was not found.
         name: String,
@@ -51,23 +47,19 @@ pub enum Error {
     NotRunning {
         /// The name of the host that is not running.
         name: String,
-        /// The lab directory.
         dir: Utf8PathBuf,
     },
     /// The existing lab uses a different subnet from the requested one.
     #[error("the lab in {dir} already uses the subnet {is}, not {asked}")]
     OtherSubnet {
-        /// The lab directory.
         dir: Utf8PathBuf,
         /// The subnet that the lab already uses.
         is: Ipv4Net,
-        /// The requested subnet.
         asked: Ipv4Net,
     },
     /// The subnet is in use on this machine.
     #[error("the subnet {subnet} overlaps {other}, which this machine reaches through {device}")]
     Overlap {
-        /// The requested subnet.
         subnet: Ipv4Net,
         /// The destination of the existing route that overlaps the requested subnet.
         other: Ipv4Net,
@@ -76,13 +68,11 @@ pub enum Error {
         /// An unused subnet to suggest instead.
         example: Ipv4Net,
     },
-    /// The subnet is too small for the hosts.
     #[error(
         "the subnet {subnet} is too small for {hosts} hosts, because the lab assigns addresses from \
          {first} upward"
     )]
     SubnetTooSmall {
-        /// The lab's subnet.
         subnet: Ipv4Net,
         /// The number of hosts that the lab would have.
         hosts: usize,
@@ -104,12 +94,8 @@ pub enum Error {
         /// The value to which the error message suggests raising `fs.inotify.max_user_instances`.
         enough: usize,
     },
-    /// The number of masters is even.
     #[error("the number of masters must be odd, but is {masters}: an even number adds no fault tolerance")]
-    EvenMasters {
-        /// The number of masters.
-        masters: usize,
-    },
+    EvenMasters { masters: usize },
     /// The lab would have no hosts.
     #[error("a lab needs at least one host")]
     NoHosts,
@@ -120,7 +106,6 @@ pub enum Error {
         name: String,
         /// The expected path of the image.
         image: Utf8PathBuf,
-        /// The lab directory.
         dir: Utf8PathBuf,
     },
     /// The base image cannot be created.
@@ -148,15 +133,12 @@ pub enum Error {
         what: String,
         /// The state that the last check before the timeout observed.
         last: String,
-        /// The timeout.
         limit: Duration,
-        /// The help text.
         remedy: String,
     },
     /// An operation failed on several hosts. Holds one error for each host.
     #[error("{}", join(.0))]
     Hosts(Vec<Error>),
-    /// A program failed.
     #[error(transparent)]
     Program(#[from] ProgramError),
     /// The lab's state file is invalid.
@@ -164,7 +146,6 @@ pub enum Error {
     Record {
         /// The path of the state file.
         path: Utf8PathBuf,
-        /// The parse error.
         #[source]
         source: serde_json::Error,
     },
@@ -179,12 +160,10 @@ pub enum Error {
     /// A path is not UTF-8.
     #[error("the path {0} is not valid UTF-8")]
     Path(String),
-    /// An I/O error.
     #[error("{doing} failed")]
     Io {
         /// A description of the operation that failed.
         doing: String,
-        /// The cause.
         #[source]
         source: std::io::Error,
     },
@@ -275,12 +254,10 @@ pub enum Kind {
     Usage,
     /// Another run of this tool holds the lab's lock.
     Locked,
-    /// An operation failed.
     Failed,
 }
 
 impl Error {
-    /// The kind of the error.
     pub fn kind(&self) -> Kind {
         match self {
             Error::Locked { .. } => Kind::Locked,

@@ -45,7 +45,6 @@ pub fn image(options: &ImageOptions, progress: &dyn Progress) -> Result<Utf8Path
     ensure(options, progress)
 }
 
-/// Whether the image is cached.
 pub(super) fn is_cached(options: &ImageOptions) -> bool {
     path(&options.cache, options.release).is_dir()
 }

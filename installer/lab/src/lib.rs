@@ -36,7 +36,6 @@ pub use machine::Systemd;
 pub use record::Role;
 pub use up::{DEFAULT_SUBNET, UpOptions, UpReport, dry_run, up};
 
-/// An event of a lab command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LabEvent {
     /// Another run is building the base image.
@@ -46,16 +45,13 @@ pub enum LabEvent {
         /// The path that the finished image will have.
         image: Utf8PathBuf,
     },
-    /// The base image was built.
     BuiltImage {
         /// How long the image took to build.
         took: Duration,
     },
     /// A host has finished booting. Its sshd also responds, unless the host is disconnected from the network.
     Up {
-        /// The host's name.
         name: String,
-        /// The host's IP address.
         address: Ipv4Addr,
         /// Whether the host was already running.
         was_running: bool,
@@ -68,7 +64,6 @@ pub enum LabEvent {
 
 /// Receives progress events from a lab command. It may be called from several threads.
 pub trait Progress: Sync {
-    /// Receives an event.
     fn event(&self, event: LabEvent);
 }
 

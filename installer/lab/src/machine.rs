@@ -36,7 +36,6 @@ const INTERVAL: Duration = Duration::from_millis(100);
 pub struct Systemd {
     /// The output of `systemctl is-system-running`: `running`, `degraded`, `starting`, …
     pub state: String,
-    /// The failed units.
     pub failed_units: Vec<String>,
 }
 

@@ -55,7 +55,6 @@ pub(super) fn load_modules() {
 /// routes.
 const ATTEMPTS: usize = 10;
 
-/// The routes of this machine.
 fn routes() -> Result<Vec<Route>, Error> {
     let mut text = String::new();
     for _ in 0..ATTEMPTS {

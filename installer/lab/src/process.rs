@@ -15,7 +15,6 @@ use super::{Error, names::LabId};
 /// for that argument.
 const PROGRAMS: &[&str] = &["setsid", "unshare", "chroot", "sh", "setpriv", "systemd-nspawn"];
 
-/// A process of the lab.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Process {
     pub(super) pid: i32,

@@ -37,7 +37,6 @@ impl Role {
     }
 }
 
-/// A host of the lab.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Host {

@@ -15,7 +15,6 @@ use super::record::{Host, Record};
 use super::tools::{self, Work};
 use super::{Error, ImageOptions, LabEvent, Progress, image, limits, machine, network};
 
-/// The default subnet.
 pub const DEFAULT_SUBNET: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(172, 24, 197, 0), 24);
 
 /// The default numbers of masters and agents in a new lab.
@@ -27,7 +26,6 @@ const AT_ONCE: usize = 16;
 /// The options of `lab up`. `None` keeps the value of an existing lab, or uses the default for a new one.
 #[derive(Debug, Clone)]
 pub struct UpOptions {
-    /// The lab directory.
     pub dir: Utf8PathBuf,
     /// The minimum number of masters.
     pub masters: Option<usize>,
@@ -44,7 +42,6 @@ pub struct UpOptions {
 /// The result of `lab up`.
 #[derive(Debug, Clone)]
 pub struct UpReport {
-    /// The path of the inventory.
     pub inventory: Utf8PathBuf,
     /// The names of the booted hosts.
     pub booted: Vec<String>,

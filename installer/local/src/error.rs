@@ -8,7 +8,6 @@ use model::diagnostic::Explain;
 pub struct IoError {
     /// A description of the operation that starts with an -ing verb, such as "reading FILE".
     pub doing: String,
-    /// The cause.
     pub source: std::io::Error,
 }
 

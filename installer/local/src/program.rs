@@ -18,22 +18,18 @@ pub enum ProgramError {
     /// The program did not start, or its log cannot be written.
     #[error("cannot start `{program}` while {doing}")]
     Start {
-        /// The program.
         program: String,
         /// Why the program was run, as a phrase that completes "while …".
         doing: String,
-        /// The cause.
         #[source]
         source: std::io::Error,
     },
     /// The program's exit status was not 0, or its output could not be parsed.
     #[error("`{program}` failed while {doing} ({status})\n{stderr}")]
     Failed {
-        /// The program.
         program: String,
         /// Why the program was run, as a phrase that completes "failed while …".
         doing: String,
-        /// The exit status.
         status: String,
         /// The program's standard error output.
         stderr: String,

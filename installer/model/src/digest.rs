@@ -15,7 +15,6 @@ use crate::diagnostic::InvalidValue;
 pub struct Digest([u8; 32]);
 
 impl Digest {
-    /// The digest of bytes in memory.
     pub fn of(bytes: impl AsRef<[u8]>) -> Self {
         Self(Sha256::digest(bytes.as_ref()).into())
     }

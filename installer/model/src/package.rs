@@ -21,7 +21,6 @@ pub type Arch = String;
 )]
 #[serde(try_from = "String", into = "String")]
 pub struct Nevra {
-    /// The package's name.
     pub name: PackageName,
     /// The epoch, 0 if the package has none.
     pub epoch: u32,

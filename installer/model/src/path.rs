@@ -17,7 +17,6 @@ use crate::diagnostic::InvalidValue;
 pub struct HostPath(Arc<str>);
 
 impl HostPath {
-    /// The path as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -27,7 +26,6 @@ impl HostPath {
         Utf8Path::new(self.0.strip_prefix('/').unwrap_or(&self.0))
     }
 
-    /// The last component.
     pub fn file_name(&self) -> &str {
         self.0.rsplit('/').next().unwrap_or_default()
     }

@@ -28,12 +28,10 @@ impl PortRange {
         (self.first == self.last).then_some(self.first)
     }
 
-    /// All ports in the range.
     pub fn all(self) -> std::ops::RangeInclusive<u16> {
         self.first..=self.last
     }
 
-    /// Whether the range contains the port.
     pub fn has(self, port: u16) -> bool {
         (self.first..=self.last).contains(&port)
     }
@@ -43,7 +41,6 @@ impl PortRange {
         self.has(other.first) && self.has(other.last)
     }
 
-    /// Whether the two ranges overlap.
     pub fn overlaps(self, other: Self) -> bool {
         self.first <= other.last && other.first <= self.last
     }

@@ -18,7 +18,6 @@ use crate::diagnostic::InvalidValue;
 pub struct Version(String);
 
 impl Version {
-    /// The version as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -24,15 +24,14 @@ use facts::{Answer, Facts, Question, STATE_DIR};
 pub enum Source {
     /// The running services.
     Services,
-    /// The newest safety copies that were made before the given time. The members of a replicated service, such as
-    /// ZooKeeper, copy their data to their own disks before a membership change.
+    /// The newest safety copies that were made before the given time. The members of an ensemble copy their data to
+    /// their own disks before a membership change.
     Copies(Timestamp),
 }
 
 /// A host that takes part in the run, and so may be chosen to save data.
 #[derive(Debug)]
 pub struct Candidate<'a> {
-    /// The host in the resolved cluster.
     pub host: &'a ClusterHost,
     /// The host's desired state, which contains the rendered backup scripts.
     pub desired: &'a DesiredHost,
@@ -43,10 +42,8 @@ pub struct Candidate<'a> {
     pub answers: &'a [(Question, Answer)],
 }
 
-/// The plan of a backup.
 #[derive(Debug)]
 pub struct BackupPlan {
-    /// The manifest of the backup file.
     pub manifest: Manifest,
     /// One step for each part of the backup (one role's data from one host), in the order of `manifest.parts`. Each
     /// step saves its part.

@@ -36,7 +36,6 @@ pub type MemoryError = Box<dyn std::error::Error + Send + Sync>;
 /// An in-memory host. Tests can inspect and damage every part of it.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MemoryHost {
-    /// The kernel's host name.
     pub hostname: String,
     /// How many times the host has been rebooted.
     pub boots: u32,
@@ -44,7 +43,6 @@ pub struct MemoryHost {
     pub environment: Environment,
     /// The host names that this host can resolve, as if from /etc/hosts or DNS.
     pub names: BTreeMap<HostName, IpAddr>,
-    /// Installed packages.
     pub packages: BTreeMap<PackageName, InstalledPackage>,
     /// Packages of which an interrupted transaction left several versions.
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
@@ -52,7 +50,6 @@ pub struct MemoryHost {
     pub package_contents: BTreeMap<PackageName, Digest>,
     /// The packages that are excluded from `dnf upgrade` and `yum update`.
     pub held: Option<BTreeSet<PackageName>>,
-    /// Files with their content.
     pub files: BTreeMap<HostPath, MemoryFile>,
     /// The original versions of files that runs have replaced.
     pub originals: BTreeMap<HostPath, MemoryFile>,
@@ -77,12 +74,10 @@ pub struct MemoryHost {
     pub unanswered: BTreeSet<FactName>,
     /// Canned responses to queries other than health checks. The key is the line sent, the HTTP path or the script.
     pub lines: BTreeMap<String, String>,
-    /// The host's receipt: the record of what earlier runs installed.
     pub receipt: Option<Receipt>,
-    /// Whether the host's receipt (the record of what earlier runs installed) cannot be parsed.
+    /// Whether the host's receipt cannot be parsed.
     pub damaged_receipt: bool,
-    /// Set if the host's receipt (the record of what earlier runs installed) is in the format of a newer version of the
-    /// tool.
+    /// Set if the host's receipt is in the format of a newer version of the tool.
     pub later_receipt: Option<model::LaterFormat>,
     /// The notes about temporary changes that a run has made and not yet undone, such as draining an agent.
     pub unfinished: Vec<String>,
@@ -122,22 +117,16 @@ pub struct MemoryHost {
 /// A file of a [`MemoryHost`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemoryFile {
-    /// Its content.
     pub content: Arc<str>,
-    /// Its owner.
     pub owner: String,
-    /// Its group.
     pub group: String,
-    /// Its permissions.
     pub mode: Mode,
 }
 
 /// The files and packages that units can read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Inputs {
-    /// The files with their contents.
     pub files: BTreeMap<HostPath, Arc<str>>,
-    /// The packages.
     pub packages: BTreeMap<PackageName, InstalledPackage>,
 }
 

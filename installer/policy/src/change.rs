@@ -52,7 +52,6 @@ impl fmt::Display for Effect {
 pub struct Obstacle {
     /// The problem that was found.
     pub seen: String,
-    /// The help text.
     pub remedy: String,
 }
 

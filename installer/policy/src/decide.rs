@@ -31,9 +31,7 @@ const ECHO_REQUEST: u8 = 8;
 /// The protocol and destination port of a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Service {
-    /// A TCP port.
     Tcp(u16),
-    /// A UDP port.
     Udp(u16),
     /// An ICMP echo request.
     Ping,
@@ -111,7 +109,6 @@ pub enum Cause {
 /// Whether one end of a connection, the sender or the receiver, allows it, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ruling {
-    /// The verdict.
     pub verdict: Verdict,
     /// The rule or other cause that led to the verdict.
     pub cause: Cause,

@@ -28,12 +28,10 @@ const LONGEST_NAME: usize = 128;
 pub enum Kind {
     /// A netgroup of the Mesos containerizer. A task can be in several.
     Netgroup,
-    /// A Docker network.
     Network,
 }
 
 impl Kind {
-    /// Both kinds.
     pub const ALL: [Self; 2] = [Self::Netgroup, Self::Network];
 
     /// The keyword for this kind of group in policy rules.
@@ -61,7 +59,6 @@ impl fmt::Display for Kind {
 pub struct NameError {
     what: &'static str,
     name: String,
-    /// The help text.
     pub help: String,
 }
 
@@ -127,7 +124,6 @@ impl Group {
         self.kind
     }
 
-    /// The group's name.
     pub fn name(&self) -> &str {
         &self.name
     }

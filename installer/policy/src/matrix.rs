@@ -29,7 +29,6 @@ pub struct Reach {
 }
 
 impl<'a> Matrix<'a> {
-    /// The matrix of a policy.
     pub fn new(policy: &'a Policy, site: &Site) -> Self {
         let mut parties = site.tasks(&policy.groups());
         parties.extend(site.machines(policy.profiles.values().flat_map(Profile::all_rules)));

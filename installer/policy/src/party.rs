@@ -23,10 +23,8 @@ pub struct Site {
     pub hosts: BTreeMap<Ipv4Addr, SiteHost>,
 }
 
-/// A host of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SiteHost {
-    /// The host's name.
     pub name: HostName,
     /// The port of the host's Mesos agent, which executors that run in netgroups must be able to reach. `None` if the
     /// host cannot run such executors.

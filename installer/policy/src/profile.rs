@@ -21,7 +21,6 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// Both directions.
     pub const ALL: [Self; 2] = [Self::Inbound, Self::Outbound];
 }
 
@@ -58,7 +57,6 @@ impl Profile {
         }
     }
 
-    /// The rules of a direction.
     pub fn rules(&self, direction: Direction) -> &[Rule] {
         match direction {
             Direction::Inbound => &self.inbound,
@@ -92,11 +90,9 @@ impl Profile {
     }
 }
 
-/// A network policy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Policy {
-    /// The profile of each group.
     pub profiles: BTreeMap<Group, Profile>,
 }
 

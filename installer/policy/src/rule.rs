@@ -15,9 +15,7 @@ pub struct Rule {
     pub action: Action,
     /// The protocol; `None` for any.
     pub protocol: Option<Protocol>,
-    /// The type of an ICMP message.
     pub icmp_type: Option<u8>,
-    /// The code of an ICMP message.
     pub icmp_code: Option<u8>,
     /// The conditions on the sender.
     pub from: Side,
@@ -25,7 +23,6 @@ pub struct Rule {
     pub to: Side,
 }
 
-/// What a rule does.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Action {
@@ -40,13 +37,9 @@ pub enum Action {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Protocol {
-    /// TCP.
     Tcp,
-    /// UDP.
     Udp,
-    /// ICMP.
     Icmp,
-    /// ICMP for IPv6.
     Icmpv6,
 }
 
@@ -76,7 +69,6 @@ impl Rule {
         [&self.from, &self.to]
     }
 
-    /// The tags that the rule refers to.
     pub fn tags(&self) -> impl Iterator<Item = &Tag> {
         self.from.tag.iter().chain(&self.to.tag)
     }
@@ -128,7 +120,6 @@ impl Ports {
     /// All ports that a connection can have.
     pub const ALL: Self = Self { first: 1, last: u16::MAX };
 
-    /// A single port.
     pub fn one(port: u16) -> Self {
         Self { first: port, last: port }
     }

@@ -37,15 +37,12 @@ pub struct WrittenRule {
 
 type Selector = (String, Range<usize>);
 
-/// A syntax error in a rule.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct SyntaxError {
     /// The byte range of the error in the text.
     pub span: Range<usize>,
-    /// The cause.
     pub message: String,
-    /// The help text.
     pub help: String,
 }
 

@@ -53,7 +53,6 @@ impl Traffic {
             && (self.other || !part.other)
     }
 
-    /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }

@@ -12,7 +12,6 @@ pub enum RepositoryError {
     /// The repository does not contain the release.
     #[error("{directory} has no packages for release `{release}`")]
     Empty {
-        /// The repository's directory.
         directory: Utf8PathBuf,
         /// The name of the requested release.
         release: String,
@@ -20,9 +19,7 @@ pub enum RepositoryError {
     /// A file cannot be read.
     #[error("cannot read {file}")]
     Read {
-        /// The file.
         file: Utf8PathBuf,
-        /// The cause.
         #[source]
         source: std::io::Error,
     },
@@ -34,12 +31,10 @@ pub enum RepositoryError {
         /// The manifest's format version, which is newer than this tool supports.
         later: model::LaterFormat,
     },
-    /// A manifest is invalid.
     #[error("{file} is not a valid build manifest")]
     Manifest {
         /// The path of the manifest, `build.json`.
         file: Utf8PathBuf,
-        /// The cause.
         #[source]
         source: serde_json::Error,
     },
@@ -74,10 +69,7 @@ pub enum RepositoryError {
     },
     /// A file that should hold a package signing key contains no OpenPGP public key.
     #[error("{file} contains no OpenPGP public key")]
-    NoKey {
-        /// The file.
-        file: Utf8PathBuf,
-    },
+    NoKey { file: Utf8PathBuf },
     /// A file has no valid signature from a key that the inventory accepts.
     #[error("{file} {fault}, but [packages] keys accepts only {keys}")]
     Signature {
@@ -96,7 +88,6 @@ pub enum RepositoryError {
         "{file} is not the package that was built: its {what} is {found}, but build.json lists {expected}"
     )]
     Differs {
-        /// The RPM.
         file: Utf8PathBuf,
         /// The property of the file that differs, such as `size` or `SHA-256`.
         what: &'static str,
@@ -116,7 +107,6 @@ pub enum RepositoryError {
     /// The repository has no packages for the host's distribution and architecture.
     #[error("release `{release}` in {directory} has no packages for {host}, only for {known}")]
     NoSet {
-        /// The repository's directory.
         directory: Utf8PathBuf,
         /// The name of the requested release.
         release: String,

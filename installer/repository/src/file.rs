@@ -23,7 +23,6 @@ impl PackageFile {
         Self { path, verified: Some(file) }
     }
 
-    /// The path of the RPM file.
     pub fn path(&self) -> &Utf8Path {
         &self.path
     }

@@ -41,7 +41,6 @@ pub struct Repository {
 pub struct PackageSet {
     /// The parsed `build.json`, which lists the packages.
     pub manifest: Manifest,
-    /// The directory that contains the packages.
     pub directory: Utf8PathBuf,
 }
 
@@ -197,7 +196,6 @@ impl PackageSet {
         self.manifest.repodata.iter().map(verified).collect()
     }
 
-    /// The path of an RPM.
     pub fn path(&self, package: &BuiltPackage) -> Utf8PathBuf {
         self.directory.join(&package.file)
     }

@@ -48,7 +48,6 @@ impl Manifest {
     /// The format version of `build.json`.
     pub const FORMAT: Format = Format(1);
 
-    /// Returns all files that the manifest lists.
     pub(super) fn files(&self) -> impl Iterator<Item = &Utf8PathBuf> {
         let of_builds = self
             .builds
@@ -72,7 +71,6 @@ pub struct BuiltPackage {
     pub file: Utf8PathBuf,
     /// The RPM's length in bytes.
     pub size: u64,
-    /// The RPM's digest.
     pub sha256: Digest,
     /// rpm's `SHA1HEADER`, which rpm also records when it installs the package. It distinguishes two builds of the same
     /// version, and every rpm since 4.0 supports it.
@@ -84,7 +82,6 @@ pub struct BuiltPackage {
     /// The other packages in the same manifest that this RPM requires.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub requires: BTreeSet<PackageName>,
-    /// The package's licence.
     #[serde(default)]
     pub license: String,
     /// A digest of the contents of the RPM's files, computed from rpm's output for [`Self::CONTENTS_QUERY`]. Two builds
@@ -111,14 +108,12 @@ pub struct Bundled {
     pub subpackage: Option<String>,
 }
 
-/// The source RPM of a build.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRpm {
     /// The source RPM's path, relative to the manifest.
     pub file: Utf8PathBuf,
     /// The source RPM's length in bytes.
     pub size: u64,
-    /// The source RPM's digest.
     pub sha256: Digest,
     /// rpm's `SHA1HEADER` tag: a digest of the RPM header, which signing does not change.
     pub header_sha1: String,
@@ -166,7 +161,6 @@ pub struct PackageBuild {
     pub needs: BTreeMap<PackageName, Digest>,
     /// The file names of the binary RPMs that the build produced.
     pub rpms: Vec<Utf8PathBuf>,
-    /// The source RPM.
     #[serde(default)]
     pub source_rpm: Option<SourceRpm>,
     /// The numbers of errors and warnings that rpmlint reported; `None` if rpmlint was not installed.

@@ -16,7 +16,6 @@ fn given() -> Option<Utf8PathBuf> {
     Some(Utf8Path::new(&directory).canonicalize_utf8().unwrap())
 }
 
-/// The release of the packages.
 pub fn release() -> String {
     let Some(directory) = given() else { return "lab".to_owned() };
     let entries = directory.read_dir_utf8().unwrap().map(|entry| entry.unwrap().file_name().to_owned());
@@ -25,7 +24,6 @@ pub fn release() -> String {
     releases.concat()
 }
 
-/// The directory of the packages.
 pub fn packages() -> Utf8PathBuf {
     given().unwrap_or_else(of_the_lab)
 }

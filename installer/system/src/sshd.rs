@@ -77,7 +77,6 @@ pub fn user() -> String {
     openssh("id", &["-un"]).trim().to_owned()
 }
 
-/// One sshd.
 pub struct Server {
     pub directory: Directory,
     pub port: u16,

@@ -112,7 +112,6 @@ impl Upstream {
         Utf8Path::from_path(self.directory.path()).unwrap().join("data")
     }
 
-    /// The ports of the servers.
     pub fn ports(&self) -> [u16; 3] {
         [self.web.url.rsplit(':').next().unwrap().parse().unwrap(), self.git_port, self.registry_port]
     }

@@ -114,7 +114,6 @@ impl Random {
         input
     }
 
-    /// A random range of the input.
     fn range(&mut self, input: &[u8]) -> std::ops::Range<usize> {
         let from = self.below(input.len() + 1);
         let most = 1 << self.below(10);

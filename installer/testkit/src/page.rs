@@ -17,12 +17,10 @@ use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
-/// The root of the repository.
 pub fn root() -> PathBuf {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).canonicalize().unwrap()
 }
 
-/// A Markdown document.
 #[derive(Debug, Default)]
 pub struct Page {
     /// Its path, relative to the repository.
@@ -46,7 +44,6 @@ struct Heading {
     anchor: String,
 }
 
-/// A block of code.
 #[derive(Debug)]
 pub struct Block {
     pub line: usize,

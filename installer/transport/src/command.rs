@@ -30,14 +30,12 @@ impl Command {
         Self::new("bash").arg("-c").arg(script).arg("bash").args(arguments)
     }
 
-    /// Adds an argument.
     #[must_use]
     pub fn arg(mut self, argument: impl Into<String>) -> Self {
         self.words.push(argument.into());
         self
     }
 
-    /// Adds arguments.
     #[must_use]
     pub fn args<S: Into<String>>(mut self, arguments: impl IntoIterator<Item = S>) -> Self {
         self.words.extend(arguments.into_iter().map(Into::into));

@@ -18,9 +18,7 @@ use model::{HostName, HostPath};
 pub struct Output {
     /// The exit status; 128 plus the signal number if a signal killed the command.
     pub status: i32,
-    /// Standard output.
     pub stdout: Vec<u8>,
-    /// Standard error.
     pub stderr: Vec<u8>,
 }
 
@@ -60,7 +58,6 @@ pub trait Session: Send {
 /// A file to be uploaded.
 #[derive(Debug, Clone, Copy)]
 pub struct Upload<'a> {
-    /// The open local file.
     pub source: &'a fs_err::File,
     /// The byte offset at which the upload resumes: the length of the existing remote file, or 0 to start over.
     pub offset: u64,
@@ -73,7 +70,6 @@ pub struct Upload<'a> {
 pub enum Held {
     /// The command printed this response and is still running.
     Holding(Vec<u8>),
-    /// The command exited.
     Ended(Output),
 }
 

@@ -25,7 +25,6 @@ pub enum Backend {
     Host,
     /// Build in a mock chroot.
     Mock,
-    /// Build in a container.
     Container,
 }
 
@@ -36,7 +35,6 @@ pub(super) enum Builder {
     Host(Isolation),
     /// mock, with the name of the mock configuration for the target distribution and architecture.
     Mock(String),
-    /// Builds in a container.
     Container {
         /// The container engine, such as podman or docker.
         engine: Engine,
@@ -50,11 +48,9 @@ pub(super) enum Builder {
 /// The input of one build, common to all back ends.
 #[derive(Debug)]
 pub(super) struct BuildTask<'a> {
-    /// The name of the package to build.
     pub(super) package: &'a str,
     /// rpmbuild's `_topdir` on this machine.
     pub(super) topdir: &'a Utf8Path,
-    /// The source RPM.
     pub(super) source_rpm: &'a Utf8Path,
     /// The rpm macros that are the same for every back end, as name and value.
     pub(super) macros: &'a [(String, String)],

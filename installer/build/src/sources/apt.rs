@@ -10,10 +10,8 @@ use super::SourceError;
 use local::program::{self, ProgramError};
 use model::diagnostic::Explanation;
 
-/// A downloaded package.
 #[derive(Debug, Clone)]
 pub(super) struct Deb {
-    /// The Debian package's name.
     pub(super) package: String,
     /// The package's full version, with epoch and Debian revision.
     pub(super) version: String,

@@ -4,18 +4,14 @@ use std::io::{self, Read, Write};
 
 use camino::{Utf8Component, Utf8Path};
 
-/// An entry of an archive.
 pub(super) enum Entry<R> {
-    /// A regular file.
     File {
-        /// Whether the file is executable.
         executable: bool,
         /// The file's length in bytes.
         size: u64,
         /// A reader for the file's content.
         content: R,
     },
-    /// A symbolic link.
     Link {
         /// The path that the link points to.
         target: String,

@@ -34,7 +34,6 @@ pub struct Options {
 /// where `SOURCE` is the source's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mirror {
-    /// A mirror in a local directory.
     Directory(Utf8PathBuf),
     /// A mirror on a server. The base URL has no trailing `/`.
     Url(String),

@@ -14,7 +14,6 @@ use local::proxy;
 /// The maximum number of retries. A download is retried only if the last attempt made progress.
 const ATTEMPTS: u32 = 6;
 
-/// Why a download failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DownloadError {
     /// The server is unreachable, or the connection was lost.

@@ -13,9 +13,7 @@ pub enum SourceError {
     /// The source is missing, does not match the release, or has no known checksum.
     #[error("source `{name}` of package `{package}`: {}", problem.message)]
     Unavailable {
-        /// The package that needs the source.
         package: PackageName,
-        /// The source's name in the release.
         name: String,
         /// Why the source is unavailable, with help.
         problem: Explanation,
@@ -23,9 +21,7 @@ pub enum SourceError {
     /// The source could not be downloaded from any mirror or from upstream.
     #[error("source `{name}` of package `{package}`: {}", problem.message)]
     Unreachable {
-        /// The package that needs the source.
         package: PackageName,
-        /// The source's name in the release.
         name: String,
         /// Each location that was tried and its error, joined into one line.
         problem: Explanation,

@@ -13,7 +13,6 @@ use model::Digest;
 pub struct SourceFile {
     /// The file name by which the spec refers to this source.
     pub name: String,
-    /// The digest of the file's content.
     pub digest: Digest,
     /// Where the file came from, for the software bill of materials.
     pub origin: Origin,
@@ -40,7 +39,6 @@ pub(super) enum Content {
     },
 }
 
-/// A file in a directory tree.
 #[derive(Debug, Clone)]
 pub(super) struct TreeFile {
     /// The file's path, relative to the archive's top-level directory.
@@ -63,12 +61,7 @@ impl TreeFile {
 #[derive(Debug, Clone)]
 pub(super) enum TreeContent {
     /// A regular file.
-    Bytes {
-        /// Whether the file is executable.
-        executable: bool,
-        /// The file's content.
-        bytes: Vec<u8>,
-    },
+    Bytes { executable: bool, bytes: Vec<u8> },
     /// A symbolic link with its target.
     Link(String),
 }

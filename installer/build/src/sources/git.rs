@@ -31,7 +31,6 @@ pub(super) struct Repository<'a> {
     objects: Utf8PathBuf,
 }
 
-/// A file of a commit.
 struct File {
     /// The git file mode: `100644` (regular), `100755` (executable) or `120000` (symbolic link).
     mode: String,
@@ -77,12 +76,10 @@ impl<'a> Repository<'a> {
         Ok(Some(Self { path, own, objects }))
     }
 
-    /// The repository's directory.
     pub(super) fn path(&self) -> &'a Utf8Path {
         self.path
     }
 
-    /// Whether the repository has the commit.
     pub(super) fn has(&self, commit: &str) -> Result<bool, GitError> {
         let mut git = self.git(&["cat-file", "-t", commit]);
         match program::capture(&mut git, &format!("looking for {commit} in {}", self.path)) {

@@ -98,7 +98,6 @@ impl Locked {
      ({is_size} bytes)"
 )]
 pub struct Changed {
-    /// The URL of the changed file.
     pub url: String,
     was: Digest,
     was_size: u64,
@@ -155,7 +154,6 @@ impl Lock {
         other.files.iter().try_for_each(|(url, seen)| self.add(url, *seen))
     }
 
-    /// The lock file's text.
     pub fn text(&self) -> String {
         let mut text = "# Digests of files without a published checksum, recorded at their first use.\n\
                         # Written by `calico-mesos-install sources lock` and, for given files, by `build`. Other files are refused.\n"

@@ -26,7 +26,6 @@ pub struct NewRecord {
     pub source: String,
     /// The URL under which the lock file records the source.
     pub url: String,
-    /// The digest of the file.
     pub digest: Digest,
     /// The digest of the image manifest, if the source is a container image.
     pub manifest: Option<Digest>,

@@ -228,11 +228,8 @@ fn is_inside(path: &Utf8PathBuf) -> bool {
 /// A source to obtain, with the package and release that need it.
 #[derive(Debug, Clone)]
 pub struct SourceRequest<'a> {
-    /// The release's name.
     pub release: &'a str,
-    /// The package that is built from this source.
     pub package: &'a PackageName,
-    /// The package's version.
     pub version: &'a str,
     /// The source's name in the release, as `--source NAME=PATH` takes it.
     pub name: &'a str,

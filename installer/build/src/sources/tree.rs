@@ -50,7 +50,6 @@ pub(super) fn of_directory(directory: &Utf8Path) -> io::Result<Vec<TreeFile>> {
     Ok(files)
 }
 
-/// The digest of a list of files.
 pub(super) fn digest(files: &[TreeFile]) -> Digest {
     let line = |TreeFile { path, content }: &TreeFile| match content {
         TreeContent::Bytes { executable, bytes } => {

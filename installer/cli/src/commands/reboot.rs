@@ -45,8 +45,8 @@ pub struct Args {
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    // Also lock the hosts that run other members of a selected host's quorum services, such as ZooKeeper. A concurrent
-    // run then cannot take one of those members down.
+    // Also lock the hosts that run other members of a selected host's ensembles. A concurrent run then cannot take one
+    // of those members down.
     let mut prepared = Prepared::load_with_quorums(common, &args.hosts)?;
     if args.no_drain {
         prepared.cluster.rollout.drain = Drain::Never;

@@ -61,7 +61,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 /// The data that `status` shows: the services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
     hosts: Vec<(HostName, Result<HostStatus, Explanation>)>,
-    /// One output line for each host that is the elected leader of a replicated service, such as ZooKeeper.
+    /// One output line for each host that is the elected leader of an ensemble.
     leaders: Vec<String>,
     findings: Vec<Finding>,
     of_applications: Vec<Finding>,
@@ -119,8 +119,8 @@ impl ClusterStatus {
     }
 }
 
-/// Returns an output line that lists the replicated services, such as ZooKeeper, whose elected leader runs on this
-/// host. Returns `None` if the host runs no leader.
+/// Returns an output line that lists the ensembles whose elected leader runs on this host. Returns `None` if the host
+/// runs no leader.
 fn leads(host: &HostRun<'_>) -> Option<String> {
     let units = leaders(&host.desired().units, host.facts()?);
     let roles = commas(units.iter().map(|unit| &unit.role));

@@ -40,7 +40,6 @@ pub struct Run {
 /// A host of a past run.
 #[derive(Debug, Clone)]
 pub struct HostRun {
-    /// The host's name.
     pub name: String,
     /// The host's IP address, and its SSH address and port.
     pub addresses: Addresses,
@@ -50,7 +49,6 @@ pub struct HostRun {
     pub top_roles: Vec<String>,
     /// The name of the host's Linux distribution; `None` if the host was unreachable.
     pub os: Option<String>,
-    /// The steps in the host's plan.
     pub steps: Vec<StepRun>,
     /// The result of the run for this host, such as changed or failed; `None` if the journal does not record it.
     pub outcome: Option<Outcome>,
@@ -77,7 +75,6 @@ impl HostRun {
 pub struct StepRun {
     /// The description of the step's action, as shown in the plan.
     pub text: String,
-    /// The reason for the step.
     pub reason: String,
     /// If the step changes a file, that change as a unified diff.
     pub diff: Option<String>,
@@ -92,11 +89,9 @@ pub struct StepRun {
 /// The result of one check in a past run.
 #[derive(Debug, Clone, serde::Deserialize)]
 pub struct CheckRun {
-    /// The name of the check.
     pub name: String,
     /// The host that was checked; `None` if the check applies to the whole cluster.
     pub host: Option<String>,
-    /// Whether the check passed.
     pub ok: bool,
     /// What the check observed.
     #[serde(default)]
@@ -124,7 +119,6 @@ pub struct SummaryRun {
     pub hosts: Totals,
     /// The number of changes that were made. For a `plan` run, the number of pending changes.
     pub changes: usize,
-    /// The duration of the run in milliseconds.
     pub duration_ms: u64,
 }
 

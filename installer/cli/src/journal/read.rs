@@ -77,8 +77,8 @@ struct Reader {
     /// The index of each host in `run.hosts`, by host name.
     places: BTreeMap<String, usize>,
     /// For each host, the number of steps in the plans that came before the host's current plan. This offset is needed
-    /// because each plan numbers its steps from 0. A host can have several plans in a run that adds members to a
-    /// replicated service.
+    /// because each plan numbers its steps from 0. A host can have several plans in a run that adds members to an
+    /// ensemble.
     earlier: BTreeMap<HostName, usize>,
 }
 

@@ -47,7 +47,6 @@ use model::diagnostic::{commas, elapsed};
 /// After this long without any event, a reminder of what the run is waiting for is shown.
 const SILENCE: Duration = Duration::from_secs(30);
 
-/// An output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {
     /// Progress bars on standard error, results on standard output.
@@ -90,7 +89,6 @@ impl Drop for Joined {
 
 /// Prints the events of a run in one output format: progress bars, plain lines or JSON.
 trait Show: Send {
-    /// Shows one event.
     fn event(&mut self, event: &Event);
 
     /// Clears progress bars before other code prints.
@@ -142,7 +140,6 @@ impl Reporter {
         Ok(Self { events, format, _thread: Joined(Some(thread)) })
     }
 
-    /// The output format.
     pub fn format(&self) -> Format {
         self.format
     }
@@ -152,7 +149,6 @@ impl Reporter {
         self.events.clone()
     }
 
-    /// Shows an event.
     pub fn send(&self, event: Event) {
         self.events.send(event);
     }

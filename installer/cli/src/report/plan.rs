@@ -46,7 +46,6 @@ pub fn show_brief_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String
     alike.into_iter().map(|group| format!("{}\n{}\n", names(group.hosts).bold(), group.first)).collect()
 }
 
-/// The lines of a host's brief plan.
 fn brief(plan: &HostPlan) -> Vec<String> {
     let changes: Vec<&Step> =
         plan.steps.iter().filter(|step| step.action.kind().sign() != Sign::Neutral).collect();

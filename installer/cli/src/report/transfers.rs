@@ -20,7 +20,6 @@ impl Transfers {
         Self { format, bars: Mutex::new(Bars::new(format)) }
     }
 
-    /// Shows an event.
     pub fn event(&self, event: &SourceEvent) {
         if self.format == Format::Json {
             return json_line(event);

@@ -72,7 +72,6 @@ impl Shown {
         found.fold((0, 0), |(errors, warnings), lint| (errors + lint.errors, warnings + lint.warnings))
     }
 
-    /// Shows an event.
     pub(crate) fn event(&mut self, event: BuildEvent) {
         // Progress events are frequent and useless later, so they are not logged.
         if !matches!(event, BuildEvent::PackageProgress { .. }) {

@@ -11,7 +11,6 @@ use model::diagnostic::{Diagnostics, Explanation};
 /// The exit status of a command; the numbers are part of the interface for scripts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    /// Success.
     Done = 0,
     /// At least one host failed.
     HostFailed = 1,
@@ -23,12 +22,10 @@ pub enum Exit {
     Refused = 4,
     /// Another run of this tool holds a lock that this run needs.
     Locked = 5,
-    /// Interrupted.
     Interrupted = 130,
 }
 
 impl Exit {
-    /// All exit statuses.
     pub const ALL: [Self; 7] = [
         Self::Done,
         Self::HostFailed,

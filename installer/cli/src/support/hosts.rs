@@ -35,8 +35,8 @@ pub(crate) struct Prepared {
     pub(crate) installed: OnceLock<Cluster>,
     /// The desired states of the selected hosts.
     pub(crate) desired: Vec<Arc<DesiredHost>>,
-    /// The hosts that are in `desired` although `--limit` excludes them. Each runs a member of a quorum service, such
-    /// as ZooKeeper, that also runs on a selected host. These hosts are only queried for the state of that service.
+    /// The hosts that are in `desired` although `--limit` excludes them. Each runs a member of an ensemble that also
+    /// runs on a selected host. These hosts are only queried for the state of that service.
     pub(crate) bystanders: BTreeSet<HostName>,
     /// A function that renders the desired states of the selected hosts again during the run.
     render: Box<Render>,
@@ -72,7 +72,7 @@ impl Prepared {
     }
 
     /// Like [`Prepared::load_for_inspection`], but also includes the hosts that run other members of a selected host's
-    /// quorum services, such as ZooKeeper.
+    /// ensembles.
     pub(crate) fn load_with_quorums(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
         Self::of(load::load_and_read(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
     }
@@ -218,7 +218,6 @@ impl Prepared {
         )))
     }
 
-    /// The addresses of a host of the inventory.
     pub(crate) fn address_of(&self, host: &str) -> Option<Addresses> {
         let host = self.cluster.host(host)?;
         Some(Addresses { ip: host.address, ssh: host.ssh.address.clone(), ssh_port: host.ssh.port })
@@ -230,8 +229,7 @@ impl Prepared {
     }
 }
 
-/// Returns the hosts that are not in `picked`, but run a member of a quorum service (such as ZooKeeper) that also runs
-/// on a host in `picked`.
+/// Returns the hosts that are not in `picked`, but run a member of an ensemble that also runs on a host in `picked`.
 fn quorum_peers(hosts: &[DesiredHost], picked: &BTreeSet<HostName>) -> BTreeSet<HostName> {
     let (inside, outside): (Vec<_>, Vec<_>) = hosts.iter().partition(|host| picked.contains(&host.host));
     let quorums: BTreeSet<_> = inside

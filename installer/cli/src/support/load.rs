@@ -20,13 +20,11 @@ use model::diagnostic::{Diagnostics, Explanation, Source};
 /// A valid inventory with everything derived from it.
 #[derive(Debug)]
 pub(crate) struct Loaded {
-    /// The inventory.
     pub(crate) inventory: Inventory,
     /// The cluster that the inventory describes, with each host's roles and variables resolved.
     pub(crate) cluster: Cluster,
     /// The desired states of all hosts, in the order of the inventory.
     pub(crate) hosts: Vec<DesiredHost>,
-    /// The templates of all roles.
     pub(crate) templates: Templates,
 }
 

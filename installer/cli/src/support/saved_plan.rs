@@ -20,7 +20,6 @@ use planner::plan::{Action, HostPlan, drift};
 /// The format version of saved plans.
 const FORMAT: Format = Format(1);
 
-/// A saved plan.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct SavedPlan {
     format: u32,
@@ -67,7 +66,6 @@ pub(crate) fn note_of_new_files(inventory: &Inventory, cluster: &Cluster) {
     }
 }
 
-/// Reads a saved plan.
 pub(crate) fn read(file: &Utf8Path) -> Result<SavedPlan, Failure> {
     parse(file, model::text::decode(&fs_err::read(file).map_err(Failure::usage)?).as_bytes())
 }

@@ -11,7 +11,6 @@ use model::diagnostic::{Explanation, list};
 
 /// A release with some or all of its packages.
 pub(crate) struct Selection {
-    /// The release's name.
     pub(crate) release: String,
     /// The names of the selected packages. An empty list selects all packages of the release.
     pub(crate) packages: Vec<String>,

@@ -55,7 +55,6 @@ pub enum SystemSetting {
 pub enum Opening {
     /// Connections to a port or a port range.
     Port {
-        /// The port or ports.
         ports: PortRange,
         /// `tcp` or `udp`.
         protocol: String,
@@ -70,11 +69,9 @@ pub enum Opening {
 /// The clients from which a firewall rule accepts connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Caller {
-    /// Everyone.
     Everyone,
     /// The networks of [`SystemSetting::Access`].
     Cluster,
-    /// One network.
     Network(Ipv4Net),
 }
 
@@ -85,7 +82,7 @@ impl SystemSetting {
         matches!(self, Self::Access { .. } | Self::Open { .. } | Self::Label { .. })
     }
 
-    /// Returns the setting in the form that is stored in the host's receipt, the record of what was installed.
+    /// Returns the setting in the form that is stored in the host's receipt.
     ///
     /// That form omits the networks of the firewalld ipset. They are not needed, because the ipset is deleted by name.
     /// They would also make every host's receipt change whenever a host is added to the cluster.

@@ -18,7 +18,6 @@ struct Inner {
 }
 
 impl Text {
-    /// The digest.
     pub fn digest(&self) -> Digest {
         *self.0.digest.get_or_init(|| Digest::of(self.0.text.as_bytes()))
     }

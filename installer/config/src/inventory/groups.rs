@@ -84,7 +84,6 @@ impl Groups {
         Self(tables.into_iter().map(check).collect())
     }
 
-    /// The settings of a group.
     pub(super) fn get(&self, name: &GroupName) -> Option<&Shared> {
         self.0.get(name)
     }

@@ -23,7 +23,6 @@ pub enum LoadError {
     Unreadable {
         /// The path as given.
         path: Utf8PathBuf,
-        /// The cause.
         source: io::Error,
     },
     /// The file exceeds the size limit.

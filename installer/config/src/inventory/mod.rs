@@ -54,10 +54,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 use model::diagnostic::{Diagnostics, Place, Source, Spanned, Value};
 use model::{ContainerizerName, GroupName, HostName, PackageName, RoleName, VarName};
 
-/// A valid inventory.
 #[derive(Debug, Clone)]
 pub struct Inventory {
-    /// The source file.
     pub source: Source,
     /// The canonical paths of the included files, in merge order. Each is paired with a source location that points at
     /// the start of that file.
@@ -66,7 +64,6 @@ pub struct Inventory {
     pub warnings: Diagnostics,
     /// The directories against which relative paths and `~` in the main inventory file are resolved.
     pub(crate) base: PathBase,
-    /// The cluster's name.
     pub name: String,
     /// The release: the name of a file in `specs/releases/`, without its extension.
     pub release: Spanned<String>,
@@ -92,7 +89,6 @@ pub struct Inventory {
     pub vars: Vars,
     /// Existing services outside the cluster, by the name of the role that each one replaces.
     pub external: BTreeMap<RoleName, External>,
-    /// The groups of hosts.
     pub groups: BTreeMap<GroupName, Group>,
     /// The `[netgroups]` tables: network policy rules for tasks of the Mesos containerizer.
     pub netgroups: PolicyTables,
@@ -133,7 +129,6 @@ pub struct Group {
     pub place: Place,
 }
 
-/// One host.
 #[derive(Debug, Clone)]
 pub struct Host {
     /// The host's name, which is also the host name that its services use.
@@ -149,7 +144,6 @@ pub struct Host {
     /// The roles that the inventory assigns to the host, directly or through groups. A role can include further roles;
     /// those are not listed here.
     pub roles: Vec<Spanned<RoleName>>,
-    /// The containerizers of this agent.
     pub containerizers: BTreeSet<ContainerizerName>,
     /// Where the host or one of its groups sets the containerizers; `None` if they come from `[cluster]`.
     pub(crate) containerizers_place: Option<Place>,
@@ -170,7 +164,6 @@ pub type Vars = BTreeMap<Spanned<VarName>, Value>;
 /// The directories against which relative paths and `~` are resolved.
 #[derive(Debug, Clone, Default)]
 pub struct PathBase {
-    /// The inventory's directory.
     pub directory: Utf8PathBuf,
     /// The user's home directory, for `~`; `None` if there is none.
     pub home: Option<Utf8PathBuf>,

@@ -140,7 +140,6 @@ enum Distribution {
 pub struct Parsed {
     /// The inventory, without invalid parts.
     pub inventory: Inventory,
-    /// The errors.
     pub diagnostics: Diagnostics,
 }
 

@@ -27,15 +27,12 @@ enum Part {
     Range(Vec<String>),
 }
 
-/// An invalid range.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct RangeError {
     /// The byte offsets of the error in the text that was parsed.
     pub span: Range<usize>,
-    /// The problem.
     pub message: String,
-    /// The help text.
     pub help: String,
 }
 

@@ -14,7 +14,6 @@ use model::diagnostic::{Diagnostic, Document, Spanned};
 /// The default name of the secret that holds a registry password.
 pub const DEFAULT_SECRET: &str = "registry_password";
 
-/// A private registry.
 #[derive(Debug, Clone)]
 pub struct Registry {
     /// The file with the certificate of the CA that issued the registry's certificate; `None` if the hosts already
@@ -24,7 +23,6 @@ pub struct Registry {
     pub login: Option<RegistryLogin>,
 }
 
-/// The login to a registry.
 #[derive(Debug, Clone)]
 pub struct RegistryLogin {
     /// The user name with which hosts log in to the registry.

@@ -36,7 +36,6 @@ enum What {
 pub enum SelectorError {
     /// The selector has an empty term, as in `a,,b`.
     Empty(String),
-    /// A glob is invalid.
     BadGlob {
         /// The selector term that contains the invalid glob.
         text: String,
@@ -47,7 +46,6 @@ pub enum SelectorError {
     Unknown {
         /// The selector term that matches no host.
         text: String,
-        /// The help text.
         help: String,
     },
     /// No host is left after the selector's exclusions (terms that start with `!`) are applied.
@@ -77,7 +75,6 @@ impl Explain for SelectorError {
 /// A host that a selector can match.
 #[derive(Debug, Clone)]
 pub struct Candidate<'a> {
-    /// Its name.
     pub name: &'a HostName,
     /// The names of all roles that the host has.
     pub roles: Vec<&'a str>,

@@ -20,9 +20,7 @@ pub struct Ssh {
     /// The SSH jump hosts, starting with the one that the operator's machine connects to. An empty list means a direct
     /// connection.
     pub jump: Option<Vec<JumpHost>>,
-    /// The login user.
     pub user: Option<String>,
-    /// The SSH server's port.
     pub port: Option<u16>,
     /// The private key; by default the keys in `ssh-agent` and `~/.ssh/config`.
     pub identity_file: Option<Spanned<Utf8PathBuf>>,

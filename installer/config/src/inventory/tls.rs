@@ -49,7 +49,6 @@ pub struct Files {
     /// A host's certificate, followed by any intermediate certificates. `{host}` in the path is replaced by the host's
     /// name. Without that placeholder, all hosts share one certificate.
     pub cert: Spanned<Utf8PathBuf>,
-    /// The certificate's private key.
     pub key: Spanned<Utf8PathBuf>,
     /// Whether a host's certificate grants access only to the stored data (such as etcd keys) that the host's roles
     /// use. This applies only to services that support such ACLs.
@@ -111,7 +110,6 @@ enum Mode {
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 impl Tls {
-    /// Whether services use TLS.
     pub fn is_on(&self) -> bool {
         !matches!(self, Self::Off)
     }

@@ -133,7 +133,6 @@ impl Templates {
         self.by_name.get(name)
     }
 
-    /// The names of all templates.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.by_name.keys().map(String::as_str)
     }

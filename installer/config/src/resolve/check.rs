@@ -400,8 +400,7 @@ fn quorums(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut Diagnosti
         let hosts: Vec<&ClusterHost> = cluster.with_role(role.name.as_str()).collect();
         let Some(last) = hosts.last().filter(|_| hosts.len().is_multiple_of(2)) else { continue };
         let names = hosts.iter().map(|host| &host.name).collect();
-        // One role in the inventory may include several quorum services, such as ZooKeeper and etcd. Report each set of
-        // hosts only once.
+        // One role in the inventory may include several ensembles. Report each set of hosts only once.
         if seen.contains(&names) {
             continue;
         }

@@ -17,7 +17,6 @@ use model::{ContainerizerName, VarName};
 /// the template does not read are left empty. The values are the same for all hosts with the same roles and variables.
 #[derive(Serialize)]
 struct Context<'a> {
-    /// The host's containerizers.
     containerizers: &'a BTreeSet<ContainerizerName>,
     /// Whether `[access] secrets` is set, so that services have credentials.
     has_secrets: bool,

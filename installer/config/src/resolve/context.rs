@@ -56,7 +56,6 @@ pub struct HostContext<'a> {
 }
 
 impl<'a> ClusterContext<'a> {
-    /// The context of a cluster.
     pub fn new(cluster: &'a Cluster) -> Self {
         Self {
             name: &cluster.name,
@@ -71,7 +70,6 @@ impl<'a> ClusterContext<'a> {
 }
 
 impl<'a> HostContext<'a> {
-    /// The context of a host.
     pub fn new(host: &'a ClusterHost) -> Self {
         Self {
             name: &host.name,

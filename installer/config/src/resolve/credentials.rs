@@ -11,15 +11,12 @@ use secrecy::SecretString;
 /// A host's certificate and key, with the CA certificate.
 #[derive(Debug, Clone)]
 pub struct Credentials {
-    /// The CA certificate.
     pub ca: Certificate,
-    /// The host's certificate.
     pub certificate: Certificate,
     /// The host's private key, in PEM format as PKCS #8.
     pub key: Arc<SecretString>,
 }
 
-/// A certificate with its description.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
     /// The certificate in PEM format, followed by any intermediate certificates.

@@ -106,7 +106,7 @@ impl ListedMember {
     }
 }
 
-/// The ensembles (groups of hosts that run one service together) by role, including those that have no members.
+/// The ensembles by role, including those that have no members.
 pub type Ensembles = BTreeMap<RoleName, Ensemble>;
 
 /// Creates the ensembles of a cluster, and sets the member numbers of `hosts`.
@@ -150,7 +150,6 @@ pub fn majority(members: usize) -> usize {
     members / 2 + 1
 }
 
-/// The ensemble of an external service.
 fn external_ensemble(external: &External) -> Ensemble {
     let member = |(number, (host, port)): (u32, &(String, u16))| {
         Some(Member { number, name: host.parse().ok()?, address: host.clone(), port: *port })

@@ -20,12 +20,10 @@ use model::{ContainerizerName, RoleName};
 pub struct Resolved {
     /// The cluster, without invalid parts.
     pub cluster: Cluster,
-    /// The errors.
     pub diagnostics: Diagnostics,
 }
 
 impl Resolved {
-    /// Resolves an inventory.
     pub fn new(inventory: &Inventory, roles: Arc<Catalogue>) -> Self {
         let mut diagnostics = check::names(inventory, &roles);
         let packages = roles.releases.packages(&inventory.release);

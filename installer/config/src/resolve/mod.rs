@@ -53,10 +53,8 @@ use data::release::Packages;
 use model::diagnostic::{Diagnostics, Kind, Place, Spanned, Value};
 use model::{ContainerizerName, GroupName, HostName, HostPath, PackageName, PortRange, RoleName, VarName};
 
-/// The resolved cluster.
 #[derive(Debug, Clone)]
 pub struct Cluster {
-    /// Its name.
     pub name: String,
     /// The name of the release, which determines the package versions.
     pub release: String,
@@ -78,9 +76,7 @@ pub struct Cluster {
     /// The networks that may connect to the cluster's ports, without overlaps: the addresses of the cluster's hosts,
     /// and the networks listed in `[access]`.
     pub access: Arc<[Ipv4Net]>,
-    /// Whether services use TLS.
     pub tls: bool,
-    /// Whether the tool issues the certificates.
     pub issues_certificates: bool,
     /// The certificate revocation list (CRL). It is `None` unless the tool is the issuer of the certificates and has
     /// already issued at least one.
@@ -107,9 +103,8 @@ pub struct Cluster {
     pub places: BTreeMap<HostName, usize>,
     /// The definitions of all roles, whether or not any host has them.
     pub roles: Arc<Catalogue>,
-    /// The ensembles (groups of hosts that run one service together), by role.
+    /// The ensembles, by role.
     pub ensembles: Ensembles,
-    /// The network policy.
     pub policy: Arc<Declared>,
     /// The cluster-wide values that roles provide to templates, such as connection strings.
     pub exports: Exports,
@@ -142,21 +137,17 @@ pub struct Cluster {
     pub former_roles: FormerRoles,
 }
 
-/// A resolved host.
 #[derive(Debug, Clone)]
 pub struct ClusterHost {
-    /// Its name.
     pub name: HostName,
     /// The host's address, which other hosts connect to.
     pub address: IpAddr,
     /// The address that the host's services listen on: an interface address or 0.0.0.0.
     pub listen: IpAddr,
-    /// The inventory groups that the host is in.
     pub groups: Vec<GroupName>,
     /// All roles of the host in dependency order: the roles assigned in the inventory, and the roles that those
     /// include. Each role carries the source location of the inventory entry that caused the host to have it.
     pub roles: Vec<Spanned<RoleName>>,
-    /// The containerizers of this agent.
     pub containerizers: BTreeSet<ContainerizerName>,
     /// The host's agent attributes, which frameworks can use to select agents.
     pub attributes: BTreeMap<String, String>,
@@ -165,9 +156,8 @@ pub struct ClusterHost {
     pub vars: Arc<HostVars>,
     /// The host's own variables, with their source locations.
     pub(crate) written: Arc<Vars>,
-    /// Its SSH settings.
     pub ssh: Ssh,
-    /// The host's member number in each ensemble (such as ZooKeeper) that it belongs to, by role.
+    /// The host's member number in each ensemble that it belongs to, by role.
     pub numbers: BTreeMap<RoleName, u32>,
     /// The host-specific values that roles provide to templates.
     pub exports: Exports,
@@ -316,7 +306,6 @@ impl ClusterHost {
         }
     }
 
-    /// Whether the host has the role.
     pub fn has(&self, role: &str) -> bool {
         self.roles.iter().any(|has| has.as_str() == role)
     }
@@ -359,7 +348,6 @@ impl Cluster {
             || self.registries.values().any(|registry| registry.login.is_some())
     }
 
-    /// Whether the role is an external service.
     pub fn is_external(&self, role: &str) -> bool {
         self.ensemble(role).is_some_and(|ensemble| ensemble.external)
     }

@@ -76,12 +76,10 @@ impl Catalogue {
         self.roles.get(name)
     }
 
-    /// All roles by name.
     pub fn iter(&self) -> impl Iterator<Item = &Role> {
         self.roles.values()
     }
 
-    /// The names of all roles.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.roles.keys().map(RoleName::as_str)
     }
@@ -91,7 +89,6 @@ impl Catalogue {
         self.iter().find_map(|role| role.vars.get(name))
     }
 
-    /// All variables with their names.
     pub fn variables(&self) -> impl Iterator<Item = (&VarName, &Variable)> {
         self.iter().flat_map(|role| &role.vars)
     }
@@ -379,7 +376,6 @@ impl Catalogue {
     }
 }
 
-/// The error for an unknown containerizer.
 pub(crate) fn unknown_containerizer(name: &Spanned<ContainerizerName>, roles: &Catalogue) -> Diagnostic {
     let known = roles.containerizers().map(|known| known.name.as_str());
     Diagnostic::unknown(&name.place, "containerizer", name.as_str(), known)

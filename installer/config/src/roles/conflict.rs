@@ -42,7 +42,6 @@ pub struct Conflict {
     pub has_ports: bool,
     /// Whether the template reads `offered`, the ports that the agent offers to tasks.
     pub has_offered: bool,
-    /// The help text.
     pub remedy: String,
 }
 

@@ -44,7 +44,6 @@ fn of_cluster() -> Scope {
 pub struct RoleExport {
     /// A description, in a few words.
     pub description: String,
-    /// The template of the value.
     pub template: Template,
     /// The names that the export's template reads from `vars`; `None` if the template uses `vars` as a whole.
     pub vars: Option<BTreeSet<String>>,

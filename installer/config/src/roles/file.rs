@@ -178,17 +178,14 @@ impl fmt::Display for PathPattern {
 }
 
 impl RoleFile {
-    /// The owner's name.
     pub fn owner(&self) -> &str {
         self.owner.as_ref().map_or("root", AccountName::as_str)
     }
 
-    /// The group's name.
     pub fn group(&self) -> &str {
         self.group.as_ref().map_or("root", AccountName::as_str)
     }
 
-    /// The permissions.
     pub fn mode(&self) -> Mode {
         self.mode.unwrap_or(Mode::PUBLIC)
     }

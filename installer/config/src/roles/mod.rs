@@ -60,7 +60,6 @@ pub struct Role {
     pub name: RoleName,
     /// A source location that points at the start of the role file, for errors about the role as a whole.
     pub place: Place,
-    /// The variables that the role declares.
     pub vars: BTreeMap<VarName, Variable>,
     /// The values that the role provides to the templates of all roles.
     pub exports: BTreeMap<VarName, RoleExport>,

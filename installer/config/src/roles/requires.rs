@@ -196,7 +196,6 @@ pub struct LastingFile {
 pub enum Subject<'a> {
     /// The version of a package or fact.
     Version(&'a VersionBounds),
-    /// The value of a fact.
     Value(&'a FactBounds),
     /// The version that a package was built for.
     BuiltFor(&'a BuiltFor),

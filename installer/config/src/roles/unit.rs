@@ -228,7 +228,6 @@ pub enum RoleHealth {
 }
 
 impl RoleHealth {
-    /// The port to connect to.
     pub fn port(&self) -> Option<&Spanned<PortRef>> {
         match self {
             Self::Tcp { port } | Self::Http { port, .. } | Self::Line { port, .. } => Some(port),

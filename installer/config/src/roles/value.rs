@@ -147,7 +147,6 @@ impl Variable {
         matches!(default, Some(Kind::String(text)) if text.is_empty())
     }
 
-    /// Converts a list.
     fn items(&self, name: &str, items: &[Value], place: &Place) -> Result<Json, Diagnostics> {
         let (mut all, mut diagnostics) = (Vec::<Json>::new(), Diagnostics::new());
         if let Some(min) = self.min.filter(|min| i64::try_from(items.len()).is_ok_and(|count| count < *min)) {
@@ -393,7 +392,6 @@ impl Variable {
     }
 }
 
-/// A value as JSON.
 fn json(value: &Value) -> Result<Json, Diagnostics> {
     let unfit = || -> Diagnostics {
         let message = format!("{} cannot be written as JSON", value.describe());

@@ -53,7 +53,6 @@ pub(super) const LONGEST_NAME: usize = 64;
 /// The suffix that follows the cluster name in the CA's common name.
 pub(super) const CA_NAME_SUFFIX: &str = " authority";
 
-/// Generates a CA key.
 pub(super) fn new_key() -> Result<PKey<Private>, ErrorStack> {
     PKey::from_rsa(Rsa::generate(AUTHORITY_KEY_BITS)?)
 }

@@ -19,9 +19,7 @@ use crate::resolve::Certificate;
 /// The subject alternative names of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Subject {
-    /// DNS names.
     pub(super) names: Vec<String>,
-    /// IP addresses.
     pub(super) addresses: Vec<IpAddr>,
 }
 
@@ -81,7 +79,6 @@ fn moment(time: &Asn1TimeRef) -> Result<Timestamp, ErrorStack> {
     Ok(Timestamp::from_second(seconds).unwrap_or(Timestamp::MAX))
 }
 
-/// Whether the private key belongs to the certificate.
 pub(super) fn belongs(key: &PKey<Private>, certificate: &X509Ref) -> bool {
     certificate.public_key().is_ok_and(|public| public.public_eq(key))
 }

@@ -14,7 +14,6 @@ pub enum TlsError {
     File {
         /// A description of the file operation that failed.
         what: String,
-        /// The cause.
         #[source]
         source: io::Error,
     },
@@ -24,15 +23,12 @@ pub enum TlsError {
     /// The whole file is encrypted, for example by git-crypt.
     #[error("cannot use {path}")]
     Locked {
-        /// The file.
         path: Utf8PathBuf,
         /// The program that encrypted the file, and what to do.
         remedy: String,
     },
-    /// A file is damaged.
     #[error("{path} is damaged: it contains no {what}")]
     Damaged {
-        /// The file.
         path: Utf8PathBuf,
         /// What the file should have contained, such as "certificate" or "private key".
         what: &'static str,
@@ -45,18 +41,10 @@ pub enum TlsError {
         "{path} is encrypted with a passphrase, and the tool cannot prompt for it when issuing \
          certificates"
     )]
-    Encrypted {
-        /// The file.
-        path: Utf8PathBuf,
-    },
+    Encrypted { path: Utf8PathBuf },
     /// The CA's key or certificate is missing, or the two do not match.
     #[error("the CA in {dir} is incomplete: {name}.key and {name}.pem must both exist and match")]
-    HalfAnAuthority {
-        /// The CA directory.
-        dir: Utf8PathBuf,
-        /// The name of the CA.
-        name: String,
-    },
+    HalfAnAuthority { dir: Utf8PathBuf, name: String },
     /// A certificate must be issued, but the CA key is not on this machine.
     #[error("{host} needs a new certificate, but the CA key {key} is missing")]
     NoKey {

@@ -26,7 +26,6 @@ struct Bench {
     tls: String,
     /// The last part of the agent's address; 0 for no agent.
     address: u8,
-    /// The master's roles.
     master: &'static str,
 }
 

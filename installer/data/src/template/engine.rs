@@ -153,7 +153,6 @@ impl Template {
         script.with_values(&render(NAME)?)
     }
 
-    /// The template's text.
     pub fn source(&self) -> &Source {
         &self.texts.main
     }

@@ -24,11 +24,9 @@ use planner::rollout::{Graph, IfLeader, Node, NodeId};
 
 /// The executor's work for one host: the plan to execute, and the connection to execute it on.
 pub struct HostTask<'a> {
-    /// The host's plan.
     pub plan: &'a HostPlan,
-    /// The receipt to store on the host before the plan is executed. A receipt is the host's record of what the tool
-    /// installed. This one lists everything that may be on the host if the run is interrupted. `None` if the run
-    /// installs nothing.
+    /// The receipt to store on the host before the plan is executed. It lists everything that may be on the host if the
+    /// run is interrupted. `None` if the run installs nothing.
     pub intent: Option<Receipt>,
     /// The digests of the uploaded packages that the host needs, either to install them or to serve them as a mirror.
     pub needed: Vec<Digest>,
@@ -39,7 +37,6 @@ pub struct HostTask<'a> {
 
 /// The part of a [`HostTask`] that changes during execution.
 pub struct TaskState<'a> {
-    /// The connection to the host.
     pub host: &'a mut dyn Host,
     /// The result of the steps that were executed on the host so far.
     pub executed: &'a mut Executed,
@@ -84,7 +81,7 @@ pub fn execute(
 ) -> Result<(), rayon::ThreadPoolBuildError> {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(forks.clamp(1, tasks.len().max(1))).build()?;
     // Workers send the outcome of each graph node over this channel. An outcome of `None` means that the node was
-    // postponed, because it would restart the current leader of a quorum service such as ZooKeeper.
+    // postponed, because it would restart the current leader of an ensemble.
     let (over, turns) = channel::<(NodeId, Option<NodeOutcome>)>();
     // This lookup always finds a task, because every graph node belongs to a host with a plan, and each such host has a
     // task.
@@ -158,8 +155,8 @@ impl NodeResult {
     }
 }
 
-/// Whether the steps of `node` would restart the current leader of a quorum service, such as ZooKeeper. A connection
-/// error is ignored here, because the node's first step reports it.
+/// Whether the steps of `node` would restart the current leader of an ensemble. A connection error is ignored here,
+/// because the node's first step reports it.
 fn leads(node: &Node, task: &HostTask<'_>) -> bool {
     node.if_leader.as_deref().is_some_and(|IfLeader { units, .. }| {
         let probes = units.iter().flat_map(|unit| unit.health.clone()).collect();
@@ -181,8 +178,8 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
     if let Some(first) = steps.first().filter(|step| cancel.is_cancelled() && !task.plan.is_guarded(**step)) {
         return interrupted(*first, changes);
     }
-    // Store the receipt (the list of what the tool installed) before the host's first change. If this run is
-    // interrupted, a later run then knows what it may have left behind.
+    // Store the receipt before the host's first change. If this run is interrupted, a later run then knows what it may
+    // have left behind.
     if after.is_none()
         && let Err(error) = prepare(host, task)
     {

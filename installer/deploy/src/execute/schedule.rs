@@ -16,7 +16,6 @@ const DEADLOCK: &str = "the remaining steps have a dependency cycle, which is a 
 pub(super) enum NodeOutcome {
     /// All steps were completed.
     Done,
-    /// A step failed.
     Failed,
     /// A step failed because another program was using the port of the step's service.
     Displaced,
@@ -44,8 +43,8 @@ struct NodeState {
     /// Set if this node's host is out of service and the node's steps may bring it back. The value is the index of the
     /// rollout window (a limit on concurrent restarts) that counts the host as unavailable.
     returns_to: Option<usize>,
-    /// Set if this node was postponed because it restarts the leader of a quorum service. The value is the gate (a
-    /// condition on other nodes) that opens once the service's other members have been restarted.
+    /// Set if this node was postponed because it restarts the leader of an ensemble. The value is the gate (a condition
+    /// on other nodes) that opens once the service's other members have been restarted.
     postponed_by: Option<GateId>,
 }
 

@@ -81,8 +81,8 @@ pub(super) struct Connection<'a> {
     again: Box<Reconnect<'a>>,
     /// The description of this run that is written to the host's lock. `None` until the lock is taken.
     holder: Option<String>,
-    /// The text of a receipt (the list of what the tool installed) that is not on the host yet. It is stored there just
-    /// before the next command that changes the host.
+    /// The text of a receipt that is not on the host yet. It is stored there just before the next command that changes
+    /// the host.
     pub(super) receipt: Option<String>,
 }
 

@@ -21,7 +21,6 @@ const WIDTH: usize = 400;
 /// An error from an operation on a host.
 #[derive(Debug, thiserror::Error)]
 pub enum HostError {
-    /// The connection failed.
     #[error(transparent)]
     Transport(#[from] TransportError),
     /// Another run holds the host's lock.
@@ -33,12 +32,10 @@ pub enum HostError {
     /// The host's response is invalid.
     #[error("the host returned an invalid response")]
     Facts(#[source] ParseFactsError),
-    /// A remote command failed.
     #[error("{}", command_cause(command, *status, output))]
     Command {
         /// A description of the command that failed.
         command: String,
-        /// The command's exit status.
         status: i32,
         /// The last lines of the command's output.
         output: Tail,
@@ -95,10 +92,8 @@ pub enum HostError {
         /// The result of the last attempt to connect.
         why: String,
     },
-    /// An internal error.
     #[error("internal error; the panic message shows the location")]
     Internal,
-    /// The run was interrupted.
     #[error("interrupted")]
     Interrupted,
 
@@ -107,7 +102,6 @@ pub enum HostError {
     Local {
         /// The message that says which operation failed on this machine.
         what: String,
-        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },

@@ -94,15 +94,14 @@ pub trait Host: Send {
     /// The connection failed, or the files cannot be deleted.
     fn prune(&mut self, needed: &[Digest]) -> Result<(), HostError>;
 
-    /// Stores the receipt, which lists what the tool installed, on the host.
+    /// Stores the receipt on the host.
     ///
     /// # Errors
     /// The receipt could not be written.
     fn keep(&mut self, receipt: &Receipt) -> Result<(), HostError>;
 
-    /// Stores the receipt, which lists what the tool installed, on the host. To save a round trip, the receipt may be
-    /// sent together with the next command that changes the host. That command runs only after the receipt has been
-    /// stored.
+    /// Stores the receipt on the host. To save a round trip, the receipt may be sent together with the next command
+    /// that changes the host. That command runs only after the receipt has been stored.
     ///
     /// # Errors
     /// The receipt could not be written.

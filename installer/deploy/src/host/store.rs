@@ -1,5 +1,5 @@
-//! Commands that store the tool's own state on a host. The receipt, which lists what the tool installed, is sent along
-//! with another command to save a round trip.
+//! Commands that store the tool's own state on a host. The receipt is sent along with another command to save a round
+//! trip.
 
 use facts::history::StoredRecord;
 use facts::{CACHE_DIR, STATE_DIR};

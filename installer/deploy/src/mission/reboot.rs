@@ -25,8 +25,7 @@ pub struct Reboot<'a> {
     options: RebootOptions,
     /// The hosts to reboot, each with the boot ID that it had before the reboot.
     boots: BTreeMap<HostName, String>,
-    /// For each selected host, the number of ensembles (replicated services such as ZooKeeper) whose leader runs on
-    /// that host.
+    /// For each selected host, the number of ensembles whose leader runs on that host.
     leads: BTreeMap<HostName, usize>,
     /// The boot ID of the machine that the tool runs on.
     own_boot: Option<String>,

@@ -68,10 +68,7 @@ pub struct EarlierRun {
 pub enum NoTarget {
     /// No host has a record of the run.
     #[error("no host has a record of run `{run}`")]
-    Unknown {
-        /// The requested run name.
-        run: String,
-    },
+    Unknown { run: String },
     /// No run is recorded before the latest one.
     #[error("there is no earlier run to roll back to; nothing was changed")]
     None,
@@ -250,9 +247,8 @@ impl Mission for Rollback {
         self.origins.get(host)
     }
 
-    /// Runs only the checks for changes that a rollback cannot make. A rollback cannot change the members of a
-    /// replicated service such as ZooKeeper. It also cannot change files that must stay the same while those members
-    /// run.
+    /// Runs only the checks for changes that a rollback cannot make. A rollback cannot change the members of an
+    /// ensemble. It also cannot change files that must stay the same while those members run.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
         let mut input = run.input();

@@ -21,7 +21,6 @@ pub enum Ask {
     /// Only hosts with pending changes. An unchanged host needs no queries, because its running services already show
     /// that it can reach the other hosts.
     Changing,
-    /// All hosts.
     All,
 }
 

@@ -1,6 +1,5 @@
 //! Confirms the result of a run. The state of each host is read again, and a new plan for the host must be empty. Two
-//! files are then stored on the host: the receipt, which lists what the tool installed, and the run record for
-//! `rollback`.
+//! files are then stored on the host: the receipt and the run record for `rollback`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -41,7 +40,7 @@ struct Confirm<'x> {
 
 impl Run<'_> {
     /// Checks, on all hosts concurrently, that each host has reached its desired state. If it has, stores the receipt
-    /// (the list of what the tool installed) and the run record on that host.
+    /// and the run record on that host.
     pub(super) fn confirm(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         // Collect the roles whose services this run started, because hosts that depend on those roles are checked
         // again. After an interrupt, leave the set empty, so that the run does not wait for hosts that it did not
@@ -109,8 +108,8 @@ impl Confirm<'_> {
         connected: &mut ConnectedHost<'_>,
         is_affected: bool,
     ) -> Result<Option<Explanation>, HostError> {
-        // If the run will make another plan, to add or remove more members of a replicated service, gather the full set
-        // of facts. The checks of that next plan need them all.
+        // If the run will make another plan, to add or remove more members of an ensemble, gather the full set of
+        // facts. The checks of that next plan need them all.
         let query = if self.is_last_round { FactsQuery::confirming } else { FactsQuery::about };
         let mut polls = 0;
         loop {
@@ -135,8 +134,7 @@ impl Confirm<'_> {
         }
     }
 
-    /// Stores the receipt, which lists what the tool installed, on the host. If the host changed, also stores the run
-    /// record for a later rollback.
+    /// Stores the receipt on the host. If the host changed, also stores the run record for a later rollback.
     fn keep(
         &self,
         target: &Target,

@@ -18,10 +18,9 @@ pub enum RunError {
     /// A package differs from what was built.
     #[error(transparent)]
     Packages(RepositoryError),
-    /// The hosts' files could not be rendered with the current members of the replicated services, such as ZooKeeper.
+    /// The hosts' files could not be rendered with the current members of the ensembles.
     #[error("{0}")]
     Render(Diagnostics),
-    /// Checks failed.
     #[error("checks failed, and nothing was changed")]
     Checks(Vec<Finding>),
     /// Checks failed in a run that needs all of its hosts, and therefore cannot continue by excluding the affected
@@ -49,7 +48,6 @@ pub enum RunError {
          plan"
     )]
     Unconfirmed,
-    /// No threads are available.
     #[error(transparent)]
     Threads(#[from] rayon::ThreadPoolBuildError),
 }

@@ -157,8 +157,8 @@ impl Run<'_> {
         self.render()
     }
 
-    /// Decides which members each replicated service, such as ZooKeeper, has in the next plan. Members join and leave
-    /// in rounds, with one plan for each round.
+    /// Decides which members each ensemble has in the next plan. Members join and leave in rounds, with one plan for
+    /// each round.
     ///
     /// Then renders the hosts' desired state with those members, including the units of roles that the hosts no longer
     /// have. Finally, gathers facts again from the hosts whose desired state changed.
@@ -166,15 +166,15 @@ impl Run<'_> {
         self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()))
     }
 
-    /// Uses the members that `round` chooses for each replicated service, and renders the hosts' desired state again if
+    /// Uses the members that `round` chooses for each ensemble, and renders the hosts' desired state again if
     /// necessary.
     fn render_with(&mut self, round: ensemble::Round) -> Result<(), RunError> {
         if self.set_round(round) { self.render() } else { Ok(()) }
     }
 
-    /// Updates three inputs of the hosts' desired state: the members of the replicated services (from `round`), the
-    /// roles that were removed from hosts, and the agent that applies the network policy. Returns whether any input
-    /// changed, in which case the desired state must be rendered again.
+    /// Updates three inputs of the hosts' desired state: the members of the ensembles (from `round`), the roles that
+    /// were removed from hosts, and the agent that applies the network policy. Returns whether any input changed, in
+    /// which case the desired state must be rendered again.
     fn set_round(&mut self, round: ensemble::Round) -> bool {
         let cluster = self.options.cluster;
         let former = |host: &HostRun<'_>| {

@@ -52,8 +52,8 @@ pub struct HostRun<'a> {
     pub(super) executed: Executed,
     /// The number of changes that this run made to the host before the current plan. A run can execute several plans.
     pub(super) earlier: usize,
-    /// The host's plan, if it is postponed until the run plans again. A run plans several times when the members of a
-    /// replicated service change in stages.
+    /// The host's plan, if it is postponed until the run plans again. A run plans several times when the members of an
+    /// ensemble change in stages.
     pub(super) deferred: Option<HostPlan>,
     /// The settings whose current value could not be read, each with the cause. The plan leaves them unchanged.
     pub(super) unknown: Vec<String>,
@@ -64,11 +64,9 @@ pub struct HostRun<'a> {
     pub(super) resident: Vec<String>,
 }
 
-/// A connected host.
 pub struct ConnectedHost<'a> {
     /// The connection through which the host is queried and changed.
     pub host: Box<dyn Host + 'a>,
-    /// The host's current state.
     pub facts: Facts,
     /// The result of a command that an earlier run started and that continued after its connection was lost.
     pub orphan: Option<String>,
@@ -141,7 +139,6 @@ impl<'a> HostRun<'a> {
         }
     }
 
-    /// The host's name.
     pub fn name(&self) -> &HostName {
         &self.resolved.name
     }
@@ -366,8 +363,8 @@ impl<'a> HostRun<'a> {
         Some(HostTask { plan, intent, needed, state })
     }
 
-    /// Builds the receipt (the list of what the tool installed) to store on the host while its plan is executed. It
-    /// combines the host's old receipt with everything that the plan installs, and is marked as unconfirmed.
+    /// Builds the receipt to store on the host while its plan is executed. It combines the host's old receipt with
+    /// everything that the plan installs, and is marked as unconfirmed.
     fn intent(&self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<Receipt> {
         let facts = self.facts()?;
         let receipt = self.target.as_ref().and_then(|target| mission.receipt(cluster, target, facts));
@@ -423,7 +420,7 @@ impl<'a> HostRun<'a> {
         (self.plan, self.target, self.deferred) = (None, None, None);
     }
 
-    /// Marks the host as skipped, because it could not join its replicated service, such as ZooKeeper or etcd.
+    /// Marks the host as skipped, because it could not join its ensemble.
     pub(super) fn report_not_joined(&mut self) {
         let changes = self.report.take().map_or(0, |report| report.changes.saturating_sub(self.earlier));
         let why = Explanation::new(

@@ -1,5 +1,5 @@
-//! Handles runs that need more than one plan. That is the case if the members of a replicated service, such as
-//! ZooKeeper, must join or leave in stages.
+//! Handles runs that need more than one plan. That is the case if the members of an ensemble must join or leave in
+//! stages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use model::HostName;
 use planner::plan;
 
 impl Run<'_> {
-    /// Postpones the steps of hosts that are leaving a replicated service, if the current plan must first repair the
-    /// members that stay.
+    /// Postpones the steps of hosts that are leaving an ensemble, if the current plan must first repair the members
+    /// that stay.
     ///
     /// Nothing is postponed if the host of any member has no plan. The checks then see the steps that stop the leaving
     /// members, and refuse the run.
@@ -24,7 +24,7 @@ impl Run<'_> {
     }
 
     /// Returns a warning for each plan that will follow the current one, with that plan's steps. The operator thus sees
-    /// all stages of adding or removing a replicated service's members before approving the run.
+    /// all stages of adding or removing an ensemble's members before approving the run.
     ///
     /// # Errors
     /// The hosts' desired state cannot be rendered with the members of a later plan.

@@ -42,11 +42,9 @@ use planner::ensemble::{Peers, Round};
 use planner::plan::{self, HostPlan, PlanError};
 use repository::VerifiedPackages;
 
-/// A function that renders the desired state of the hosts, given the members of each replicated service, such as
-/// ZooKeeper.
+/// A function that renders the desired state of the hosts, given the members of each ensemble.
 pub type Render = dyn Fn(&Cluster, &Ensembles) -> Result<Vec<Arc<DesiredHost>>, Diagnostics> + Sync;
 
-/// The parameters of a run.
 pub struct RunOptions<'a> {
     /// The cluster that the inventory describes.
     pub cluster: &'a Cluster,
@@ -54,8 +52,8 @@ pub struct RunOptions<'a> {
     /// run stores the installed one here and uses it instead. The caller owns the cell, because the run's hosts and its
     /// `Mission` borrow from it.
     pub installed: &'a OnceLock<Cluster>,
-    /// The function that renders the hosts' desired state again, once the run knows which members each replicated
-    /// service actually has.
+    /// The function that renders the hosts' desired state again, once the run knows which members each ensemble
+    /// actually has.
     pub render: &'a Render,
     /// Opens the connections to the hosts.
     pub connect: &'a dyn Connect,
@@ -80,15 +78,14 @@ pub struct Run<'a> {
     options: RunOptions<'a>,
     /// The hosts that take part in the run, in the cluster's host order.
     pub hosts: Vec<HostRun<'a>>,
-    /// The members that each replicated service, such as ZooKeeper, has in the current plan. The hosts' desired state
-    /// is rendered with these members.
+    /// The members that each ensemble has in the current plan. The hosts' desired state is rendered with these members.
     round: Round,
     /// The roles that hosts still have installed, but no longer have in the inventory. They are included when the
     /// hosts' desired state is rendered.
     former_roles: FormerRoles,
     /// The host chosen to apply the network policy, if it differs from the cluster's default.
     policy_host: Option<policy::PolicyHost>,
-    /// How many more plans the run may execute to add or remove members of replicated services, such as ZooKeeper.
+    /// How many more plans the run may execute to add or remove members of ensembles.
     rounds_left: usize,
     verified: VerifiedPackages,
     /// The changes left by interrupted runs that this run has yet to undo.
@@ -143,7 +140,6 @@ impl<'a> Run<'a> {
         Err(Stopped::Incomplete(error))
     }
 
-    /// Runs all phases in order.
     fn phases<O: Operator>(
         &mut self,
         mission: &dyn Mission,
@@ -159,9 +155,9 @@ impl<'a> Run<'a> {
                     self.announce();
                 } else {
                     self.agree(operator)?;
-                    // Limit the number of further plans, so that a member of a replicated service that reports a false
-                    // state cannot make the run plan forever. Allow two plans for each host that is waiting to join
-                    // such a service, because the existing members may have to restart before the host joins.
+                    // Limit the number of further plans, so that a member of an ensemble that reports a false state
+                    // cannot make the run plan forever. Allow two plans for each host that is waiting to join such a
+                    // service, because the existing members may have to restart before the host joins.
                     self.rounds_left = match mission.members() {
                         Members::Changed => 2 * self.round.waiting().len(),
                         Members::Kept | Members::Replaced(_) => 0,
@@ -211,8 +207,8 @@ impl<'a> Run<'a> {
         self.simulate(mission)
     }
 
-    /// Prepares another plan if more members can now join or leave a replicated service, such as ZooKeeper. Returns
-    /// whether the run continues with that plan.
+    /// Prepares another plan if more members can now join or leave an ensemble. Returns whether the run continues with
+    /// that plan.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         let members_wait = !self.round.waiting().is_empty()
             && mission.members() != Members::Kept
@@ -231,7 +227,7 @@ impl<'a> Run<'a> {
     }
 
     /// Called when the run will make no further plan. Marks as skipped each host that was still waiting for a later
-    /// plan to join a replicated service.
+    /// plan to join an ensemble.
     fn report_waiting(&mut self) {
         let waiting = self.round.waiting();
         // Hosts without a plan already have the reason in their reports.
@@ -339,7 +335,6 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// The results of all hosts.
     pub fn reports(&self) -> Vec<HostReport> {
         self.hosts.iter().filter_map(|host| host.report.clone()).collect()
     }

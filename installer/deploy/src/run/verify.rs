@@ -24,8 +24,8 @@ const RECENT: Duration = Duration::from_secs(60);
 /// heartbeats. The services' default election timeouts are a few seconds.
 const ELECTION: Duration = Duration::from_secs(10);
 
-/// The time allowed for a member of a replicated service to recover after its process exits. A leader exits when it
-/// loses its connection. The time covers the restart by systemd: the longest `RestartSec` of the units is 20 s.
+/// The time allowed for a member of an ensemble to recover after its process exits. A leader exits when it loses its
+/// connection. The time covers the restart by systemd: the longest `RestartSec` of the units is 20 s.
 const RECOVERY: Duration = Duration::from_secs(40);
 
 /// The pause before the services are queried again, while `verify` waits for a failing check to pass.
@@ -100,15 +100,14 @@ impl Run<'_> {
         }
     }
 
-    /// Waits for the running members of replicated services, such as ZooKeeper, to become healthy. The state of such a
-    /// service is unknown until its leader election finishes. A service with stopped members is not waited for, because
-    /// it may recover only after this run has started them.
+    /// Waits for the running members of ensembles to become healthy. The state of such a service is unknown until its
+    /// leader election finishes. A service with stopped members is not waited for, because it may recover only after
+    /// this run has started them.
     pub(crate) fn await_elections(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let stopped: BTreeSet<UnitName> = self.hosts.iter().flat_map(HostRun::stopped).cloned().collect();
         self.await_started(mission, |unit| unit.quorum && !stopped.contains(&unit.name))?;
-        // If a replicated service appears to have no majority, the plan restarts all its members at once. A leader
-        // election in progress looks like a missing majority, so wait for any election to finish before the plan is
-        // used.
+        // If an ensemble appears to have no majority, the plan restarts all its members at once. A leader election in
+        // progress looks like a missing majority, so wait for any election to finish before the plan is used.
         let is_restarted =
             |_: &HostRun<'_>, plan: &HostPlan, unit: &UnitName| plan.restarts().any(|name| name == unit);
         self.await_unhealthy(mission, ELECTION, "an election may be in progress", is_restarted).map(drop)
@@ -201,8 +200,8 @@ impl Run<'_> {
         self.plan_again(mission)
     }
 
-    /// Waits for the unhealthy members of quorum services, if their units are running or starting, because they may
-    /// recover by themselves. This includes members that the plan restarts. Returns whether any member was waited for.
+    /// Waits for the unhealthy members of ensembles, if their units are running or starting, because they may recover
+    /// by themselves. This includes members that the plan restarts. Returns whether any member was waited for.
     pub(crate) fn await_members(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
         self.await_unhealthy(
             mission,

@@ -14,52 +14,29 @@ pub enum RecordError {
     /// The record is not valid.
     Damaged(String),
     /// The record belongs to another host.
-    Foreign {
-        /// The cluster in the record.
-        cluster: String,
-        /// The host in the record.
-        host: HostName,
-    },
+    Foreign { cluster: String, host: HostName },
     /// The host had another address.
-    Moved {
-        /// The address in the record.
-        address: IpAddr,
-    },
+    Moved { address: IpAddr },
     /// The rollback would give the host back a role that it no longer has in the inventory. That is rejected if other
     /// hosts depend on the role.
-    Member {
-        /// The unit.
-        unit: UnitName,
-        /// The unit's role.
-        role: RoleName,
-    },
-    /// A replicated service, such as ZooKeeper, had different members at the time of the record.
+    Member { unit: UnitName, role: RoleName },
+    /// An ensemble had different members at the time of the record.
     Ensemble {
-        /// The role.
         role: RoleName,
         /// The role's members at the time of the record.
         then: String,
         /// The role's members in the inventory.
         now: String,
     },
-    /// One of the recorded files was rendered for a different set of members of a replicated service. This is checked
-    /// only for old records, which do not store the members' addresses.
-    OtherMembers {
-        /// The file.
-        path: HostPath,
-    },
-    /// The host's member of a replicated service used different data directories at the time of the record.
-    Data {
-        /// The role.
-        role: RoleName,
-    },
+    /// One of the recorded files was rendered for a different set of members of an ensemble. This is checked only for
+    /// old records, which do not store the members' addresses.
+    OtherMembers { path: HostPath },
+    /// The host's member of an ensemble used different data directories at the time of the record.
+    Data { role: RoleName },
     /// The run did not finish on this host, so the host has no record of the state after that run.
     Unfinished,
     /// A package is neither on the host nor in the repository.
-    Package {
-        /// The package.
-        package: model::Nevra,
-    },
+    Package { package: model::Nevra },
 }
 
 impl Explain for RecordError {

@@ -11,8 +11,8 @@ pub(super) fn to_next(format: u32, record: Json, address: IpAddr) -> Json {
     let Json::Object(mut fields) = record else { return record };
     match format {
         1 => return without_scripts(&fields.into(), address),
-        // Format 2 does not record the members of replicated services. Format 3 records only their names, which later
-        // formats keep under `member_names`.
+        // Format 2 does not record the members of ensembles. Format 3 records only their names, which later formats
+        // keep under `member_names`.
         3 => {
             let names = fields.remove("members");
             fields.extend(names.map(|names| ("member_names".to_owned(), names)));
@@ -60,7 +60,7 @@ fn items(list: &Json) -> impl Iterator<Item = &Json> {
 /// Whether the recorded content of a file (`then`) lists different servers from its current content (`now`).
 ///
 /// That is the case if `then` lists a server that is no longer in `members`, or omits a member that `now` lists. This
-/// is used for old run records, which do not store the members of replicated services.
+/// is used for old run records, which do not store the members of ensembles.
 pub(super) fn lists_other_members(then: &str, now: &str, members: &BTreeSet<IpAddr>) -> bool {
     let (then, now) = (servers(then), servers(now));
     let is_list = !now.is_disjoint(members);

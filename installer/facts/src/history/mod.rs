@@ -38,7 +38,6 @@ pub struct StoredRecord {
 /// The validated record of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunRecord {
-    /// The run.
     pub run: RunName,
     /// The state of the host after the run, or the reason why it cannot be restored.
     pub state: Result<EarlierState, RecordError>,
@@ -46,8 +45,8 @@ pub struct RunRecord {
 
 impl RunRecord {
     /// Returns a placeholder record for an `apply` that started changing the host but was never confirmed as complete.
-    /// The host's receipt (the record of what the tool installed) shows whether there is such a run. Its changes can be
-    /// rolled back, but the run itself cannot be a rollback target.
+    /// The host's receipt shows whether there is such a run. Its changes can be rolled back, but the run itself cannot
+    /// be a rollback target.
     pub fn unfinished(receipt: &Receipt) -> Option<Self> {
         Some(Self { run: receipt.begun_by.clone()?, state: Err(RecordError::Unfinished) })
     }
@@ -63,7 +62,7 @@ pub struct EarlierState {
     /// The packages that were installed from the tool's repository. The fields for the local RPM file's path and size
     /// are left empty.
     pub packages: Vec<BuiltPackage>,
-    /// Whether the host's quorum services used the same ports in this earlier state as in the current inventory.
+    /// Whether the host's ensembles used the same ports in this earlier state as in the current inventory.
     ///
     /// A service is compared only if it has a `rejoined` script, which tests whether the service has rejoined its
     /// cluster after a restart. `None` if the host has no such service.
@@ -96,7 +95,6 @@ impl StoredRecord {
     }
 }
 
-/// Units by their names.
 pub type Units = BTreeMap<UnitName, ManagedUnit>;
 
 /// Returns the record that describes a host's state as of the run `run`. That is the newest record from `run` or from

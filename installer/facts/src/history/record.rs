@@ -36,7 +36,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Record {
-    /// The format version of the record.
     format: u32,
     /// Identifies the tool version and the inputs, such as the inventory, that the recorded files were rendered from.
     #[serde(default = "Origin::unrecorded")]
@@ -45,7 +44,6 @@ pub(super) struct Record {
     cluster: String,
     /// The host's name in the inventory.
     host: HostName,
-    /// The host's address.
     address: IpAddr,
     /// The packages from the tool's repository.
     packages: Vec<RecordedPackage>,
@@ -67,13 +65,13 @@ pub(super) struct Record {
     /// deleted if no run record lists it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     mirrored: Vec<Digest>,
-    /// The members of the cluster's replicated services, such as ZooKeeper. They are recorded because they appear in
-    /// the configuration of many hosts. Records before format 4 do not have this field.
+    /// The members of the cluster's ensembles. They are recorded because they appear in the configuration of many
+    /// hosts. Records before format 4 do not have this field.
     members: Option<Members>,
-    /// The names of the members of replicated services, without addresses. Only format 3 recorded members in this way.
+    /// The names of the members of ensembles, without addresses. Only format 3 recorded members in this way.
     #[serde(default, skip_serializing)]
     member_names: Option<BTreeMap<RoleName, BTreeSet<HostName>>>,
-    /// The data directories of the replicated services that the host is a member of, by role.
+    /// The data directories of the ensembles that the host is a member of, by role.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     data: BTreeMap<RoleName, Vec<String>>,
 }
@@ -86,7 +84,7 @@ fn is_no_policy(policy: &Option<Policy>) -> bool {
     *policy == no_policy()
 }
 
-/// Returns the data directories of the replicated services that a host is a member of, by role.
+/// Returns the data directories of the ensembles that a host is a member of, by role.
 fn data(cluster: &Cluster, host: &HostName) -> BTreeMap<RoleName, Vec<String>> {
     let Some(host) = cluster.host(host.as_str()) else { return BTreeMap::new() };
     let path = |directory: &Spanned<PathRef>| match &directory.value {
@@ -97,11 +95,10 @@ fn data(cluster: &Cluster, host: &HostName) -> BTreeMap<RoleName, Vec<String>> {
     roles.map(|role| (role.name.clone(), role.data.iter().filter_map(path).collect())).collect()
 }
 
-/// The members of each replicated service, such as ZooKeeper, with their addresses.
+/// The members of each ensemble with their addresses.
 type Members = BTreeMap<RoleName, BTreeMap<HostName, IpAddr>>;
 
-/// Returns the members of the cluster's replicated services. External services, which run outside the cluster, are left
-/// out.
+/// Returns the members of the cluster's ensembles. External services, which run outside the cluster, are left out.
 fn members(cluster: &Cluster) -> Members {
     let own = cluster.ensembles.iter().filter(|(_, ensemble)| !ensemble.external);
     let with_address = |member: &Member| Some((member.name.clone(), member.address.parse().ok()?));
@@ -258,8 +255,8 @@ impl Record {
         inventory.units.iter().filter(|now| now.quorum && now.rejoined.is_some()).map(is_same).min()
     }
 
-    /// Rejects the record if a replicated service, such as ZooKeeper, had different members when it was written. Old
-    /// records do not store member addresses, so their files are compared with the current files instead.
+    /// Rejects the record if an ensemble had different members when it was written. Old records do not store member
+    /// addresses, so their files are compared with the current files instead.
     fn refuse_other_members(&self, inventory: &DesiredHost, cluster: &Cluster) -> Result<(), RecordError> {
         let now = members(cluster);
         if let Some(then) = &self.members {
@@ -371,8 +368,7 @@ impl Record {
     }
 }
 
-/// Returns an error for the first replicated service whose recorded members (`then`) differ from its current members
-/// (`now`).
+/// Returns an error for the first ensemble whose recorded members (`then`) differ from its current members (`now`).
 fn refuse_others<T: PartialEq>(
     then: &BTreeMap<RoleName, T>,
     now: &BTreeMap<RoleName, T>,
@@ -387,7 +383,7 @@ fn refuse_others<T: PartialEq>(
     Err(RecordError::Ensemble { role: role.clone(), then: names(then), now: names(now) })
 }
 
-/// Returns a digest of the members of all replicated services, in the form in which a run record would store them.
+/// Returns a digest of the members of all ensembles, in the form in which a run record would store them.
 pub fn digest_of_members(cluster: &Cluster) -> Digest {
     Digest::of(serde_json::to_string(&members(cluster)).unwrap_or_default())
 }
@@ -447,7 +443,7 @@ impl RecordedUnit {
             image: None,
         });
         // Do not bring back a role that other hosts depend on. They would rely on this host again, and it would rejoin
-        // a replicated service with outdated data.
+        // an ensemble with outdated data.
         if is_depended_on(&unit.role, cluster) && !inventory.roles.contains(&unit.role) {
             return Err(RecordError::Member { unit: unit.name, role: unit.role });
         }

@@ -99,7 +99,6 @@ impl Document {
         self.root.place.source()
     }
 
-    /// Records a diagnostic.
     pub fn push(&mut self, diagnostic: Diagnostic) {
         self.incomplete = true;
         let (file, offset) = self.offset(&diagnostic.place);

@@ -17,12 +17,10 @@ const MARK: char = '\u{1f}';
 pub struct InvalidValue {
     /// What is wrong with the value.
     pub message: String,
-    /// How to fix it.
     pub help: String,
 }
 
 impl InvalidValue {
-    /// A message with its help.
     pub fn new(message: impl Into<String>, help: impl Into<String>) -> Self {
         Self { message: message.into(), help: help.into() }
     }

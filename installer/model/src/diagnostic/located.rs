@@ -20,7 +20,6 @@ pub struct Diagnostic {
     pub related: Vec<Related>,
 }
 
-/// A location that is related to a diagnostic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Related {
     /// The location.
@@ -46,7 +45,6 @@ impl Diagnostic {
         Self::new(place, format!("unknown {kind} `{name}`")).help(help)
     }
 
-    /// Adds the help text.
     #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
@@ -96,17 +94,14 @@ impl fmt::Display for Diagnostic {
 pub struct Diagnostics(Vec<Diagnostic>);
 
 impl Diagnostics {
-    /// An empty collection.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds a diagnostic.
     pub fn push(&mut self, diagnostic: Diagnostic) {
         self.0.push(diagnostic);
     }
 
-    /// Adds several diagnostics.
     pub fn extend(&mut self, others: impl IntoIterator<Item = Diagnostic>) {
         self.0.extend(others);
     }
@@ -116,17 +111,14 @@ impl Diagnostics {
         self.0.truncate(count);
     }
 
-    /// Whether the collection is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The number of diagnostics.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Iterates over the diagnostics.
     pub fn iter(&self) -> std::slice::Iter<'_, Diagnostic> {
         self.0.iter()
     }

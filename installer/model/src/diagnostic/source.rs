@@ -23,9 +23,7 @@ struct Inner {
 /// A position: line and column, counted from 1; columns count characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    /// The line.
     pub line: usize,
-    /// The column.
     pub column: usize,
 }
 
@@ -53,7 +51,6 @@ impl Source {
         &self.0.name
     }
 
-    /// The text.
     pub fn text(&self) -> &str {
         &self.0.text
     }
@@ -146,7 +143,6 @@ impl fmt::Debug for Place {
 /// A value with its location. Equality compares values only.
 #[derive(Debug, Clone)]
 pub struct Spanned<T> {
-    /// The value.
     pub value: T,
     /// The location of the value.
     pub place: Place,

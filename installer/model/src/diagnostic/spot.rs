@@ -60,7 +60,6 @@ pub(super) fn diagnostic(refusal: &Refusal, root: &Value, schema: &Json, name: &
     }
 }
 
-/// Returns the diagnostic for an unknown key in a table.
 pub(super) fn unknown_key(place: &Place, key: &str, table: &str, help: String) -> Diagnostic {
     Diagnostic::new(place, format!("unknown key `{key}` in {table}")).help(help)
 }

@@ -160,7 +160,6 @@ impl<'de> de::MapAccess<'de> for Map<'de> {
     }
 }
 
-/// The items of a list.
 struct Items<'a> {
     items: &'a [Value],
     next: usize,

@@ -16,10 +16,8 @@ pub struct Value {
     pub kind: Kind,
 }
 
-/// A TOML value.
 #[derive(Debug, Clone)]
 pub enum Kind {
-    /// A string.
     String(String),
     /// A whole number; `None` if it does not fit into 64 bits.
     Integer(Option<i64>),
@@ -29,9 +27,7 @@ pub enum Kind {
     Bool(bool),
     /// A date, a time, or both, as written.
     Datetime(String),
-    /// A list.
     List(Vec<Value>),
-    /// A table.
     Table(Table),
 }
 
@@ -40,16 +36,13 @@ pub enum Kind {
 pub struct Table {
     /// The location where the table starts. For the top-level table, this is the first byte of the document.
     pub place: Place,
-    /// The table's entries.
     pub entries: Vec<Entry>,
 }
 
 /// A key and its value.
 #[derive(Debug, Clone)]
 pub struct Entry {
-    /// The key.
     pub key: Spanned<String>,
-    /// The value.
     pub value: Value,
 }
 
@@ -82,7 +75,6 @@ impl Value {
         }
     }
 
-    /// Whether it is an empty string.
     pub fn is_empty_text(&self) -> bool {
         matches!(&self.kind, Kind::String(text) if text.is_empty())
     }
@@ -159,7 +151,6 @@ impl Table {
         Self { place, entries }
     }
 
-    /// The entry of a key.
     pub fn get(&self, key: &str) -> Option<&Entry> {
         self.entries.iter().find(|entry| entry.key.value == key)
     }

@@ -43,13 +43,11 @@ impl Explain for ArchiveError {
 /// What is wrong with the content of a backup file. The message is printed after the file name.
 #[derive(Debug, thiserror::Error)]
 pub enum Flaw {
-    /// The file is empty.
     #[error("is empty")]
     Empty,
     /// The file is not a backup.
     #[error("is not a calico-mesos-install backup, or its header is damaged")]
     NoBackup,
-    /// The file is truncated.
     #[error("is truncated")]
     Cut,
     /// The file was damaged or modified after it was written.
@@ -61,7 +59,6 @@ pub enum Flaw {
     /// A part of the backup (the data that one role saved on one host) cannot be unpacked safely.
     #[error("cannot be restored, because {part} is unsafe to unpack: {cause}")]
     Unsafe {
-        /// The name of the part.
         part: String,
         /// What makes the part unsafe.
         cause: io::Error,

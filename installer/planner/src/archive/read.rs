@@ -19,11 +19,9 @@ const SMALL: u64 = 16 << 20;
 /// A verified backup. The file is kept open, so replacing the file at its path after verification has no effect.
 #[derive(Debug)]
 pub struct Archive {
-    /// The backup's manifest.
     pub manifest: Manifest,
     /// The size of the file in bytes.
     pub size: u64,
-    /// The entire file.
     pub whole: Section,
     /// The content and digest of each part, in the order of `manifest.parts`.
     contents: Vec<(Section, Digest)>,

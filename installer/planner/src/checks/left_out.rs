@@ -13,8 +13,8 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     for (subject, asked) in input.asked() {
         for unit in restarted(subject) {
             let members = || input.cluster.with_role(unit.role.as_str());
-            // If the run includes all members of this quorum service, the order of the rolling restart already
-            // preserves the quorum.
+            // If the run includes all members of this ensemble, the order of the rolling restart already preserves the
+            // quorum.
             if !members().any(|host| input.leaves_out(host.name.as_str())) {
                 continue;
             }
@@ -42,8 +42,7 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The host's units that are members of a quorum service, are currently healthy, and will be restarted by the host's
-/// plan.
+/// The host's units that are members of an ensemble, are currently healthy, and will be restarted by the host's plan.
 fn restarted<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a ManagedUnit> {
     let plan = subject.plan.ok();
     let is_restarted = move |unit: &&ManagedUnit| {

@@ -48,8 +48,8 @@ pub(super) fn has_peers(input: &Input<'_>, role: &Role) -> bool {
     input.rosters().iter().all(|roster| roster.role.name != role.name || roster.old().len() != 1)
 }
 
-/// Reports an ensemble (a replicated service such as ZooKeeper) that the run would start empty, although its data may
-/// still exist. The data may be on a host that was not queried, on a host that no longer has the role, or in a backup.
+/// Reports an ensemble that the run would start empty, although its data may still exist. The data may be on a host
+/// that was not queried, on a host that no longer has the role, or in a backup.
 ///
 /// In one case the check only warns: all members have lost their data, and backups do not fully cover that data.
 fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
@@ -105,8 +105,8 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     former.chain(emptied).collect()
 }
 
-/// Reports running members of a replicated service whose data is not in the directory that the inventory configures.
-/// Such a member would restart without its data.
+/// Reports running members of an ensemble whose data is not in the directory that the inventory configures. Such a
+/// member would restart without its data.
 ///
 /// A member that the tool installed is not reported while it is unhealthy, since it may be waiting to receive the data
 /// from other members.

@@ -52,7 +52,6 @@ use model::diagnostic::{beginning, quantity};
 use model::{HostName, HostPath};
 use repository::PackageSet;
 
-/// The description of a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
     /// The check's name, which `--skip-check` takes.
@@ -69,9 +68,7 @@ pub struct Check {
     pub level: Level,
 }
 
-/// The input of the checks.
 pub struct Input<'a> {
-    /// The cluster.
     pub cluster: &'a Cluster,
     /// The hosts that responded.
     pub hosts: Vec<Subject<'a>>,
@@ -82,9 +79,7 @@ pub struct Input<'a> {
 
 /// A reachable host that is being checked.
 pub struct Subject<'a> {
-    /// The host in the resolved cluster.
     pub host: &'a ClusterHost,
-    /// The host's desired state.
     pub desired: &'a DesiredHost,
     /// The host's current state.
     pub facts: &'a Facts,

@@ -35,8 +35,8 @@ pub fn before_reboots(input: &Input<'_>, own_boot: Option<&str>) -> Vec<Finding>
     findings
 }
 
-/// Reports a problem if `unit` is a member of a quorum service, and rebooting its host would leave the other members
-/// without a majority.
+/// Reports a problem if `unit` is a member of an ensemble, and rebooting its host would leave the other members without
+/// a majority.
 fn lost_quorum(input: &Input<'_>, subject: &Subject<'_>, unit: &ManagedUnit) -> Option<Problem> {
     if !unit.quorum || is_indispensable(input.cluster, unit) {
         return None;

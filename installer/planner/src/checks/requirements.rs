@@ -249,9 +249,9 @@ fn overlap(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNetwork) -> Op
     ))
 }
 
-/// Reports a change to a file that must stay the same while a replicated service is running, such as a file that
-/// enables TLS between its members. Members restart one at a time, so members with the change would have to communicate
-/// with members without it.
+/// Reports a change to a file that must stay the same while an ensemble is running, such as a file that enables TLS
+/// between its members. Members restart one at a time, so members with the change would have to communicate with
+/// members without it.
 fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &LastingFile) -> Option<String> {
     let LastingFile { path, unit, means, only_with_peers, value } = file;
     let is_alone = input.cluster.with_role(role.name.as_str()).nth(1).is_none()
@@ -280,7 +280,6 @@ fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &Lasting
 }
 
 impl Subject<'_> {
-    /// The plan's changes to packages.
     pub(super) fn changes(&self) -> impl Iterator<Item = &PackageChange> {
         self.plan.iter().flat_map(|plan| plan.package_changes())
     }

@@ -12,7 +12,6 @@ use model::diagnostic::commas;
 /// Why a run must not change an ensemble.
 #[derive(Debug)]
 pub struct Refusal {
-    /// The host for which the refusal is reported.
     pub host: HostName,
     /// A description of the problem.
     pub seen: String,

@@ -15,9 +15,7 @@ use model::{HostName, UnitName};
 /// The desired and the existing members of an ensemble.
 #[derive(Debug)]
 pub struct Roster<'a> {
-    /// The role.
     pub role: &'a Role,
-    /// The desired members.
     pub wanted: &'a Ensemble,
     pub(super) cluster: &'a Cluster,
     pub(super) protocol: Protocol,
@@ -84,7 +82,7 @@ impl<'a> Former<'a> {
     }
 }
 
-/// The role's units that earlier runs installed on the host, according to its receipt (the tool's record on the host).
+/// The role's units that earlier runs installed on the host, according to its receipt.
 pub fn in_receipt<'f>(facts: &'f Facts, role: &Role) -> impl Iterator<Item = &'f UnitName> {
     let all = facts.receipt.iter().flat_map(|receipt| &receipt.units);
     all.filter(|name| role.units.iter().any(|unit| unit.name.value == **name))

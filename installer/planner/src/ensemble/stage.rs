@@ -15,7 +15,6 @@ pub enum Move {
     LeaveLast,
     /// Applies settings before the unit starts.
     Prepare,
-    /// Starts the unit.
     Start,
     /// Restarts the unit on all hosts at once, since there is no quorum to preserve.
     RestartAtOnce,
@@ -66,7 +65,6 @@ pub enum After {
 /// A summary of the hosts that should run a unit, after planning.
 #[derive(Debug, Clone, Copy)]
 pub struct Voters<'a> {
-    /// The unit.
     pub unit: &'a ManagedUnit,
     /// The number of hosts that should run the unit.
     pub members: usize,

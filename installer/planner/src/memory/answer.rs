@@ -7,7 +7,6 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use super::MemoryHost;
 use facts::{Answer, Facts, FactsQuery, FileFacts, ModuleState, Nonce, SettingFacts};
 
-/// The records of a response.
 struct Records(String);
 
 impl Records {

@@ -16,7 +16,6 @@ pub enum PlanError {
     },
     /// rpm's database cannot be read.
     BrokenDatabase {
-        /// rpm's error message.
         fault: String,
     },
     /// An earlier run installed the host for another cluster, or under another host name.
@@ -26,19 +25,16 @@ pub enum PlanError {
         /// The host name that the earlier run recorded on the host.
         host: HostName,
     },
-    /// The host's receipt (the record of what earlier runs installed) cannot be parsed.
+    /// The host's receipt cannot be parsed.
     DamagedReceipt,
-    /// The host's receipt (the record of what earlier runs installed) was written in the format of a newer version of
-    /// the tool.
+    /// The host's receipt was written in the format of a newer version of the tool.
     LaterReceipt(model::LaterFormat),
     /// The host has no usable package manager: either rpm is missing, or both dnf and yum are.
     NoPackageManager {
-        /// The distribution's name.
         os: String,
     },
     /// A package is missing from the repository.
     NoPackage {
-        /// The missing package.
         package: PackageName,
         /// What requires the package, for the error message.
         required_by: String,
@@ -47,23 +43,18 @@ pub enum PlanError {
     },
     /// A managed file's path is not a regular file.
     NotAFile {
-        /// The path.
         path: HostPath,
         /// The file type that was found at the path, such as `directory`.
         kind: String,
     },
     /// The host did not respond to a query that the plan depends on.
     Unknown(String),
-    /// A unit is masked.
     Masked {
-        /// The unit.
         unit: UnitName,
     },
     /// The host cannot be rolled back to an earlier run.
     Record {
-        /// The run.
         run: RunName,
-        /// The reason.
         error: Box<RecordError>,
     },
 }

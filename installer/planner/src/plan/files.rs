@@ -12,7 +12,6 @@ use model::diagnostic::commas;
 /// The reason that a plan shows when it replaces a file or block that an earlier run wrote.
 pub(super) const CHANGED: &str = "the inventory, a role or a template changed";
 
-/// The steps that create the desired files.
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, PlanError> {
     let mut steps = Vec::new();
     for (path, file) in &desired.files {

@@ -172,8 +172,8 @@ fn defer_flags(written: &mut [Step], desired: &DesiredHost, first: &ManagedUnit)
     }
 }
 
-/// The receipt (the host's record of what the tool installed) as it will be after the plan is executed. Writing the
-/// receipt is not a plan step, since it does not change the host's services.
+/// The receipt as it will be after the plan is executed. Writing the receipt is not a plan step, since it does not
+/// change the host's services.
 pub fn receipt(
     desired: &DesiredHost,
     facts: &Facts,

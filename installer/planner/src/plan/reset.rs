@@ -18,8 +18,7 @@ use config::receipt::{MOST, Receipt};
 use facts::{Facts, UnitFacts};
 use model::{HostPath, PackageName, UnitName};
 
-/// Plans the removal of everything listed in a host's receipt (the record of what earlier runs installed). A host
-/// without a receipt is left unchanged.
+/// Plans the removal of everything listed in a host's receipt. A host without a receipt is left unchanged.
 ///
 /// The `data` directories are deleted as well, unless they have content that predates the tool.
 ///

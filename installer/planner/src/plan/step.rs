@@ -106,7 +106,6 @@ impl HostPlan {
         })
     }
 
-    /// The plan's changes to packages.
     pub fn package_changes(&self) -> impl Iterator<Item = &PackageChange> {
         let transactions = self.steps.iter().filter_map(|step| match &step.action {
             Action::Packages(packages) => Some(&packages.changes),
@@ -127,7 +126,6 @@ pub struct Step {
 }
 
 impl Step {
-    /// An action with the reason for it.
     pub fn new(action: Action, reason: impl Into<String>) -> Self {
         Self { action, reason: beginning(reason) }
     }

@@ -69,7 +69,6 @@ pub enum Opens {
     Done(&'static str),
     /// A role is healthy on enough hosts.
     Role {
-        /// The role.
         role: RoleName,
         /// The number of the gate's nodes that must succeed.
         at_least: usize,

@@ -16,7 +16,6 @@ use model::{RoleName, UnitName};
 /// A host's desired state and plan, from which the order of its steps relative to other hosts is derived.
 #[derive(Debug, Clone, Copy)]
 pub struct PlannedHost<'a> {
-    /// The host's desired state.
     pub desired: &'a DesiredHost,
     /// The host's plan; `None` if the host could not be reached or planned.
     pub plan: Option<&'a HostPlan>,

@@ -32,10 +32,20 @@ struct Kind<'a> {
 /// Template output that can differ between hosts with the same roles and variables, and so must be rendered for each
 /// host.
 pub(super) enum Own<'a> {
-    /// The content of a file.
-    File { role: &'a Role, file: &'a RoleFile, path: HostPath, item: Option<Item<'a>>, is_empty: bool },
+    File {
+        role: &'a Role,
+        file: &'a RoleFile,
+        path: HostPath,
+        item: Option<Item<'a>>,
+        is_empty: bool,
+    },
     /// A script, or the value of a setting.
-    Text { role: &'a Role, name: &'a str, template: &'a RoleTemplate, text: Option<Text> },
+    Text {
+        role: &'a Role,
+        name: &'a str,
+        template: &'a RoleTemplate,
+        text: Option<Text>,
+    },
 }
 
 impl<'a> Kinds<'a> {
@@ -65,8 +75,8 @@ impl<'a> Kinds<'a> {
 
 impl<'a> Work<'_, 'a> {
     /// Whether the host must be rendered in full instead of being copied from a host with the same roles. This applies
-    /// to members of an ensemble, such as ZooKeeper servers. It also applies to the first host in the inventory with a
-    /// given role, because that host applies the role's cluster-wide settings.
+    /// to members of an ensemble. It also applies to the first host in the inventory with a given role, because that
+    /// host applies the role's cluster-wide settings.
     fn is_special(&self) -> bool {
         self.host.roles.iter().any(|role| {
             self.cluster.ensemble(role.as_str()).is_some()

@@ -50,8 +50,8 @@ pub(super) fn add(
     for (unit, _) in work.units {
         match desired.left.iter_mut().find(|left| left.name == unit.name) {
             Some(left) => (left.needs, left.cleanup) = (unit.needs, unit.cleanup),
-            // The unit's ensemble (such as ZooKeeper) still exists on other hosts, but does not count this host as a
-            // member. Do not add the unit.
+            // The unit's ensemble still exists on other hosts, but does not count this host as a member. Do not add the
+            // unit.
             None if unit.quorum && cluster.has(unit.role.as_str()) => {}
             // Treat the unit as an ordinary service, because there are no remaining ensemble members to wait for.
             None => desired.left.push(ManagedUnit { quorum: false, protocol: Protocol::default(), ..unit }),

@@ -110,8 +110,8 @@ fn context_of_host(cluster: &Cluster, templates: &Templates, host: &ClusterHost)
     ]
 }
 
-/// Renders all hosts for one intermediate step of a membership change in an ensemble such as ZooKeeper. `round` holds
-/// the member lists for that step, and replaces the member lists in `cluster`.
+/// Renders all hosts for one intermediate step of a membership change in an ensemble. `round` holds the member lists
+/// for that step, and replaces the member lists in `cluster`.
 ///
 /// # Errors
 /// All rendering errors on all hosts.
@@ -209,8 +209,8 @@ impl<'a> Work<'_, 'a> {
             .collect();
         let mut drop_ins = Vec::new();
         for role in &roles {
-            // Skip the role's units if the role has an ensemble (such as ZooKeeper) that this host is not a member of
-            // yet. The host may have to wait until other hosts have joined.
+            // Skip the role's units if the role has an ensemble that this host is not a member of yet. The host may
+            // have to wait until other hosts have joined.
             let takes_part = self
                 .cluster
                 .ensemble(role.name.as_str())

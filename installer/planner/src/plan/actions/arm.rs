@@ -32,9 +32,7 @@ pub struct Arm {
 pub enum Kept {
     /// A file, or its absence.
     File(HostPath),
-    /// The configuration of firewalld.
     Firewall,
-    /// A kernel parameter.
     Sysctl(String),
     /// Whether a unit is running and enabled. The unit is restarted after the files are restored.
     Unit(UnitName),

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 /// A manual step on a page of instructions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManualStep {
-    /// The step as a heading.
     pub heading: String,
     /// The explanatory text below the heading.
     pub text: Option<String>,
@@ -16,7 +15,6 @@ pub struct ManualStep {
 }
 
 impl ManualStep {
-    /// A step with commands.
     pub fn new(heading: impl Into<String>, commands: impl Into<String>) -> Self {
         Self { heading: heading.into(), text: None, once: String::new(), commands: commands.into() }
     }

@@ -174,12 +174,10 @@ pub enum Action {
     AwaitHealthy(AwaitHealthy),
 }
 
-/// The behaviour of an action.
 pub trait ActionKind: fmt::Display {
     /// The symbol that marks the action in a printed plan.
     fn sign(&self) -> Sign;
 
-    /// Whether the action changes the host.
     fn changes_host(&self) -> bool {
         true
     }
@@ -241,7 +239,6 @@ pub trait ActionKind: fmt::Display {
 pub enum Sign {
     /// Adds or changes something.
     Add,
-    /// Removes something.
     Remove,
     /// Restarts or reloads something.
     Restart,
@@ -332,7 +329,6 @@ impl Action {
         kind!(self, kind)
     }
 
-    /// Whether the action changes the host.
     pub fn changes_host(&self) -> bool {
         self.kind().changes_host()
     }

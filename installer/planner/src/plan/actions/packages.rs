@@ -118,7 +118,6 @@ pub enum PackageChange {
 /// A package from the tool's own repository that a package transaction installs.
 #[derive(Debug, Clone, Copy)]
 pub struct Built<'a> {
-    /// The package to install.
     pub to: &'a Nevra,
     /// The uploaded RPM.
     pub digest: &'a Digest,
@@ -152,7 +151,6 @@ impl PackageChange {
         }
     }
 
-    /// The package's name.
     pub fn name(&self) -> &PackageName {
         match self.leaves() {
             Leaves::Built(built) => &built.to.name,

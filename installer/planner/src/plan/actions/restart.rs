@@ -29,7 +29,7 @@ pub struct Restart {
 }
 
 impl Restart {
-    /// Creates a restart that does not wait for the other members of a quorum service to be healthy.
+    /// Creates a restart that does not wait for the other members of an ensemble to be healthy.
     pub fn new(unit: UnitName) -> Self {
         Self { unit, others: Payload::default(), steps_down: false }
     }
