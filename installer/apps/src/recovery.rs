@@ -24,7 +24,7 @@ use super::api::Call;
 use super::view::{App, RECOVERIES, Task, is_plain};
 use facts::STATE_DIR;
 use model::Format;
-use model::diagnostic::Explanation;
+use model::diagnostic::{Explain as _, Explanation};
 
 const FORMAT: Format = Format(1);
 

@@ -11,7 +11,7 @@ use crate::sources::{Source, is_file_name};
 use data::Data;
 use data::compatibility::{self, Compatibility};
 use model::PackageName;
-use model::diagnostic::{Diagnostic, Diagnostics, Document, Explain as _, list, suggestion};
+use model::diagnostic::{Diagnostic, Diagnostics, Document, list, suggestion};
 
 /// A release file.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -300,6 +300,7 @@ impl Recipe {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     pub(crate) fn parse(packages: &str) -> Result<Release, BuildError> {
         let mut data = Data::built_in();

@@ -24,7 +24,11 @@ impl Facts {
     /// # Errors
     /// The policy was not queried or could not be read; the message says why.
     pub fn stored_policy(&self) -> Result<&Stored, &str> {
-        self.policy.as_deref().ok_or("the host was not queried")?.as_ref().map_err(String::as_str)
+        self.policy
+            .as_deref()
+            .ok_or("the host was not queried")?
+            .as_ref()
+            .map_err(|error| error.message.as_str())
     }
 }
 

@@ -9,7 +9,7 @@ use crate::alike::Addresses;
 use crate::journal::{JournalError, Run, page};
 use crate::report::{eprintln, print, println, show_paragraphs, show_runs};
 use crate::support::journals;
-use model::diagnostic::{Explain as _, elapsed, quantity};
+use model::diagnostic::{Explain as _, Explanation, elapsed, quantity};
 
 /// Arguments of `report`.
 #[derive(Debug, clap::Args)]
@@ -60,7 +60,7 @@ pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
         show(&run);
         return Ok(Exit::Done);
     };
-    let html = page(&run).map_err(Failure::usage)?;
+    let html = page(&run).map_err(|error| Failure::usage(Explanation::of(&error)))?;
     local::save(out, html.as_bytes()).map_err(Failure::usage)?;
     println!(
         "{out}: {} on {}, {}, {} in {}",

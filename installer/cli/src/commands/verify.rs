@@ -16,7 +16,7 @@ use deploy::event::Event;
 use deploy::run::Run;
 use facts::finding::Finding;
 use model::HostName;
-use model::diagnostic::parse_duration;
+use model::diagnostic::{Explanation, parse_duration};
 
 /// Arguments of `verify`.
 #[derive(Debug, clap::Args)]
@@ -79,7 +79,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         print!("{}", show_verdict(&checks, &|host| prepared.address_of(host)));
     }
     if let Some(file) = &args.junit {
-        let text = junit("verify", &checks, begun.elapsed()).map_err(Failure::usage)?;
+        let text = junit("verify", &checks, begun.elapsed())
+            .map_err(|error| Failure::usage(Explanation::of(&error)))?;
         local::save(file, text.as_bytes()).map_err(Failure::usage)?;
     }
     let wrong: BTreeSet<&HostName> =

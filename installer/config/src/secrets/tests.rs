@@ -9,7 +9,7 @@ use crate::inventory::{Parsed, PathBase};
 use crate::resolve::Resolved;
 use crate::roles::Catalogue;
 use data::Data;
-use model::diagnostic::{Explain as _, Source};
+use model::diagnostic::Source;
 
 struct Bench(tempfile::TempDir);
 

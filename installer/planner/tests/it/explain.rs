@@ -43,7 +43,7 @@ fn explained(hosts: &[(DesiredHost, HostPlan)]) -> Explanation<'_> {
 /// The page of the first host.
 fn page(desired: Vec<DesiredHost>) -> String {
     let first = desired[0].host.clone();
-    explained(&planned(desired)).of(&first).unwrap()
+    explained(&planned(desired)).of(&first)
 }
 
 /// Stand-ins for programs, which only print their arguments; `install` writes below `$ROOT`.

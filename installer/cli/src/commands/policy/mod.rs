@@ -16,7 +16,7 @@ use crate::report::{Paint as _, eprintln, json_line, println};
 use crate::support::host_args::HostArgs;
 use crate::support::load;
 use config::resolve::Cluster;
-use model::diagnostic::quantity;
+use model::diagnostic::{Explanation, quantity};
 use policy::{Declared, warnings};
 
 /// The maximum number of policy warnings that are printed. Further warnings are only counted.
@@ -81,7 +81,8 @@ fn offline(common: &Common, args: &Args) -> Result<Exit, Failure> {
 }
 
 fn write_page(cluster: &Cluster, file: &Utf8Path) -> Result<(), Failure> {
-    let html = page::page(&cluster.name, &cluster.policy).map_err(Failure::usage)?;
+    let html = page::page(&cluster.name, &cluster.policy)
+        .map_err(|error| Failure::usage(Explanation::of(&error)))?;
     local::save(file, html.as_bytes()).map_err(Failure::usage)
 }
 

@@ -24,7 +24,7 @@ fn status_counts_services_and_mentions_what_else_is_wrong() {
         )
     };
     assert_eq!(count_services(&[host(&[true])], 0), "1 service healthy, 0 unhealthy");
-    let hosts = [host(&[true, false]), host(&[true]), ("x".parse().unwrap(), Err("refused".to_owned()))];
+    let hosts = [host(&[true, false]), host(&[true]), ("x".parse().unwrap(), Err("refused".into()))];
     assert_eq!(
         count_services(&hosts, 2),
         "2 services healthy, 1 unhealthy, 1 host unreachable, 2 changes pending"

@@ -4,7 +4,6 @@ use std::sync::{Arc, Mutex};
 
 use super::*;
 use model::HostPath;
-use model::diagnostic::Explain as _;
 
 /// The scripted response to each command, in order.
 type Answers = Arc<Mutex<VecDeque<Result<Output, TransportError>>>>;

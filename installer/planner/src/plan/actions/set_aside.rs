@@ -39,7 +39,7 @@ impl ActionKind for SetAside {
     }
 
     fn remote(&self, _run: &str) -> Remote<'_> {
-        self.invocation().map(Remote::Run)
+        Remote::Run(self.invocation())
     }
 
     fn manual_step(&self, _host: &HostName) -> ManualStep {
