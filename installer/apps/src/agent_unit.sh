@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Stops or starts an agent whose tasks keep running. $1: `stop` or `start`, $2: the unit, $3: for `stop`, the seconds after which
-# systemd starts it again, in case the run is killed.
+# Stops or starts an agent, and leaves its tasks running.
+# $1: `stop` or `start`, $2: the unit, $3: for `stop`, the seconds until systemd restarts it, in case the run is killed.
 timer=calico-mesos-install-start-agent
 systemctl stop -- "$timer.timer" 2>/dev/null
 if [ "$1" = stop ]; then

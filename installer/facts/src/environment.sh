@@ -1,8 +1,7 @@
 # shellcheck shell=sh disable=SC2154 # records.sh sets $tab and $newline
-# The environment of the services, as records (records.sh). All functions expect and keep an IFS of a line break.
+# Reports the services' environment as records (records.sh). All functions expect IFS to be a newline, and preserve it.
 
-# cgroup_of PID: sets $cgroup to the path of the process's control group, in systemd's own hierarchy of version 1 or
-# in the unified one, whichever has a group for the process.
+# cgroup_of PID: sets $cgroup to the process's cgroup path, from systemd's v1 hierarchy or the unified one.
 cgroup_of() {
     cgroup=/
     while IFS=: read -r _ controllers path; do
@@ -10,9 +9,9 @@ cgroup_of() {
     done 2>/dev/null <"/proc/$1/cgroup"
 }
 
-# listeners PORT|PORT…: the sockets that listen on these ports, in hexadecimal digits, with a process for each. Users can open any
-# number of them. The kernel's tables contain the inode of the socket, which is then looked up among the open files of all
-# processes. `ss` would print process names unescaped, line breaks included; `ls -b` escapes the names of open files.
+# listeners PORT|PORT…: reports the sockets that listen on these hexadecimal ports, each with a process. The count is bounded,
+# since users can open any number. Each socket's inode is looked up among the open files of all processes. `ss` is unsafe here
+# because it prints process names unescaped, even newlines; `ls -b` escapes file names.
 listeners() {
     sockets=$(printf '%s|' "$1" | sed 's/\([^|]*\)|/:\1 \n/g' | head -c -1 |
         grep -hiF -f - /proc/net/tcp /proc/net/tcp6 /proc/net/udp /proc/net/udp6 2>/dev/null | sed -n \
@@ -24,7 +23,7 @@ listeners() {
     done
     cgroup_of 1
     root=${cgroup%/init.scope} of='' held=$newline
-    # shellcheck disable=SC2010 # names of open files are numbers, and where they lead is escaped
+    # shellcheck disable=SC2010 # the names are numbers, and the link targets are escaped
     for line in $(set +f; timeout 20 ls -Unb /proc/[0-9]*/fd 2>/dev/null | grep -e "$wanted" | head -n 20000); do
         case $line in
         /proc/*) pid=${line#/proc/} pid=${pid%/fd:} ;;
@@ -43,7 +42,7 @@ listeners() {
     done
 }
 
-# files KIND FOLDER: the files in a folder, as records of this kind. Hidden files are not.
+# files KIND DIR: adds a record of this kind for each file in a directory, except hidden ones.
 files() {
     set +f
     for found in "$2"/*; do

@@ -1,18 +1,20 @@
 # shellcheck shell=sh disable=SC2086,SC2154 # lists are split at line breaks; records.sh sets $tab and $newline
 # Gathers all facts of a host in one round trip, and prints them as records (records.sh). Requires a POSIX shell, coreutils,
-# findutils, grep and sed; systemd and rpm are used if they are installed, and bash asks the questions.
-# $1: the delay in seconds, $2: `all` to include the receipt and everything that it names, else `only`, $3: the length in bytes of
-# the records on standard input, one for each requested fact:
-#   package NAME | unit NAME | file PATH DIGEST | block PATH DIGEST | label TYPE PATH | module NAME | sysctl KEY
-#   flags FOLDER | data FOLDER | address ADDRESS | ports PORT|PORT…
-# $4: the length of the questions that follow them, $5: the script that asks these (questions.sh).
+# findutils, grep and sed. It uses systemd and rpm if they are installed, and bash for queries.
+#   $1  a delay in seconds
+#   $2  `all` to include the receipt and everything that it lists, otherwise `only`
+#   $3  the size in bytes of the requests on standard input, one record per fact:
+#         package NAME | unit NAME | file PATH DIGEST | block PATH DIGEST | label TYPE PATH | module NAME | sysctl KEY
+#         flags DIR | data DIR | address ADDRESS | ports PORT|PORT…
+#   $4  the size of the queries that follow the requests
+#   $5  the script that runs the queries (questions.sh)
 [ "$1" = 0 ] || sleep "$1"
 extent=$2 questions=$4 ask=$5
 state=/var/lib/calico-mesos-install
 cache=/var/cache/calico-mesos-install
 begin
 
-# machine: what does not depend on the query: clock, names, system and memory.
+# machine: reports the facts that need no request: clock, host names, operating system and memory.
 machine() {
     # shellcheck disable=SC2046 # two words: seconds, and the time zone's offset
     set -- $(unset TZ; date '+%s %z')
@@ -48,19 +50,19 @@ machine() {
     command -v rpm >/dev/null && record rpm yes
 }
 
-# add KIND NAME: adds a name to $all_KIND, unless it is there.
+# add KIND NAME: adds a name to $all_KIND, unless it is already listed.
 all_package='' all_unit='' all_file='' all_block='' all_label='' all_data='' directories='' address='' expected=$newline
 add() {
     eval "case \$newline\$all_$1 in *\"\$newline\$2\$newline\"*) ;; *) all_$1=\$all_$1\$2\$newline ;; esac"
 }
 
-# flush [TEXT]: prints the records so far, since the shell copies all of them for each new one.
+# flush [TEXT]: prints and clears $records, since the shell copies the whole string on each append.
 flush() {
     printf %s "$records${1-}"
     records=''
 }
 
-# unfinished: the records of changes that a run has yet to undo, and whether a run is in progress.
+# unfinished: reports temporary changes that have not been undone, and whether a run is in progress.
 unfinished() {
     set +f
     set -- "$state"/unfinished/*.json
@@ -73,7 +75,7 @@ unfinished() {
     flock -n "$state/lock" true || record locked
 }
 
-# block_of FILE: prints the tool's block without its marks.
+# block_of FILE: prints the tool's block without its markers.
 block_of() { sed -n '/^# BEGIN calico-mesos-install$/,/^# END calico-mesos-install$/{/^# \(BEGIN\|END\) calico-mesos-install$/!p}' "$1"; }
 
 [ "$extent" != all ] || machine
@@ -89,7 +91,7 @@ for entry in $(head -c "$3"); do
     module | sysctl) "$1" "$2" ;;
     flags) files flag-file "$2" ;;
     data)
-        # A folder that does not exist yet will be on the file system of its parent.
+        # A directory that does not exist yet will be on the file system of its parent.
         folder=$2 directories=$directories$2$newline
         until [ -d "$folder/" ]; do folder=${folder%/*}; done
         add data "${folder:-/}"
@@ -124,7 +126,7 @@ if [ "$extent" = all ]; then
         done
     fi
 fi
-# Root cannot write on a read-only file system, nor to what is immutable.
+# Even root cannot write to a read-only file system or an immutable file.
 [ "$extent" != all ] || for path in /usr/ "$state/" "$cache/" $all_block $all_file; do
     folder=${path%/*}
     until [ -d "$folder/" ]; do folder=${folder%/*}; done
@@ -133,7 +135,7 @@ done
 [ -z "$directories" ] || mounts $directories
 [ -z "$address" ] || system "$all_label" "$address"
 
-# The block can list all hosts of the cluster, so it is returned only if it is another than the expected one.
+# The block can list every host in the cluster, so return it only if it differs from the expected one.
 for path in $all_block; do
     digest=$(block_of "$path" 2>/dev/null | sha256sum)
     case $expected in
@@ -142,11 +144,11 @@ for path in $all_block; do
     esac
 done
 
-# What other programs print becomes records here. An unreadable database of rpm must not look like an empty one.
+# Convert the output of other programs to records. An unreadable rpm database must not look like an empty one.
 flush
 [ "$extent$all_file$all_package" = only ] || {
     if [ "$extent" = all ]; then
-        # The percentage separates the two paths, which can have blanks.
+        # The percentage column separates the two paths, which can contain spaces.
         df -k --output=avail,size,iavail,itotal,file,pcent,target \
             / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state" $all_block $all_data
         ip -o addr show
@@ -166,8 +168,8 @@ flush
     -e 's/^error: /fault\t/p' \
     -e 's/^\(requires\t[^\t]*\t[^\t]*\)\t *= *\t/\1\t/p'
 
-# Only regular files of a usual size have a digest: a link is replaced, and a user of the host may have put something there that
-# takes for ever to read.
+# Hash only regular files under 16 MiB. A symlink is replaced anyway, and a local user may have planted a file that takes forever
+# to read.
 regular='' digests=''
 [ -z "$all_file" ] || regular=$(exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
 [ -z "$regular" ] || digests=$(exec timeout 60 sha256sum -- $regular 2>/dev/null)
@@ -182,7 +184,7 @@ for line in $digests; do
         small=${small:-$newline$(exec find $regular -maxdepth 0 -size -257k 2>/dev/null)$newline}
         case $small in
         *"$newline$path$newline"*)
-            # The owner of the folder may have replaced the file by a link since the check.
+            # The owner of the directory may have replaced the file by a link since the check.
             flush "content$tab$path$tab="
             dd if="$path" iflag=nofollow,nonblock,fullblock bs=262144 count=1 2>/dev/null | base64 -w0
             echo
@@ -202,6 +204,6 @@ if [ -n "$all_unit" ] && command -v systemctl >/dev/null; then
 fi
 
 flush
-# docs/writing-a-role.md describes the variables that the scripts of roles get.
+# docs/writing-a-role.md describes these variables for role scripts.
 [ "$questions" = 0 ] || nonce=$nonce UNITS=$units PENDING_UNITS=$pending INSTALLED_ROLES=$roles LAST_RUN=$last_run bash -c "$ask" bash "$questions"
 end

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # Prints configuration, journals and log files as records (records.sh). It writes no file, so it works on a full disk.
-# $1: the age in seconds of the oldest entries, $2: the most bytes in all, $3: the most log files. Standard input:
-#   config PATH | unit NAME | logs PATH
-# Records: `config|journal|file NAME LIMIT BYTES`, which were cut if they have LIMIT bytes, and `missing WHAT`.
+# $1: the maximum age of entries in seconds, $2: the total size limit in bytes, $3: the maximum number of log files.
+# Standard input: config PATH | unit NAME | logs PATH
+# Output: `config|journal|file NAME LIMIT BYTES`, where BYTES is truncated to LIMIT, and `missing WHAT`.
 seconds=$1 left=$2 most_files=$3
 set -o pipefail
 begin
@@ -26,7 +26,7 @@ excerpt() {
     left=$((left < 0 ? 0 : left))
 }
 
-# read_from OFFSET PATH: prints a file. Services own their folders, and could put a link to a private key or a pipe there.
+# read_from OFFSET PATH: prints a file. A service owns its log directory, and could plant a pipe or a symlink to a private key.
 read_from() {
     timeout 60 dd if="$2" iflag=nofollow,nonblock,skip_bytes skip="$1" bs=64K
 }
@@ -44,7 +44,7 @@ for path in "${configs[@]}"; do
     [ ! -f "$path" ] || excerpt config "$path" "$((left / 8))" read_from 0 "$path"
 done
 
-# Each as `TIME SIZE PATH`, the newest first. Secrets could not be removed from compressed files.
+# List the log files as `TIME SIZE PATH`, newest first. Skip compressed files, whose secrets could not be redacted.
 files=()
 if [ ${#places[@]} -gt 0 ]; then
     while IFS= read -r -d '' file; do
@@ -54,7 +54,7 @@ if [ ${#places[@]} -gt 0 ]; then
         ! -regex '.*\.\(gz\|xz\|bz2\|zst\|zip\|lz4\)' -printf '%T@ %s %p\0' 2>/dev/null | sort -z -r -u)
 fi
 
-# Each log gets an equal share of what is left, so a noisy one displaces no other. The files together count like all journals.
+# Each log gets an equal share of the remaining bytes, so a noisy one cannot crowd out the others. Half is reserved for files.
 shares=$((${#units[@]} + 2))
 [ ${#files[@]} = 0 ] || shares=$((shares * 2))
 excerpt journal kernel "$((left / shares--))" journal _TRANSPORT=kernel
@@ -63,7 +63,7 @@ for unit in "${units[@]}"; do
     excerpt journal "$unit" "$((left / shares--))" journal --unit="$unit"
 done
 
-# The small ones come first, and leave the rest of their shares to the large ones.
+# Small files come first, so that large ones get their unused shares.
 shares=${#files[@]}
 [ "$shares" = 0 ] || while read -r -d '' _ size path; do
     limit=$((left / shares--))

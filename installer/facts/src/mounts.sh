@@ -1,5 +1,6 @@
 # shellcheck shell=sh disable=SC2086,SC2154 # lists are split at line breaks; records.sh sets $tab and $newline
-# The mounts that data directories depend on, as records (records.sh). Expects and keeps `set -f` and an IFS of a line break.
+# Reports the mounts that data directories depend on, as records (records.sh). Expects and preserves `set -f` and a newline as
+# IFS.
 
 # declared_mounts: sets $declared to the mount points in /etc/fstab and in the operator's mount units, except for `/`.
 declared_mounts() {
@@ -22,7 +23,7 @@ declared_mounts() {
 
 # mounts DIRECTORY…: adds `mount DIRECTORY MOUNT-POINT STATE` for each mount at or above a directory, and for each declared one below it.
 mounts() {
-    # Each line has the mounted directory of a file system, and its mount point.
+    # Each line has the mount's root within its file system, and its mount point.
     table=$(exec sed -e 's/^[^ ]* [^ ]* [^ ]* \([^ ]*\) \([^ ]*\) .*/\1\t\2/' -e 's/\\040/ /g' /proc/self/mountinfo) || return 0
     table=$newline$table$newline
     declared_mounts

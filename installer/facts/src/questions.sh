@@ -1,16 +1,15 @@
 # shellcheck shell=bash disable=SC2154 # records.sh sets $tab, $newline and $records
-# ask_all LENGTH: reads questions of this length in bytes from standard input, asks them all at once, and prints a record for each:
-# `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT`, `value NAME LINE` or `unanswered NAME STATUS CAUSE`. A question whose time
-# is up has the status 143; a script that has called `unknown` has 75, and its cause in place of its output. The installer interprets
-# the answers.
-#   shared FUNCTION                                        no question: the scripts that follow call this function through `once`
+# ask_all LENGTH: reads LENGTH bytes of queries from standard input, runs them concurrently, and prints a record for each: `answer
+# ID STATUS ANSWER`, `setting NAME STATUS OUTPUT`, `value NAME LINE` or `unanswered NAME STATUS CAUSE`. A query that times out has
+# status 143. A script that calls `unknown` has status 75, and the cause replaces its output. The tool interprets the responses.
+#   shared FUNCTION                                        declares that later scripts call this function through `once`
 #   connect ID SECONDS ADDRESS PORT                        whether a TCP port is reachable
 #   http | https ID SECONDS ADDRESS PORT REQUEST PATH TLS  a request; over TLS, GET of PATH with ca.pem, cert.pem and
-#                                                          key.pem in the folder TLS
-#   line | datagram ID SECONDS ADDRESS PORT BYTES          a service's answer to bytes, over TCP or UDP
+#                                                          key.pem in the directory TLS
+#   line | datagram ID SECONDS ADDRESS PORT BYTES          a service's response to BYTES, over TCP or UDP
 #   script | setting | value ID SECONDS SCRIPT             the output of a script, or its first line
-#   resolve ID SECONDS NAME                                the addresses of a name, among other words
-#   install ID SECONDS PACKAGES HEADERS                    what the package manager says to packages (trial.sh)
+#   resolve ID SECONDS NAME                                the output of `getent ahosts` for a name
+#   install ID SECONDS PACKAGES HEADERS                    the output of a trial installation (trial.sh)
 # Requests, bytes and scripts are escaped for printf's `%b`. Unused fields are `-`. Requires records.sh and listens.sh.
 
 # authorize ADDRESS PORT: sets $authorization to an escaped header with the user and password that a role has stored on the host
@@ -29,8 +28,8 @@ authorize() {
     done
 }
 
-# exchange TEXT: sends the escaped text to descriptor 3 and prints the answer. The text may contain a password, so it is in no
-# argument list. Some services read only once, and from its second use on, `echo` sends all lines in one piece.
+# exchange TEXT: sends the escaped text to descriptor 3 and prints the response. Only builtins see the text, which may contain a
+# password. Some services read only once, and `echo` sends all lines in one write only from its second call on.
 exchange() {
     printf -v text %b "$1"
     echo >/dev/null
@@ -38,23 +37,23 @@ exchange() {
     exec cat <&3
 }
 
-# request URL FOLDER: a request over TLS, with the client certificate in the folder if there is one.
+# request URL DIR: sends a request over TLS, with the client certificate in DIR if there is one.
 request() {
     options=(-s -i --noproxy '*' --cacert "$2/ca.pem")
     if [ -s "$2/cert.pem" ]; then options+=(--cert "$2/cert.pem" --key "$2/key.pem"); fi
     curl --http1.1 "${options[@]}" "$1" 2>/dev/null
-    # The curl of CentOS 7 knows neither HTTP/2 nor that option.
+    # curl on CentOS 7 supports neither HTTP/2 nor `--http1.1`.
     case $? in 2) curl "${options[@]}" "$1" ;; *) return ;; esac
 }
 
-# ask KIND FIELD…: asks one question.
+# ask KIND FIELD…: runs one query.
 ask() {
     case $1 in
     connect) { : 3<>"/dev/tcp/$2/$3"; } 2>&1 ;;
     http)
         authorize "$2" "$3"
         exec 3<>"/dev/tcp/$2/$3" || exit 7
-        # The service may have ended before the connection, and a task have taken its port.
+        # Check the listener again: the service may have exited before the connection, and a task may have taken its port.
         if [ -n "$authorization" ]; then authorize "$2" "$3"; fi
         exchange "${4%%\\n*}\\n$authorization${4#*\\n}"
         ;;
@@ -71,7 +70,7 @@ ask() {
     script | setting | value)
         printf -v text %b "$2"
         set -- "$1"
-        # Scripts may use these names for texts.
+        # Scripts may use the names of these arrays for strings.
         unset questions kinds ids jobs groups short outputs fields
         eval "$text"
         ;;
@@ -80,14 +79,14 @@ ask() {
     esac
 }
 
-# heed_limit: lets TERM end a subshell whose parent ignores it. bash 4.2 resets only a signal that has a handler.
+# heed_limit: lets TERM kill a subshell whose parent ignores it. bash 4.2 resets a signal only if it has a handler.
 heed_limit() { trap : TERM && trap - TERM; }
 
-# encode: prints at most 16 MB of its input as the field of a record, and a line break. Short texts need no program for that.
+# encode: prints up to 16 MB of its input as a record field, followed by a newline. Short text needs only builtins.
 encode() {
     rest=''
     if IFS= read -r -d '' -n 2048 text; then
-        # It has stopped at the length, or at a zero byte.
+        # `read` stopped either at the length limit or at a NUL byte.
         [ ${#text} = 2048 ] || rest='\0'
     else
         field=${text//\%/%25} field=${field//$newline/%0A} field=${field//$'\r'/%0D} field=${field//$tab/%09}
@@ -110,7 +109,7 @@ without_history() {
     }' | tr '\0' '['
 }
 
-# receive KIND PATH: encodes the answer to a question.
+# receive KIND PATH: encodes the response to a query.
 receive() {
     case $1:$2 in
     http:/state | https:/state) without_history | encode ;;
@@ -118,14 +117,15 @@ receive() {
     esac
 }
 
-# answer_long NUMBER: asks one of the $questions and adds its record. The time limit ends only what is asked: a service may answer
-# and keep the connection open.
+# answer_long NUMBER: runs one of the $questions and adds its record. A timeout kills the query but keeps its output, because a
+# service may respond and leave the connection open.
 # shellcheck disable=SC2034 # templates/lib/answers.sh reads $UNKNOWN_TO
 answer_long() {
     # shellcheck disable=SC2086 # its fields
     set -- ${questions[$1]}
     trap '' TERM
-    # A cause goes past the script's output, by a path: a descriptor would stay open in a daemon that the script starts.
+    # `unknown` writes its cause to a path, bypassing the script's redirections. A descriptor would stay open in any daemon that
+    # the script starts.
     said=$(exec </dev/null > >(receive "$1" "${7-}"); UNKNOWN_TO=/proc/$!/fd/1; set +f; unset IFS; heed_limit; ask "$1" "${@:4}")
     status=$? kind=answer
     [ "$1" != setting ] || kind=setting
@@ -137,7 +137,7 @@ answer_long() {
     fi
 }
 
-# ask_short KIND ID SECONDS FIELD…: asks one question, and prints its status behind the answer unless it ends with `exec`.
+# ask_short KIND ID SECONDS FIELD…: runs one query, and prints its status after the response, unless the query calls `exec`.
 # shellcheck disable=SC2034 # templates/lib/answers.sh reads $UNKNOWN_TO
 ask_short() {
     exec </dev/null 99>&1
@@ -154,14 +154,14 @@ ask_short() {
     trap exit EXIT
     # bash 4.2 does not run that trap in a process substitution, so `set -e` needs another one.
     case $BASH_VERSION in 4.[23].*) set -E && trap 'case $- in *e*) exit ;; esac' ERR ;; esac
-    # For a connection, the handler would run only when the attempt has ended.
+    # During a connection attempt, a handler would not run until the attempt has finished.
     if [ "$1" = connect ]; then trap - TERM EXIT; else trap 'exit 143' TERM; fi
     ask "$1" "${@:4}"
     exit
 }
 
-# answer_short NUMBER…: asks these $questions, whose answers are short texts, within $limit seconds, and adds their records. Most
-# questions are of this kind, and each takes only one process here.
+# answer_short NUMBER…: runs the $questions that have short responses, with a timeout of $limit seconds, and adds their records.
+# Most queries are of this kind, so each costs only one process.
 answer_short() {
     is_late='' outputs=() patience=$((limit + 1))
     trap 'is_late=yes' TERM
@@ -173,7 +173,7 @@ answer_short() {
     for number; do
         end=''
         [ "${kinds[number]}" != value ] || end=$newline
-        # The time limit does not reach a program in another process group, such as `timeout`.
+        # The timeout does not kill a program in another process group, such as `timeout`.
         [ -z "$is_late" ] || patience=3
         cut_off=''
         IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 -t "$patience" said || {
@@ -183,7 +183,7 @@ answer_short() {
         case $cut_off:${kinds[number]}:$said in
         *"$UNKNOWN_MARK"*) status=75 said=${said#*"$UNKNOWN_MARK"} ;;
         *"$status_mark"*) status=${said#*"$status_mark"} status=${status%%"$newline"*} said=${said%%"$status_mark"*} ;;
-        # A connection that was made has its status. "No route to host" comes just at the time limit, and can lack one.
+        # A successful connection always has a status. "No route to host" arrives right at the timeout, and may have none.
         :connect:* | yes:connect:* | yes:value:* | yes:*:) status=143 ;;
         *) status=0 ;;
         esac
@@ -196,28 +196,28 @@ answer_short() {
     done
 }
 
-# begin_job SECONDS FUNCTION ARGUMENT…: runs a function that adds records, and prints them. Each job is a process group of its own,
-# which its time limit ends as a whole.
+# begin_job SECONDS FUNCTION ARGUMENT…: runs a function that adds records, and prints them. Each job has its own process group,
+# which is killed at the timeout.
 begin_job() {
     {
         "${@:2}"
-        # Long texts are not written in one piece, so the line in this pipe is a lock. It is released even if the connection is
-        # lost: the other jobs would wait for ever.
+        # Long writes are not atomic, so the line in this pipe serves as a lock. Release it even if the connection is lost, or the
+        # other jobs would wait forever.
         trap '' PIPE TERM
         read -r -u 8 && printf %s "$records"
         echo >&8
-        # Whatever the questions have left running.
+        # Kill any processes that the queries left behind.
         kill -- "-$BASHPID"
     } &
     jobs+=("$!")
     groups[$1]+=-$!$tab
 }
 
-# shellcheck disable=SC2086,SC2206,SC2207 # texts are split into questions, and these into fields
+# shellcheck disable=SC2086,SC2206,SC2207 # the input is split into queries, and each query into fields
 ask_all() {
     set -f -m
     exec 8<> <(echo) 2>/dev/null
-    # What scripts print may come from other users of the host, who cannot know these marks. See templates/lib/answers.sh.
+    # Local users may influence a script's output, but cannot guess these markers. See templates/lib/answers.sh.
     UNKNOWN_MARK="unknown-$nonce:" status_mark="status-$nonce:"
     jobs=() groups=() short=() kinds=() ids=() passed=0 IFS=$newline
     questions=($(exec head -c "$1"))
@@ -227,7 +227,7 @@ ask_all() {
         kinds[number]=${fields[0]} ids[number]=${fields[1]}
         case ${fields[0]} in
         shared)
-            # A lock, and a place for the result.
+            # One pipe is a lock, and the other stores the result.
             exec {lock}<> <(echo) {store}<> <(echo)
             printf -v "PIPES_OF_${fields[1]}" '%s %s' "$lock" "$store"
             ;;
@@ -240,7 +240,7 @@ ask_all() {
         sleep "$((limit - passed))"
         passed=$limit
         for group in ${groups[limit]}; do
-            # The id of one that has ended may belong to another program by now.
+            # Check the parent, since the PID of a finished job may have been reused.
             IFS=' ' read -r _ _ _ parent _ 2>/dev/null <"/proc/${group#-}/stat" && [ "$parent" = "$$" ] && kill -- "$group"
         done
     done >/dev/null &

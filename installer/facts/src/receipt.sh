@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# named FILE: prints the entries of a receipt as `KIND`, a tab and the entry. They are looked up in the same round trip
-# that returns the receipt, so they must be extracted here and not by the installer. The shell cannot parse JSON and
-# relies on the format that the tool writes, with one value a line; a test compares both.
+# named FILE: prints each entry of a receipt as `KIND`, a tab and the entry. The host extracts them so that it can inspect them in
+# the same round trip that returns the receipt. This is not a JSON parser: it relies on the tool writing one value per line, which
+# a test checks.
 named() {
     sed -n -e '/^  "roles": \[$/,/^  \]/s|^    "\([^"]*\)",\{0,1\}$|role\t\1|p' -e 's|^  "unconfirmed": true.*|unconfirmed|p' \
         -e 's|^    "\(/[^"\\]*\)": "[0-9a-f]\{64\}",\{0,1\}$|file\t\1|p' \

@@ -1,23 +1,23 @@
 # shellcheck shell=sh
-# The output format of scripts: one record a line, between `begin NONCE` and `end NONCE SECONDS`. A record is a kind
-# followed by fields, separated by tabs. The nonce is the first line of standard input and new for every command, so
+# The output format of scripts: one record per line, between `begin NONCE` and `end NONCE SECONDS`. A record is a kind
+# followed by fields, separated by tabs. The nonce is the first line of standard input and new forevery command, so
 # that other output in the session cannot be mistaken for a record.
 #
-# A process costs as much as a page of shell, and `read` takes a system call for each byte. So the shell does itself what it
-# can, and long texts are read by one `head` and split.
+# Starting a process is expensive, so these scripts prefer builtins. The exception is long input: `read` makes a system call per
+# byte, so one `head` reads it and the shell splits it.
 export LC_ALL=C TZ=UTC
 tab='	' newline='
 '
 records=''
 
-# begin: starts the answer.
+# begin: starts the response.
 begin() {
     IFS= read -r nonce
     printf 'begin\t%s\n' "$nonce"
 }
 
-# record KIND FIELD…: adds a record to $records. A field with other characters than printable ones of ASCII is written in
-# base64 after a `=`: users of the host choose the names of processes and files, which must not end a field or a record.
+# record KIND FIELD…: adds a record to $records. A field that is not printable ASCII is written as `=` and base64. Local users
+# choose process and file names, and must not be able to inject separators.
 record() {
     record=$1
     shift
@@ -35,5 +35,5 @@ first() {
     IFS= read -r first 2>/dev/null <"$1"
 }
 
-# end: prints the remaining records and ends the answer.
+# end: prints the remaining records and the end marker.
 end() { printf '%send\t%s\t%s\n' "$records" "$nonce" "$(date +%s)"; }

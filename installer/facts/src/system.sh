@@ -1,18 +1,17 @@
 # shellcheck shell=sh disable=SC2154 # records.sh sets $first, $tab and $newline
-# The state of the operating system, as records (records.sh). All functions expect and keep an IFS of a line break.
+# Reports the operating system's state as records (records.sh). All functions expect IFS to be a newline, and preserve it.
 
-# The ipset of firewalld with the networks that may connect to the cluster's internal ports.
+# The firewalld ipset of networks that may connect to the cluster's internal ports.
 access_set=calico-mesos-install
 
-# forbidden MODULE: whether the host's own settings prevent that the module is loaded: a line of modprobe, a kernel
-# parameter that is set until the next boot, or a boolean of SELinux.
+# forbidden MODULE: whether a modprobe rule, `kernel.modules_disabled` or an SELinux boolean prevents loading the module.
 forbidden() {
     grep -Eqs "^ *install +$1 +(/usr)?/bin/(true|false)" /etc/modprobe.d/*.conf /usr/lib/modprobe.d/*.conf ||
         { first /proc/sys/kernel/modules_disabled; [ "$first" = 1 ]; } ||
         grep -qs '^1' /sys/fs/selinux/booleans/secure_mode_insmod
 }
 
-# module NAME: whether a kernel module is there.
+# module NAME: reports whether a kernel module is loaded or can be loaded.
 module() {
     first /proc/sys/kernel/osrelease
     folder=/lib/modules/$first
@@ -20,7 +19,7 @@ module() {
         usable=loaded
     elif [ ! -d "$folder" ]; then
         usable=unknown
-    # A built-in module without parameters has no folder in /sys/module.
+    # A built-in module without parameters has no directory in /sys/module.
     elif grep -qs "/$1\.ko" "$folder/modules.builtin"; then
         usable=built-in
     elif grep -qs "/$1\.ko" "$folder/modules.dep"; then
@@ -42,7 +41,7 @@ sysctl() {
         if [ -w "$path" ]; then writable=yes; fi
         first "$path"
         unset IFS
-        # shellcheck disable=SC2086 # tabs become single blanks
+        # shellcheck disable=SC2086 # tabs become single spaces
         set -- $first
         record sysctl "$key" "$writable" "$*"
     fi
@@ -66,8 +65,8 @@ labels() {
     any=$(stat -c %C /)
     for pair in $1; do
         type=${pair%% *} path=${pair#* }
-        # The kernel knows whether its policy has a type, and answers with the type's primary name, which labels are read with.
-        # No other tool for this question is installed everywhere.
+        # The kernel reports whether the policy has a type, and returns its primary name, which is the one that labels show. No
+        # tool for this is installed on every host.
         wanted=$(printf '%s' "$any" | sed "s/^\([^:]*:[^:]*:\)[^:]*/\1$type/")
         if primary=$({ printf '%s' "$wanted" | cat >&3 && tr -d '\0' <&3; } 2>/dev/null 3<>/sys/fs/selinux/context); then
             record primary-type "$type" "$primary"
@@ -82,7 +81,7 @@ labels() {
 
 # system LABELS ADDRESS: whether the host is a container, SELinux, and the firewall zone of the host's address.
 system() {
-    # `systemd-detect-virt` looks here, too, and costs as much as ten other programs.
+    # `systemd-detect-virt` reads the same file, but costs as much as ten other programs.
     ! grep -qzs '^container=.' /proc/1/environ || record container yes
     [ ! -r /sys/fs/selinux/enforce ] || labels "$1"
     if command -v firewall-cmd >/dev/null && systemctl is-active -q firewalld.service && firewall-cmd -q --state; then

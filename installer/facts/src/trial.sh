@@ -11,8 +11,8 @@ dnf5_locks() {
         END { flush() }' /etc/dnf/versionlock.toml
 }
 
-# locked FILE: reports if the plug-in versionlock has the package of an RPM at another version, or forbids this one with `!`. The
-# plug-in itself filters only the packages of repositories, and would let an uploaded one replace the locked version.
+# locked FILE: reports if the versionlock plugin pins an RPM's package to another version, or excludes this one with `!`. The
+# plugin only filters repository packages, and would let an uploaded one replace the locked version.
 locked() (
     locks=$(grep -hs '^[^#]' /etc/dnf/plugins/versionlock.list /etc/yum/pluginconf.d/versionlock.list; dnf5_locks)
     [ -n "$locks" ] || exit 0
@@ -23,7 +23,7 @@ locked() (
     for lock in $locks; do
         case ${lock#!} in "$1"-[0-9]* | [0-9]*:"$1"-[0-9]*) ;; *) continue ;; esac
         fits=no
-        # The notations of dnf, of yum, and without an epoch.
+        # Try dnf's notation, yum's, and the one without an epoch.
         for name in "$1-$2:$3" "$2:$1-$3" "$1-$3"; do
             # shellcheck disable=SC2254 # a lock is a pattern
             case $name in ${lock#!} | ${lock#!}[-.]*) fits=yes ;; esac
@@ -33,7 +33,7 @@ locked() (
     [ -z "$other" ] || [ -n "$allowed" ] || echo "$1-$3 contradicts the version lock $other"
 )
 
-# downgrades PACKAGE…: prints the files among them that are older than the installed package, each after a blank. It is a function
+# downgrades PACKAGE…: prints the package files that are older than the installed version, each after a space. It is a function
 # because bash 4.2 cannot parse this loop within `$(…)`.
 downgrades() {
     for file; do
@@ -41,10 +41,10 @@ downgrades() {
     done
 }
 
-# would_install PACKAGES BYTES: asks rpm and the package manager to install packages, which both refuse to do in
-# the end, and prints what they say. PACKAGES is `NAME:LENGTH,…`. BYTES, in base64, has the headers of the packages one
-# after another; a package of the host's own repositories has the length `-`. Headers are sufficient: rpm finds files of
-# other packages, and the package manager finds missing requirements, filters, and repositories that do not answer.
+# would_install PACKAGES BYTES: prints the output of a dry run of rpm and the package manager. PACKAGES is `NAME:LENGTH,…`, with
+# the length `-` for a package from the host's repositories. BYTES is the concatenated package headers, in base64.
+# Headers are sufficient: rpm finds file conflicts, and the package manager finds missing dependencies, excludes and unreachable
+# repositories.
 would_install() {
     manager=$(command -v dnf || command -v yum) || return 127
     folder=$(mktemp -d) && cd "$folder" || return
@@ -63,7 +63,7 @@ would_install() {
     *:[0-9]*) rpm -U --test --nodeps --nodigest --nosignature --oldpackage --replacepkgs -- *.rpm 2>&1 ;;
     esac
     older=$([ "${manager##*/}" != yum ] || downgrades "$@")
-    # As in packages.sh: only its shell lets yum upgrade and downgrade at once.
+    # As in packages.sh: only `yum shell` can upgrade and downgrade in one transaction.
     if [ -z "$older" ]; then
         set -- install "$@"
     else
@@ -72,7 +72,7 @@ would_install() {
     fi
     lifted=$(lift_hold "$folder/unheld.conf")
     [ -z "$lifted" ] || set -- "$lifted" "$@"
-    # yum saves a refused transaction in a temporary file.
+    # yum saves a declined transaction in a temporary file.
     TMPDIR=$folder "$manager" --assumeno --setopt=timeout=15 --setopt=retries=2 "$@" </dev/null 2>&1
     status=$?
     # bash 4.2 does not run the trap here.

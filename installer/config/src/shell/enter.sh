@@ -1,11 +1,12 @@
 # shellcheck shell=sh
-# enter FOLDER [make]: changes to a folder, so that root can then use names without a path (`./name`). These stay in
-# the folder, even if a folder above is renamed or replaced by a link. A link on the way is followed only if no user
-# but root could have created it. `make` creates missing folders.
-# Sets `ours` and `above` to `yes` if only root can change the contents of the folder and of its parent, and `is_open` if
-# every user can enter it. If the folder
-# cannot be entered, `refused` contains the reason; it is empty if the folder does not exist.
-# shellcheck disable=SC2034 # the scripts that this one is put before read them
+# enter DIR [make]: changes to a directory, so that root can safely use relative names (`./name`), even if a parent is later
+# renamed or replaced by a symlink. It follows only symlinks that only root could have created. `make` creates missing
+# directories. It sets:
+#   ours     `yes` if only root can change the directory's contents
+#   above    the same for its parent
+#   is_open  `yes` if every user can enter it
+#   refused  on failure, the reason; empty if the directory does not exist
+# shellcheck disable=SC2034 # the calling scripts read them
 enter() {
     refused='cannot enter the directory' ours=yes above=yes is_open=yes links=0 rest=$1
     cd / || return
@@ -31,7 +32,7 @@ enter() {
         if [ "$ours" = yes ]; then
             cd -P "./$part" || return
         else
-            # The folder may be replaced by a link between the check and `cd`; then its parent is another one.
+            # If the directory is replaced by a symlink between the check and `cd`, its parent will differ.
             before=$(stat -c %d:%i .)
             cd -P "./$part" || return
             refused="$part in the path was replaced during the operation, in a directory that non-root users can write to"

@@ -1,10 +1,11 @@
 # shellcheck shell=sh
-# The hold on packages. It is a part of the package manager's own list of excluded packages, which needs no plug-in. Two words that
-# match no package tell it from the site's entries:
+# Packages are held through the package manager's exclude list, which needs no plugin. Two markers that match no package separate
+# the tool's entries from the site's:
 #   excludepkgs=kernel* BEGIN-calico-mesos-install etcd mesos END-calico-mesos-install
 hold_begin=BEGIN-calico-mesos-install hold_end=END-calico-mesos-install
 
-# locate_hold: sets $hold_file and $hold_key. dnf joins `excludepkgs` and `exclude`, so the more common key stays the site's alone.
+# locate_hold: sets $hold_file and $hold_key. dnf merges `excludepkgs` and `exclude`, so the tool leaves the more common `exclude`
+# to the site.
 locate_hold() {
     if command -v dnf >/dev/null; then
         hold_file=/etc/dnf/dnf.conf hold_key=excludepkgs
@@ -13,8 +14,8 @@ locate_hold() {
     fi
 }
 
-# read_hold: sets $held to the held packages, and fails if the file has no hold. A later line with the same key replaces the list,
-# and then nothing is held. It starts no program.
+# read_hold: sets $held to the held packages, and fails if the file has no hold. A later line with the same key overrides the
+# list, and then nothing is held. It uses only shell builtins.
 read_hold() {
     locate_hold
     held='' has_hold=false hold_section=''
@@ -32,13 +33,13 @@ read_hold() {
     "$has_hold"
 }
 
-# Prints the package manager's configuration as it is without the hold.
+# Prints the package manager's configuration without the hold.
 print_without_hold() {
     sed -e "/^$hold_key=$hold_begin .* $hold_end\$/d" -e "s/ \{0,1\}$hold_begin .* $hold_end//" -- "$hold_file"
 }
 
-# lift_hold FILE: prints the option with which one call of the package manager ignores the hold, or nothing if there is no hold. The
-# caller deletes FILE afterwards. `--disableexcludes` would ignore the site's own entries too.
+# lift_hold FILE: prints the option that makes the package manager ignore the hold, or nothing if there is no hold. The caller
+# deletes FILE afterwards. `--disableexcludes` would ignore the site's entries too.
 lift_hold() {
     read_hold || return 0
     (umask 077 && print_without_hold >"$1") && printf '%s\n' "--config=$1"

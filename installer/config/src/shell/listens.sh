@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# listens ADDRESS PORT PATH [SOCKETS]: whether only root or the owner of the path listens there. While a service is restarting, any
-# user of the host can listen on its port, a task for example. SOCKETS is an earlier output of `ss -ltne`.
-# shellcheck disable=SC3043 # every shell of a host has `local`
+# listens ADDRESS PORT PATH [SOCKETS]: whether the port has listeners, and all belong to root or the owner of PATH. While a
+# service restarts, any local user or task can bind its port. SOCKETS is saved output of `ss -ltne`.
+# shellcheck disable=SC3043 # all supported shells have `local`
 listens() {
     local IFS own='' all='' line user options=$-
     IFS='
@@ -17,7 +17,7 @@ listens() {
         esac
     done
     case $options in *f*) ;; *) set +f ;; esac
-    # Connections go to the listener of their address, or else to that of all addresses.
+    # A listener on the exact address takes precedence over one on the wildcard address.
     [ -n "$own$all" ] || return
     for user in ${own:-$all}; do
         [ "$user" = 0 ] || [ "$user" = "$(exec stat -L -c %u -- "$3")" ] || return

@@ -1,19 +1,22 @@
-# shellcheck shell=sh disable=SC2086 # lists are split at blanks, which names and addresses do not contain
-# Has dnf or yum download packages from mirrors into the upload folder, and prints the digest of each that has arrived.
-# $1: the upload folder, $2: the repository's id, $3: the mirrors as `ADDRESS:PORT`, $4: the packages as
-# `DIGEST=NAME-VERSION-RELEASE.ARCH`, $5: their size in bytes. Requires arrived.sh and hold.sh.
+# shellcheck shell=sh disable=SC2086 # lists are split at spaces, which names and addresses do not contain
+# Downloads packages from mirrors with dnf or yum, and prints the digest of each one received. Requires arrived.sh and hold.sh.
+#   $1  the upload directory
+#   $2  the repository ID
+#   $3  the mirrors, as `ADDRESS:PORT`
+#   $4  the packages, as `DIGEST=NAME-VERSION-RELEASE.ARCH`
+#   $5  their total size in bytes
 uploads=$1 repository=$2 mirrors=$3 missing=$4 size=$5 begun=$(date +%s)
 manager=$(command -v dnf || command -v yum) || exit 127
 lifted=$(lift_hold "$uploads/unheld.conf") || exit
-# shellcheck disable=SC2016 # the folder ends before variables such as $basearch
+# shellcheck disable=SC2016 # the directory ends before variables such as $basearch
 caches="/var/cache/dnf /var/cache/libdnf5 /var/cache/yum $(sed -n 's/^cachedir *= *\([^$]*\).*/\1/p' /etc/dnf/dnf.conf /etc/yum.conf 2>/dev/null)"
 
-# cached TEST…: `find` in the caches, and where yum keeps the keys of metadata. A cache can be in a folder such as /var/tmp, so
-# folders and files of other users are left out.
+# cached TEST…: runs `find` on the package caches and yum's metadata keys. It skips whatever root does not own, because a cache
+# can be in a shared directory such as /var/tmp.
 cached() { find $caches /var/lib/yum/repos ! -uid 0 -prune -o "$@" 2>/dev/null; }
 
-# download MIRROR VERB: each mirror has the time for 1 MB/s, and one that sends without end does not fill the disk. The limit is
-# in blocks of 512 bytes, and leaves 512 MiB for the files of the host's own repositories.
+# download MIRROR VERB: the timeout assumes at least 1 MB/s. The file size limit keeps an endless response from filling the disk.
+# It is in 512-byte blocks, and allows an extra 512 MiB for files from the host's own repositories.
 download() (
     names=''
     for package in $missing; do names="$names ${package#*=}"; done
@@ -23,7 +26,7 @@ download() (
             --setopt="$repository.baseurl=http://$1/" "$2" --downloadonly $names </dev/null >&2
 )
 
-# Moves the downloads to the upload folder, where a rollback finds them.
+# Moves the downloads to the upload directory, where a rollback finds them.
 collect() {
     rest=''
     for package in $missing; do
@@ -38,11 +41,11 @@ collect() {
     missing=$rest
 }
 
-# One mirror at a time: the package manager itself would stay with one whose metadata is outdated or wrongly signed.
+# Try one mirror at a time: the package manager does not fail over when metadata is outdated or wrongly signed.
 for mirror in $mirrors; do
-    # `install` skips an installed version, and that of yum an older one.
+    # `install` skips a version that is already installed, and yum's also skips an older one.
     for verb in install reinstall downgrade; do
-        # After ten minutes the rest is uploaded.
+        # Stop after ten minutes. The tool uploads the remaining packages.
         if [ -z "$missing" ] || [ "$(($(date +%s) - begun))" -ge 600 ]; then break; fi
         download "$mirror" "$verb"
         status=$?

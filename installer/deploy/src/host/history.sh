@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Prints the records of earlier runs, oldest first, a line each: the run's name, and the record in base64.
-# $1: the folder for state. A record is far smaller than the limit, and a longer one is damaged.
+# Prints one line per run record, oldest first: the run's name, and the record in base64.
+# $1: the state directory. Only a damaged record can reach the size limit.
 for record in "$1/runs"/*.json; do
     [ -f "$record" ] || continue
     name=${record##*/}

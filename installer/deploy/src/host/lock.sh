@@ -1,15 +1,19 @@
 # shellcheck shell=sh
-# Makes the tool's two folders, takes the host's lock and keeps it until the session ends, which closes the input.
-# $1: the folder for state, $2: who takes the lock, $3: the folder for uploads, $4: how many seconds a command may still
-# take whose run is gone, $5: how many seconds to wait for another's lock, the rest: a command to run under the lock. Says
-# `held` and, in base64, what a command of a lost run left to be read, then what the command says, and a NUL byte; or who holds
-# the lock, and ends with 75 (EX_TEMPFAIL of sysexits.h). Needs confirm.sh.
+# Creates the tool's directories, and holds the host's lock until the session closes standard input. Requires confirm.sh.
+#   $1    the state directory
+#   $2    a description of the lock holder
+#   $3    the upload directory
+#   $4    the seconds to wait for a command left by a disconnected run
+#   $5    the seconds to wait for another run's lock
+#   rest  a command to run under the lock
+# Prints `held`, any uncollected result of a disconnected run in base64, the command's output, and a NUL byte. If the lock is
+# taken, prints its holder and exits with 75 (EX_TEMPFAIL).
 umask 077
 if [ ! -d "$1" ] || [ ! -d "$3" ]; then mkdir -p -- "$1" "$3" || exit 1; fi
 exec 9>>"$1/lock" || exit 1
 flock -w "$5" 9 || { cat -- "$1/holder" >&2; exit 75; }
 
-# A command continues after its run has lost the connection, see work.sh.
+# Describes a command that kept running after its run lost the connection (see work.sh).
 said() {
     printf '%s' "\`$(head -n 1 -- "$1/work.what" 2>/dev/null | head -c 500)\`, started by $(head -n 1 -- "$1/holder" 2>/dev/null)"
     printf ', whose connection was lost, %s\n' "$2"
@@ -20,7 +24,7 @@ waited=0
 until flock -w 1 8; do
     waited=$((waited + 1))
     if [ "$waited" -gt "$4" ]; then said "$1" 'is still running' >&2; exit 75; fi
-    # Without output the session would be taken for dead.
+    # A heartbeat, so that the tool does not treat the session as dead.
     printf .
 done
 left=
@@ -32,7 +36,7 @@ if [ -f "$1/work.what" ]; then
 fi
 exec 8>&-
 
-# Temporary files of a killed run. files.sh records their folders before it uses them.
+# Delete the temporary files of a killed run. files.sh records their directories before using them.
 if [ -f "$1/places" ]; then
     while read -r place; do rm -f -- "${place%/}"/.calico-mesos-install.* || exit 1; done <"$1/places"
     rm -f -- "$1/places" || exit 1
@@ -41,10 +45,10 @@ for place in "$1"/block.*; do
     [ ! -f "$place" ] || rm -f -- "$place" || exit 1
 done
 
-# Decides about unconfirmed changes, see arm.sh. This connection proves them harmless, but only if they are in effect.
+# Confirms or undoes unconfirmed changes (see arm.sh). This connection proves them harmless only if they have taken effect.
 settle() {
     if [ -d "$1/guard/armed" ]; then
-        # The same run has connected again, and confirms them after the last one.
+        # The same run has reconnected, and will confirm its changes after the last one.
         [ "$(cat -- "$1/holder")" != "$2" ] || return 0
         while read -r _ _ unit; do
             if [ -e "$1/pending/$unit" ] || ! systemctl is-active -q -- "$unit"; then sh "$1/guard/undo" "$1" >/dev/null 2>&1 9>&-; fi
@@ -66,8 +70,7 @@ printf 'held %s\n' "$left"
 shift 5
 [ $# = 0 ] || "$@" 9>&- || exit
 printf '\0'
-# The dots reveal a peer that vanished without closing the connection: it answers one of them with a
-# reset, which ends the session.
+# The heartbeat detects a peer that vanished without closing the connection: the resulting TCP reset closes the session.
 { while sleep 15 >/dev/null 2>&1; do echo . || exit; done; } 9>&- </dev/null 2>/dev/null &
 cat >/dev/null
 kill $!

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# prune STATE UPLOADS NEEDED: deletes the uploads that neither the record of a run nor NEEDED contains. NEEDED are
-# digests separated by blanks. An incomplete upload is kept only if NEEDED contains it.
+# prune STATE UPLOADS NEEDED: deletes the uploads that are in neither a run record nor NEEDED, a space-separated list of digests.
+# A partial upload is kept only if it is in NEEDED.
 prune() {
     digests='' recorded=''
     for upload in "$2"/*; do
@@ -9,10 +9,10 @@ prune() {
 }${digest%%.*}"
     done
     for record in "$1"/runs/*.json; do :; done
-    # Nothing is deleted because the records cannot be read.
+    # If the records cannot be read, delete nothing.
     [ ! -e "$record" ] || recorded=$(LC_ALL=C exec grep -aohsF -e "$digests" -- "$1"/runs/*.json) || [ $? = 1 ] || return 0
     for upload in "$2"/*; do
-        # Roles keep folders there.
+        # Skip directories: they belong to roles, and are not uploads.
         [ ! -d "$upload" ] || continue
         digest=${upload##*/}
         digest=${digest%%.*}

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Waits for a command of work.sh whose connection was lost, and tells its result to the same run.
-# $1: the folder for state, $2: the command's id, $3: seconds between two signs of life, which are empty lines.
-# Prints `ended STATUS` and the command's output, or `none` if it has no result. lock.sh tells if it was killed.
+# After a run reconnects, waits for the command that it started through work.sh, and prints the result.
+# $1: the state directory, $2: the command's ID, $3: the seconds between heartbeats, which are empty lines.
+# Prints `ended STATUS` and the command's output, or `none` if there is no result. lock.sh reports a killed command.
 work=$1/work
 exec 8>>"$work.lock" || exit
 until flock -w "$3" 8; do echo; done

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Stores the receipt and the records of runs. Only root can write in the state folder. Requires prune.sh.
+# Stores the receipt and run records. Only root can write to the state directory. Requires prune.sh.
 
-# store PATH SIZE: replaces a file by the next bytes of standard input. Later runs rely on it, so it is whole even after a power cut.
+# store PATH SIZE: atomically replaces a file with the next SIZE bytes of standard input, and syncs it to survive a power loss.
 store() {
     new=${1%/*}/.new mask=$(umask)
     umask 077
@@ -17,13 +17,13 @@ store() {
     return 1
 }
 
-# remember STATE RUN KEPT SIZE UPLOADS: stores the record of a run. Then deletes the oldest records beyond the number to be kept, with
-# the uploads that only they need.
+# remember STATE RUN KEPT SIZE UPLOADS: stores a run record. Then deletes all but the newest KEPT records, and the uploads that no
+# remaining record needs.
 remember() {
     store "$1/runs/$2.json" "$4" || return
     kept=0
-    # By age, not by name: after a clock was set back, the newest record is not the last by name. The new one stays in any case.
-    # shellcheck disable=SC2012 # run names have no blanks
+    # Sort by age: after a clock is set back, the names are out of order. The new record is always kept.
+    # shellcheck disable=SC2012 # run names have no spaces
     for record in $(cd "$1/runs" && exec ls -t -- *.json); do
         kept=$((kept + 1))
         [ "$kept" -le "$3" ] || [ "$record" = "$2.json" ] || rm -f -- "$1/runs/$record" || return

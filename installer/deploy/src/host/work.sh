@@ -1,10 +1,13 @@
 # shellcheck shell=sh
-# Runs a command that changes the host so that a lost connection neither cuts it off nor lets another run begin beside it.
-# The command holds a lock of its own, writes into files instead of the connection, and an empty line every few seconds
-# says that it is still at work. What was not heard stays here: lock.sh has the next run read it.
-# $1: the folder for state, $2: `apart` for a command that must outlive sshd and all that belongs to it, else `-`, $3: what
-# is done, for people, $4: seconds between two signs of life, $5: the command's id, for rejoin.sh, $6: the bytes of its input,
-# the rest: the command. Its input is this script's, and it starts only when that has arrived whole.
+# Runs a command that changes the host. If the connection is lost, the command continues, and its own lock keeps other runs out.
+# Its output goes to files, and lock.sh passes any uncollected result to the next run.
+#   $1    the state directory
+#   $2    `apart` if the command must survive when sshd stops, otherwise `-`
+#   $3    a description of the command, for messages
+#   $4    the seconds between heartbeats, which are empty lines
+#   $5    the command's ID, for rejoin.sh
+#   $6    the size of standard input in bytes; the command starts only after all of it has arrived
+#   rest  the command
 work=$1/work apart=$2 what=$3 pause=$4 id=$5 size=$6
 shift 6
 exec 8>>"$work.lock" || exit
@@ -19,8 +22,8 @@ fi
 { [ ! -e "$work.in" ] && [ ! -e "$work.status" ]; } || rm -f -- "$work.in" "$work.status" || exit
 (umask 077 && printf '%s\n%s\n' "$what" "$id" >"$work.what" && : >"$work.out" && : >"$work.err") || exit
 
-# systemd may kill everything that was started through sshd when it stops that; a scope
-# of its own protects the command. Its default description would be the script, whose lines systemd reads as settings.
+# When systemd stops sshd, it may kill everything started through it, so the command gets its own scope. The scope's default
+# description would be the script, whose lines systemd would parse as settings.
 scope=
 if [ "$apart" = apart ] && systemd-run --quiet --scope -- true </dev/null >/dev/null 2>&1 8>&-; then
     scope='systemd-run --quiet --scope --description=calico-mesos-install --'
@@ -32,14 +35,14 @@ setsid $scope sh -c '"$@" 8>&-; status=$?; echo "$status" >"$0.status"; exit "$s
     <&3 3<&- >"$work.out" 2>"$work.err" &
 worker=$!
 exec 3<&-
-# Open streams keep the session waiting. So the sleep, which outlives its loop, has none, and the loop ends if this shell is killed.
+# An open stream keeps the session open. So `sleep`, which outlives the loop, inherits none, and the loop exits with this shell.
 { while sleep "$pause" >/dev/null 2>&1 && kill -0 $$; do echo; done; } </dev/null 2>/dev/null 8>&- &
 signs=$!
 wait "$worker"
 status=$?
-# bash 4 reports the end of a killed job on its standard error, where that would be taken for the command's message.
+# bash 4 reports a killed job on standard error, where it would look like the command's message.
 exec 4>&2 2>/dev/null
-# The signs end by themselves if the connection is lost. The result must then stay, even if there is no output to fail on.
+# The heartbeat exits if the connection is lost. `echo` then fails, which keeps the result even if the command printed nothing.
 kill "$signs" || echo || exit
 # The files are deleted only after their contents were delivered.
 { [ ! -s "$work.out" ] || tail -c 65536 -- "$work.out"; } && { [ ! -s "$work.err" ] || tail -c 65536 -- "$work.err" >&4; } &&

@@ -24,7 +24,7 @@ class Rights(unittest.TestCase):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.folder = Path(folder.name)
-        # The host's own list of logins stays as it is.
+        # Leave the host's own list of logins unchanged.
         source = Path(PROGRAM).read_text().replace("/var/lib/calico-mesos-install", folder.name)
         (self.folder / "program").write_text(source)
 

@@ -1,7 +1,8 @@
 # shellcheck shell=sh
-# Keeps what the next changes replace, and has systemd undo them after a time, or at the next boot, unless confirm.sh comes
-# first. $1: the folder for state, $2: the time in seconds, $3: the script that undoes them. Standard input: a line for each
-# thing to keep, `file PATH`, `sysctl KEY`, `unit NAME` or `firewall`.
+# Saves the state that the next changes replace. Unless confirm.sh runs first, systemd restores it after a delay, or at the next
+# boot.
+# $1: the state directory, $2: the delay in seconds, $3: the undo script.
+# Standard input has one line per item to save: `file PATH`, `sysctl KEY`, `unit NAME` or `firewall`.
 guard=$1/guard new=$1/guard/new unit=calico-mesos-install-undo.service
 fail() {
     printf '%s\n' "$1" >&2

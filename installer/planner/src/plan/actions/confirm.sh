@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# confirm STATE: keeps changes that systemd would undo (see arm.sh). Prints `confirmed`, `undone` if it was too late, or `undoing`
-# if the host is still at it after a minute; nothing if there are no such changes.
+# confirm STATE: cancels the automatic rollback (see arm.sh). Prints `confirmed`, `undone` if it was too late, or `undoing` if the
+# rollback is still running after a minute. Prints nothing if none was scheduled.
 confirm() {
     [ -d "$1/guard" ] || return 0
     said=confirmed waited=0

@@ -1,14 +1,19 @@
 # shellcheck shell=sh
-# Writes and removes files. Standard input: records with tab-separated fields, each followed by SIZE bytes of content.
-#   write SIZE MODE OWNER GROUP BACKUP(1|0) PATH  | block SIZE - - - BACKUP PATH | unblock 0 - - - BACKUP PATH
-#   | remove 0 - - - BACKUP PATH | purge SIZE - - - 0 PATH: a folder with all that is in it, except for the mounts that the content lists
-#   | take-over …: like `write`, and keeps the first original of the file | restore 0 - - - BACKUP PATH: puts it back
-# $1: the state folder, $2: the name of this run's backups, the rest: units that must be restarted, even if this run
-# is interrupted. Prints a line for each completed record. A failure ends the script with a message that names the
-# path; later records are not processed.
-# Many of the folders belong to the users of services. Root therefore enters them through enter.sh, uses names without
-# a path, replaces existing files instead of changing them, and changes a new file's owner while that user cannot
-# access it yet. Requires enter.sh and on_disk.sh.
+# Writes and removes files. Requires enter.sh and on_disk.sh.
+# $1: the state directory, $2: the name of this run's backups, the rest: units that must restart, even if this run is interrupted.
+#
+# Standard input has records with tab-separated fields, each followed by SIZE bytes of content. BACKUP is 1 or 0.
+#   write     SIZE MODE OWNER GROUP BACKUP PATH
+#   take-over SIZE MODE OWNER GROUP BACKUP PATH  like `write`, but saves the original file the first time
+#   restore   0    -    -     -     BACKUP PATH  restores that original
+#   block     SIZE -    -     -     BACKUP PATH
+#   unblock   0    -    -     -     BACKUP PATH
+#   remove    0    -    -     -     BACKUP PATH
+#   purge     SIZE -    -     -     0      PATH  deletes a directory tree, except for the mounts that the content lists
+# Prints a line for each completed record, and exits at the first failure, with the path in the message.
+#
+# Many of the directories belong to service users. The script therefore enters them through enter.sh, uses relative names,
+# replaces files instead of editing them, and sets a new file's owner before that user can access it.
 umask 022
 tab='	' newline='
 '
@@ -23,10 +28,10 @@ if [ $# -gt 0 ]; then
     mkdir -p -- "$path" || fail 'cannot create the directory'
     for unit in "$@"; do : >"$path/$unit" || fail 'cannot write to the directory'; done
 fi
-# The arguments collect the files and folders to sync at the end.
+# The arguments collect the files and directories to sync at the end.
 set --
 
-# go [make]: enters the folder of $path; `make` creates missing folders.
+# go [make]: enters the directory of $path; `make` creates missing directories.
 go() {
     name=./${path##*/}
     [ "$entered" != "${path%/*}/" ] || return 0
@@ -50,11 +55,11 @@ keep_original() {
 keep_backup() {
     if [ "$backup" != 1 ] || ! exists "$name"; then return 0; fi
     copy="$state/backup/$run$path"
-    # A run with several plans may find it changed again.
+    # A run with several plans may back up the same file more than once.
     while exists "$copy"; do copy=$copy~; done
-    # `-R` copies a pipe as a pipe; its content would never end.
+    # `-R` recreates a pipe instead of reading from it forever.
     keep='cp -pPRT'
-    # A folder in the place of a file has to go before the file can come.
+    # A directory at the file's path must be moved out of the way.
     if [ -d "$name" ] && [ ! -L "$name" ]; then keep='mv -T'; fi
     # shellcheck disable=SC2086 # a command with its options
     if ! { mkdir -p -- "${copy%/*}" && chmod 0700 "$state/backup" && $keep -- "$name" "$copy"; }; then
@@ -62,9 +67,9 @@ keep_backup() {
     fi
 }
 
-# Creates the new file where only root can access it: beside the folder, not in it, because Mesos reads every file in
-# a flag folder as a flag. Both must be on the same file system, or the rename would not be atomic. A killed run
-# leaves the file behind; the next run finds it through the list of places. $1: another umask than 077.
+# stage [UMASK]: creates the new file where only root can write. The parent of the target directory is preferred, because Mesos
+# reads every file in a flag directory as a flag. It must be on the same file system, or the rename would not be atomic. If the
+# run is killed, the next one finds the file through the `places` list.
 stage() {
     if [ "$staged" != "$entered" ]; then
         place=$state
@@ -77,7 +82,7 @@ stage() {
         staged=$entered
     fi
     count=$((count + 1)) new=${place%/}/.calico-mesos-install.$$.$count
-    # No program is needed for that, and a host of many files would start hundreds.
+    # Use builtins: a host with many files would otherwise start hundreds of processes.
     umask "${1:-077}"
     set -C
     true >"$new" || fail "cannot create a file in $place"
@@ -96,13 +101,13 @@ note() {
 put() {
     if [ "$ours" = no ]; then
         # The label is determined by the final path, and set before the file is moved into a
-        # folder that others can change.
+        # directory that others can change.
         if [ -e /sys/fs/selinux/enforce ] && context=$(matchpathcon -n -m file "$path" 2>/dev/null); then
             chcon -h -- "$context" "$new" || fail "cannot set the SELinux label $context"
         fi
         [ -L "$new" ] || on_disk "$new" || fail 'cannot sync the file to disk'
         if [ "$place" = "$state" ]; then
-            # `mv` copies to another file system, into a file that it creates itself.
+            # Across file systems, `mv` copies into a file that it creates itself.
             note "$(pwd -P)"
             mv -fT -- "$new" ./.calico-mesos-install.new || fail 'cannot copy the file to its directory'
             new=./.calico-mesos-install.new
@@ -115,7 +120,7 @@ put() {
     return 0
 }
 
-# Whether the file contains a complete block of the tool; without both markers the end of the block is unknown.
+# Whether the file has both markers of the tool's block. With only one, the block's extent is unknown.
 begin='# BEGIN calico-mesos-install' end='# END calico-mesos-install'
 has_block() {
     first=$(grep -nsx -m 1 -- "$begin" "$name" | cut -d : -f 1)
@@ -153,8 +158,8 @@ put_block() {
     put
 }
 
-# A package leaves its service's user behind, for the sake of the data. Without home and data it owns nothing.
-# $1: the deleted folder.
+# drop_users DIR: after DIR is deleted, removes the system users whose home contained it and is now empty. Packages leave these
+# users behind because they own the data.
 drop_users() {
     getent passwd | while IFS=: read -r user _ id _ _ home _; do
         home=${home%/}
@@ -208,7 +213,7 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         go make || fail "$refused"
         [ "$verb" = write ] || keep_original
         keep_backup
-        # The usual file gets its mode at once, unless its folder would hide it from others and the place beside it does not.
+        # An ordinary 0644 file is created with its final mode, unless staging would expose a file that its directory hides.
         mask=077
         [ "$mode $ours $is_open" != '0644 yes yes' ] || mask=022
         stage $mask
@@ -216,7 +221,7 @@ while IFS=$tab read -r verb size mode owner group backup path; do
             said=$(LC_ALL=C exec dd of="$new" bs="$size" count=1 iflag=fullblock 2>&1) || fail "cannot write the file: ${said%%[![:print:]]*}"
             case $said in '1+0 records in'*) ;; *) fail 'the upload is incomplete' ;; esac
         fi
-        # New files of one place are alike.
+        # New files with the same directory and umask have the same owner and mode, so one `stat` is enough.
         [ "${looked_at-}" = "$mask $place" ] || about=$(stat -c '0%a %u:%g' -- "$new") looked_at="$mask $place"
         if [ "$owner:$group ${about#* }" != 'root:root 0:0' ]; then
             chown -- "$owner:$group" "$new" || fail "cannot set owner $owner and group $group"
@@ -266,10 +271,10 @@ while IFS=$tab read -r verb size mode owner group backup path; do
 done
 path='the written files'
 [ $# = 0 ] || on_disk "$@" || fail 'cannot sync to disk'
-# A folder that was made for a file goes with it; one that a package has stays.
+# Remove directories that are now empty, unless a package owns them.
 [ -z "${emptied-}" ] || printf '%s' "$emptied" | tr '\t' '\n' | while read -r folder; do
     while ! rpm -qf -- "$folder" >/dev/null 2>&1 && rmdir -- "$folder" 2>/dev/null; do
-        # So do its empty parents in /etc. Elsewhere one may be the operator's, such as a mount point.
+        # Remove empty parents only in /etc. Elsewhere they may be the operator's, such as a mount point.
         folder=${folder%/*}
         case $folder in /etc/?*) ;; *) break ;; esac
     done

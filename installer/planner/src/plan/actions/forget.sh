@@ -1,12 +1,12 @@
 # shellcheck shell=sh
 # Removes the tool's own files from the host. Backups are kept, because their contents belong to others.
-# $1: the state folder, $2: the upload folder.
+# $1: the state directory, $2: the upload directory.
 for kept in /run/calico-mesos-install/sysctl/*; do
     [ ! -e "$kept" ] || sysctl -q -w "${kept##*/}=$(cat -- "$kept")" || exit
 done
 rm -rf /run/calico-mesos-install || exit
 rm -rf -- "$1/pending" "$1/unfinished" "$1/runs" "$1/original" "$1/passwords" "$1/transfer" "$2" || exit
-# Data that stays is still the tool's after another installation.
+# Remember which remaining data directories the tool created, for a later installation.
 sed -n 's|^ *"\(/.*\)": false,\{0,1\}$|\1|p' "$1/receipt.json" 2>/dev/null | while read -r folder; do
     [ ! -e "$folder" ] || printf '"%s": false\n' "$folder"
 done >"$1/data" || exit

@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154 # shell/hold.sh sets the variables that begin with `hold_`
-# Holds the packages in the arguments and no others. Requires shell/hold.sh and on_disk.sh.
+# Holds exactly the packages in the arguments. Requires shell/hold.sh and on_disk.sh.
 
 # with_hold WORDS: adds the words to the last list of excluded packages in [main], or to a new one at the end of that section.
 with_hold() {
@@ -24,7 +24,7 @@ new=$file.calico-mesos-install
 trap 'rm -f -- "$new" "$new.site"' EXIT
 umask 077
 print_without_hold >"$new.site"
-# The copy has the owner, the mode and the SELinux label of the file.
+# Copy the file to preserve its owner, mode and SELinux label.
 cp -a -- "$file" "$new"
 if [ $# = 0 ]; then cat; else with_hold "$hold_begin $* $hold_end"; fi <"$new.site" >"$new"
 on_disk "$new"

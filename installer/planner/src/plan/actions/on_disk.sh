@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# on_disk PATH…: syncs files and folders to disk, so that they are complete after a power cut. Older
-# versions of `sync` accept no paths and would write out everything, which takes minutes on a busy host;
-# there `dd` syncs each path as its output, which is opened for reading only.
+# on_disk PATH…: syncs files and directories, so that they survive a power loss. Older versions of `sync` accept no paths and
+# flush everything, which takes minutes on a busy host. With those, `dd` syncs each path, opened read-only as its output.
 on_disk() {
     [ -n "${syncs-}" ] || case $(sync --help 2>/dev/null) in *--data*) syncs=yes ;; *) syncs=no ;; esac
     if [ "$syncs" = yes ]; then sync -- "$@"; return; fi

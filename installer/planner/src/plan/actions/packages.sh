@@ -10,14 +10,14 @@
 #   end  the last record, without which nothing is changed
 # Exits with 75 (EX_TEMPFAIL) before any change if another dnf, yum or rpm is running.
 # Requires enter.sh, has_digest.sh and shell/hold.sh.
-# $1: the state folder, the rest: units that must be restarted, even if this run is interrupted.
+# $1: the state directory, the rest: units that must be restarted, even if this run is interrupted.
 state=$1
 shift
 tab=$(printf '\t')
 fail() { printf '%s\n' "$1" >&2; exit "${2:-1}"; }
 manager=$(command -v dnf || command -v yum) || fail 'neither dnf nor yum is installed' 127
 
-# The process that holds the lock of rpm's database, which any user can. Without a terminal rpm does not wait for it.
+# Finds the process that holds the rpm database lock, which any user can take. Without a terminal, rpm does not wait for it.
 lock=$(rpm --eval '%_dbpath')/.rpm.lock
 holder() { inode=$(stat -c %i -- "$lock" 2>/dev/null) && awk -v lock=":$inode\$" '$2 == "POSIX" && $6 ~ lock { print $5; exit }' /proc/locks; }
 # dnf and yum would wait silently for the processes in their own lock files.
@@ -56,7 +56,7 @@ while IFS=$tab read -r verb a b; do
 done
 [ -n "$whole" ] || fail 'connection lost before the complete package list was received'
 
-# The new build of a package may lack configuration of the old one, which is in use. rpm would remove or rename it.
+# The new build of a package may drop a configuration file that is still in use. Keep a copy, since rpm would remove or rename it.
 kept=$state/configuration
 put_back() {
     [ -d "$kept" ] || return 0
@@ -67,7 +67,7 @@ put_back() {
     done || fail "cannot restore the configuration files of the old packages; they are in $kept"
     rm -rf -- "$kept"
 }
-# After an interrupted run.
+# Restore any files that an interrupted run left.
 put_back
 (umask 077 && mkdir -p -- "$kept") || fail "cannot write to $kept"
 printf '%s' "$expected" | while read -r name _; do rpm -q --configfiles "$name" 2>/dev/null; done | while read -r file; do
@@ -75,8 +75,8 @@ printf '%s' "$expected" | while read -r name _; do rpm -q --configfiles "$name" 
     mkdir -p -- "$kept${file%/*}" && cp -a -- "./${file##*/}" "$kept$file" || exit
 done || fail "cannot write to $kept"
 
-# note_requirements SINCE BEFORE: records for `reset` the packages that were installed besides the expected ones. They are not
-# in the list BEFORE and replace none of it, and were installed after the time SINCE in the same transaction as an expected package.
+# note_requirements SINCE BEFORE: records the newly installed dependencies, for `reset`. These are the packages installed after
+# the time SINCE, in the same transaction as an expected package, that neither are in the list BEFORE nor obsolete one that is.
 note_requirements() {
     new=$(rpm -qa --nodigest --nosignature --qf '%{NAME} %{INSTALLTID}[ %{OBSOLETENAME}]\n' | before=$2 expected=$expected awk -v since="$1" '
         function set(text, names,  list, n) { for (n = split(text, list); n; n--) names[list[n]] }
@@ -88,8 +88,8 @@ note_requirements() {
     [ -z "$new" ] || printf '%s' "$new" >>"$state/requirements"
 }
 
-# remove_unneeded NAME…: removes the installed ones of these packages that no other package needs, directly or indirectly. They
-# are removed together, since they may need each other.
+# remove_unneeded NAME…: removes those of the packages that no other package needs, directly or indirectly. They are removed
+# together, since they may need each other.
 remove_unneeded() {
     all=$(rpm -q --qf 'package %{NAME}\n' "$@" | sed -n 's/^package //p' | sort -u)
     # shellcheck disable=SC2086
@@ -98,7 +98,7 @@ remove_unneeded() {
             users=$(LC_ALL=C rpm -e --allmatches --test "$name" 2>&1 | sed -n 's/.* is needed by (installed) \(.*\)-[^-]*-[^-]*$/\1/p')
             [ -n "$users" ] && printf '%s\n' "$users" | grep -qvxF -- "$all" || echo "$name"
         done)
-        # rpm refuses them only together, for example as two providers of what another package needs. Then all of them stay.
+        # Each could be removed alone but not all together, as with two providers of one dependency. Keep them all.
         [ "$free" != "$all" ] || return 0
         all=$free
     done
@@ -106,8 +106,8 @@ remove_unneeded() {
     [ -z "$all" ] || rpm -e --allmatches $all
 }
 
-# install_all OPTION…: one transaction for $installs. dnf's `install` also downgrades packages; yum has a separate command, and
-# only its shell combines both. That ends with 0 whatever happens, so rpm is asked.
+# install_all OPTION…: installs $installs in one transaction. dnf's `install` also downgrades, but yum needs `yum shell` to do
+# both. That always exits with 0, so the result is checked with rpm.
 # shellcheck disable=SC2086
 install_all() {
     older=$([ "${manager##*/}" != yum ] || for file in $uploads; do
@@ -124,7 +124,7 @@ install_all() {
 lifted=$(lift_hold "$state/unheld.conf") || fail "cannot write to $state"
 [ -z "$lifted" ] || set -- "$@" "$lifted"
 
-# Names and paths of uploads contain no blanks.
+# Package names and upload paths contain no spaces.
 # shellcheck disable=SC2086
 (
     if [ -n "$drops" ]; then rpm -e --nodeps $drops </dev/null || exit; fi

@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# Makes a repository for dnf and yum of a mirror's uploads, in the folder `repository` among them. $1: the upload folder.
+# Publishes a mirror's uploads as a dnf and yum repository in $1/repository. $1: the upload directory.
 # Standard input: tab-separated records.
-#   file PATH CONTENT  a file of the signed metadata, in base64
-#   link PATH UPLOAD  the name that the metadata has for an upload
+#   file PATH CONTENT  a signed metadata file, in base64
+#   link PATH UPLOAD   a symlink to an upload, at the path that the metadata lists
 umask 022
 tab=$(printf '\t')
 cd "$1" && rm -rf repository && mkdir -p repository/repodata || exit

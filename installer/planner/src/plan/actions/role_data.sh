@@ -1,9 +1,12 @@
 # shellcheck shell=bash
-# What `backup` and `restore` do with the data of a role. Requires `enter`.
-# $1: the role's private working folder, $2: a function below, $3: its argument, $4: the role's `entries` with a `/` between them,
-# the rest: for each data folder its name in the backup and its path.
+# Saves and loads a role's data, for `backup` and `restore`. Requires `enter`.
+#   $1    the role's private working directory
+#   $2    one of the functions below
+#   $3    its argument
+#   $4    the role's `entries`, separated by `/`
+#   rest  for each data directory, its name in the backup and its path
 work=$1 operation=$2 argument=$3
-# Not with `<<<`, which bash 4 skips if /tmp is full: no names would mean all entries.
+# Avoid `<<<`: bash 4 skips the command if /tmp is full, and an empty list would select all entries.
 set -f
 # shellcheck disable=SC2206 # it is split at the slashes
 IFS=/ && named=($4) && unset IFS
@@ -19,7 +22,7 @@ fail() {
     exit 1
 }
 
-# in_each_folder FUNCTION: calls FUNCTION NAME PATH ENTRY... in each data folder that exists.
+# in_each_folder FUNCTION: calls FUNCTION NAME PATH ENTRY... in each data directory that exists.
 in_each_folder() {
     local call=$1 entry found
     set -- "${folders[@]}"
@@ -45,12 +48,12 @@ holds_data() {
     [ ${#named[@]} = 0 ] && [ "$1" != lost+found ]
 }
 
-# Without SELinux labels: files get those of their new folder.
+# SELinux labels are not copied, so files inherit those of their new directory.
 copy() { cp -RP --preserve=mode,ownership,timestamps -- "$@"; }
 
 has_tar() { hash tar gzip 2>/dev/null; }
 
-# Minimal installations lack tar. They have the Python of their package manager, which is version 2 for yum.
+# Minimal installations have no tar, but do have the package manager's Python, which is version 2 for yum.
 package_managers_python() {
     local python
     for python in /usr/libexec/platform-python /usr/bin/python3 /usr/bin/python2; do
@@ -59,7 +62,7 @@ package_managers_python() {
     fail 'backups need tar and gzip, or Python: install them on the host'
 }
 
-# compress FOLDER ARCHIVE. A file with several names is stored under each of them, since the tool accepts no hard links.
+# compress DIR ARCHIVE: stores hard links as separate files, since the tool rejects hard links in a backup.
 compress() {
     if has_tar; then
         tar -c -f - --format=gnu --hard-dereference -C "$1" . | nice gzip -1 >"$2"
@@ -70,7 +73,7 @@ with tarfile.open(sys.argv[2], "w:gz", format=tarfile.GNU_FORMAT, compresslevel=
     fi
 }
 
-# extract ARCHIVE FOLDER, with owners and modes.
+# extract ARCHIVE DIR: preserves owners and modes.
 extract() {
     if has_tar; then
         tar -x -z -f "$1" -C "$2"
@@ -121,7 +124,7 @@ save() {
 
 remove() { rm -rf -- "$work"; }
 
-# unpack DIGEST: the tool has checked the paths in the archive with this digest.
+# unpack DIGEST: extracts the archive, if it is the one whose paths the tool has checked.
 unpack() {
     [ "$(sha256sum <"$work/part.tar.gz")" = "$1  -" ] || fail 'the data was corrupted in transfer, or the backup changed during the run'
     rm -rf -- "$work/data" && mkdir -- "$work/data" || exit
@@ -132,10 +135,10 @@ move_entries() {
     [ $# -le 2 ] || { (umask 077 && mkdir -p -- "$aside$2") && mv -- "${@:3}" "$aside$2"; }
 }
 
-# Within one file system, a move needs no room.
+# A move within one file system needs no space.
 add_size_if_elsewhere() { [ "$(stat -c %d .)" = "$device" ] || add_size "$@"; }
 
-# set_aside FOLDER: moves the data to its own path below FOLDER.
+# set_aside DIR: moves the data below DIR, keeping its full path.
 set_aside() {
     local aside=$1 place=$1 kibibytes=0 device free
     until [ -d "$place/" ]; do place=${place%/*}; done
@@ -153,18 +156,18 @@ load() {
     else
         for saved in "$work/data"/*; do load_folder "$saved" "${folders[@]}"; done
     fi
-    # After a power cut, a service must not start with half of its data.
+    # Sync, so that a service does not start with partial data after a power loss.
     remove && sync
 }
 
-# load_folder SAVED [NAME PATH]...: copies a saved folder to the data folder with its name.
+# load_folder SAVED [NAME PATH]...: copies a saved directory to the data directory with its name.
 load_folder() {
     local saved=$1
     shift
     while [ $# -gt 0 ] && [ "$1" != "${saved##*/}" ]; do shift 2; done
     [ $# -gt 0 ] || fail "the backup contains the directory ${saved##*/}, which is no longer in the role's \`data\`: add it there again"
     enter "$2" make || fail "$2: ${refused-}"
-    # Until the copy gives the folder its owner, no other user can put a link in the way.
+    # Keep other users from planting a symlink until the copy sets the directory's owner.
     chown root . && chmod 700 . && copy "$saved/." . || exit
 }
 

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Runs the operator's command. If it fails, the host is not rebooted, so it takes tasks again.
+# Runs the operator's command before a reboot. If it fails, the host is not rebooted, and its units are started again.
 # $1: the command, the rest: the units that were stopped when the host was drained.
 command=$1
 shift

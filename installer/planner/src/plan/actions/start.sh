@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# start: starts or restarts a unit. A unit that systemd has given up on gets another chance, and one that is just
-# starting reads its files again. $1: the state folder, $2: the unit.
+# start: starts or restarts a unit. `reset-failed` clears systemd's start limit, and `restart` makes a unit that is already
+# starting reread its files. $1: the state directory, $2: the unit.
 state=$1 unit=$2
 start() {
     systemctl reset-failed -- "$unit" 2>/dev/null

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Stops and disables a unit, even if its file no longer exists. $1: the state folder, $2: the unit, $3: its cleanup.
+# Stops and disables a unit, even if its file no longer exists. $1: the state directory, $2: the unit, $3: its cleanup script.
 systemctl stop -- "$2" || exit
 (eval "${3-}") </dev/null || exit
 if [ "$(systemctl show -p UnitFileState -- "$2")" != UnitFileState= ]; then systemctl disable -- "$2" || exit; fi

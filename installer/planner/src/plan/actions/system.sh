@@ -3,21 +3,21 @@
 #   module NAME | sysctl KEY VALUE | access NETWORKS | no-access | open KIND WHAT | close KIND WHAT | label TYPE PATH |
 #   unlabel TYPE PATH | permissive
 # KIND is `port`, `protocol` or `rich-rule`, in firewall-cmd's terms. $1: the host's address. Prints a line for each
-# completed record; a failure ends the script, and later records are not processed.
+# completed record, and exits at the first failure.
 tab=$(printf '\t')
-# The ipset of firewalld with the networks that may connect to the cluster's internal ports.
+# The firewalld ipset of networks that may connect to the cluster's internal ports.
 access_set=calico-mesos-install
 fail() { printf '%s\n' "$1" >&2; exit 1; }
 
-# Changes the permanent and the runtime configuration. An existing setting is a success for firewall-cmd.
+# Changes both the permanent and the runtime configuration. firewall-cmd succeeds if the setting already exists.
 firewall() {
     zone=${zone:-$(zone_of "$address")} || fail 'cannot determine the firewalld zone of the host'
     firewall-cmd -q --permanent --zone="$zone" "--$1-$2=$3" || fail "firewall-cmd could not $1 $2 $3 permanently"
     firewall-cmd -q --zone="$zone" "--$1-$2=$3" || fail "firewall-cmd could not $1 $2 $3"
 }
 
-# relabel PATH COMMAND…: runs the command that sets SELinux labels on a path and everything below it. The contents of
-# folders that others than root can write to are skipped: a name in them may be a link by the time it is used.
+# relabel PATH COMMAND…: runs a command that sets SELinux labels on a path and everything below it. It skips the contents of
+# directories that non-root users can write to, where a file could be swapped for a symlink.
 relabel() {
     path=$1
     shift
@@ -31,7 +31,7 @@ relabel() {
 }
 
 # members NETWORKS [--permanent]: makes these networks the only entries of the ipset, and leaves other rules and sets
-# unchanged. Removals come first, because firewalld refuses overlapping networks.
+# unchanged. Removals come first, because firewalld rejects overlapping networks.
 members() {
     now=" $(firewall-cmd ${2:+"$2"} --ipset="$access_set" --get-entries | tr '\n' ' ') "
     for network in $now; do
@@ -52,8 +52,7 @@ access() {
     if has_set; then members "$1"; else firewall-cmd -q --reload; fi
 }
 
-# firewalld refuses a configuration with a rule for a missing ipset, so the remaining rules for it are removed
-# from all zones before the ipset.
+# firewalld rejects a rule that refers to a missing ipset, so first remove such rules from all zones.
 no_access() {
     for file in /etc/firewalld/zones/*.xml; do
         grep -qs "ipset=\"$access_set\"" "$file" || continue
@@ -77,7 +76,7 @@ while IFS=$tab read -r verb a b; do
     case $verb in
     module) modprobe -- "$a" || fail "cannot load the kernel module $a: install the kernel package that provides it" ;;
     sysctl)
-        # Until the next boot, `reset` returns to what it was: see forget.sh.
+        # Save the old value, which `reset` restores unless the host has rebooted (see forget.sh).
         kept=/run/calico-mesos-install/sysctl
         [ -e "$kept/$a" ] || { mkdir -p "$kept" && sysctl -n "$a" >"$kept/$a"; } || fail "cannot write $kept/$a"
         sysctl -q -w "$a=$b" || fail "cannot set the kernel parameter $a to $b"

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Undoes changes that were not confirmed: see arm.sh. $1: the folder for state.
+# Undoes unconfirmed changes (see arm.sh). $1: the state directory.
 cd -- "$1/guard" || exit
 [ -d undoing ] || mv -- armed undoing 2>/dev/null || exit 0
 cd undoing || exit
@@ -10,7 +10,7 @@ done <paths
 while IFS= read -r line; do sysctl -q -w "$line"; done <sysctls
 systemctl daemon-reload
 if [ -e firewall ]; then firewall-cmd -q --reload; fi
-# Units are not waited for: at boot they may have to wait for this one.
+# Do not wait for the units: at boot, they may be waiting for this one.
 while read -r active enabled unit; do
     [ "$enabled" = enabled ] || systemctl disable -q -- "$unit"
     case $active in

@@ -1,15 +1,15 @@
 #!/bin/sh
-# Prepares the current folder as the home of the user `nobody`, with rootless podman. It runs as the first process of
-# namespaces of its own, prints "ready", and ends them with all their containers when its standard input ends.
+# Sets up rootless podman for the user `nobody`, with the current directory as its home. It runs as PID 1 of new namespaces, and
+# prints "ready". When standard input closes, it exits, which kills all their containers.
 set -eu
 
-# The 65,536 ids that useradd gives a new user.
+# The 65,536 subordinate IDs that useradd gives a new user.
 echo nobody:100000:65536 >ids
 mount --bind ids /etc/subuid
 mount --bind ids /etc/subgid
-# crun refuses a mixture of cgroups v1 and v2, so these namespaces see only one of them.
+# crun rejects a mix of cgroups v1 and v2, so hide one of them.
 if mountpoint -q /sys/fs/cgroup/unified; then umount /sys/fs/cgroup/unified; fi
-# podman keeps locks there.
+# podman keeps its locks in /dev/shm.
 mount -t tmpfs none /dev/shm
 
 # The image is almost empty, and gets its programs from this machine.
@@ -28,5 +28,5 @@ END
 chown -hR nobody:nogroup .
 
 echo ready
-# While it waits, the shell also collects orphaned processes.
+# While it waits, the shell also reaps orphaned processes.
 cat

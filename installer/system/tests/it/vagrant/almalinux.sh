@@ -1,14 +1,14 @@
 #!/bin/bash
-# Writes the folder `root`, whose files make a machine of the lab's box pass for AlmaLinux 8: its os-release, and a
-# repository with packages that AlmaLinux's box lacks. Nothing is installed.
+# Creates the directory `root`, whose files make the lab's Vagrant box look like AlmaLinux 8: an os-release file, and a repository
+# of packages that are missing from AlmaLinux's box. Nothing is installed.
 #
-# usage: almalinux.sh [PACKAGE=FILE]...    packages with an empty file, for what only a real compilation would use
+# usage: almalinux.sh [PACKAGE=FILE]...    dummy packages with one empty file, for what only a real compilation would use
 #
-# The programs that fetch and pack are the real ones of this machine, which is Debian 12 as the box is.
+# The programs that fetch and package sources are copied from this machine, which runs Debian 12 like the box.
 set -euo pipefail
 umask 022
 
-# program PACKAGE NAME: adds a program, which finds its libraries in a folder of its own.
+# program PACKAGE NAME: adds a program, with its libraries in a private directory.
 program() {
     local file own=/opt/$2
     file=/usr/bin/$2
@@ -17,7 +17,7 @@ program() {
     printf '#!/bin/sh\nLD_LIBRARY_PATH=%s exec %s "$@"\n' "$own" "$own/$2" | install -D /dev/stdin "files/$1$file"
 }
 
-# hidden PACKAGE NAME...: adds programs that the box has out of sight.
+# hidden PACKAGE NAME...: adds programs that are hidden in the box.
 hidden() {
     mkdir -p "files/$1/usr/bin"
     for name in "${@:2}"; do
@@ -53,5 +53,5 @@ createrepo_c --quiet --no-database root/srv/appstream
 mkdir -p root/etc/yum.repos.d root/usr/lib/rpm/macros.d
 printf '%s\n' '[appstream]' name=AppStream baseurl=file:///srv/appstream gpgcheck=0 >root/etc/yum.repos.d/appstream.repo
 printf '%s\n' ID=almalinux 'ID_LIKE="rhel centos fedora"' VERSION_ID=8.10 >root/etc/os-release
-# AlmaLinux's systemd brings this file.
+# On AlmaLinux, systemd provides this file.
 touch root/usr/lib/rpm/macros.d/macros.systemd
