@@ -1,4 +1,4 @@
-"""Makes lab hosts as harsh as servers: a power loss drops unsynced writes, memory and disks change size, and mounts fail."""
+"""Makes lab hosts fail like real servers: a power loss drops unsynced writes, memory and disks change size, and mounts fail."""
 
 import os
 import pathlib
@@ -8,7 +8,7 @@ import subprocess
 from lab import Lab
 
 GIB = 1 << 30
-# By kind of host: the data directory that is on a mount of its own.
+# The data directory that has its own mount, by kind of host.
 OWN_MOUNT = {"master": "etcd", "agent": "mesos"}
 MOUNT_UNIT = """[Unit]
 AssertPathExists=/var/lib/.disks/attached
@@ -19,7 +19,7 @@ Options=bind
 [Install]
 WantedBy=multi-user.target
 """
-# Hosts share the machine's kernel. Mesos asks sysinfo(2) for the size of memory, and its stub sysconf(3).
+# Hosts share the machine's kernel, so the memory size is faked: Mesos calls sysinfo(2), and its stub sysconf(3).
 LESS_MEMORY = """#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <sys/syscall.h>
@@ -102,7 +102,7 @@ class Hardware:
         call("xfs_growfs", self.var_lib(host))
 
     def remove_memory(self, host: str, mib: int) -> None:
-        """Programs that start from now on see so much less than the machine has."""
+        """Reduces the memory size that newly started programs see."""
         library = f".disks/less-memory-{mib}.so"
         call("cc", "-shared", "-fPIC", f"-DMIB={mib}L", "-o", self.var_lib(host) / library, "-x", "c", "-", text=LESS_MEMORY)
         self.lab.on(host, f"mv /var/lib/{library} /usr/lib/less-memory.so && echo /usr/lib/less-memory.so >/etc/ld.so.preload")

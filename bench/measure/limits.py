@@ -1,4 +1,4 @@
-"""What inventories with a mistake on every host cost, and the refusal of files beyond the limits."""
+"""Measures `validate` on inventories with an error on every host, and on files that exceed the limits."""
 
 import os
 import pathlib
@@ -7,7 +7,7 @@ import subprocess
 HEAD = ('[cluster]\nname = "limits"\nrelease = "lab"\ncontainerizers = ["mesos"]\n\n'
         '[[hosts]]\nname = "master"\naddress = "10.0.0.1"\nroles = ["master"]\n')
 CORRECT = "correct"
-# What is replaced in each host.
+# The text replacement that causes each error in a host's table.
 MISTAKES = {
     CORRECT: ("", ""),
     "a misspelt key": ("address", "adress"),
@@ -30,7 +30,7 @@ def inventory(count: int, right: str, wrong: str) -> str:
 
 
 def policy(groups: int, rules: int) -> str:
-    """An inventory with so many net-groups, and so many rules in each."""
+    """An inventory with the given numbers of netgroups, and of rules in each."""
     def table(group: int) -> str:
         inbound = [f"allow tcp from netgroup g{(group + rule) % groups} to ports {8000 + rule}" for rule in range(rules - 2)]
         return f"[netgroups.g{group}]\ninbound = {inbound}\noutbound = ['deny tcp to hosts @master ports 2181', 'allow']\n"
@@ -38,7 +38,7 @@ def policy(groups: int, rules: int) -> str:
 
 
 def validate(tool: pathlib.Path, file: pathlib.Path, text: str, times: int = 1, expected: int = 2) -> dict[str, float]:
-    """The processor time and the MiB of `validate` for a file that has `text` so many times."""
+    """The CPU time and memory (MiB) of `validate` for a file that repeats `text`."""
     with file.open("w") as opened:
         opened.writelines(text for _ in range(times))
     process = subprocess.Popen([tool, "validate", file], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -49,7 +49,7 @@ def validate(tool: pathlib.Path, file: pathlib.Path, text: str, times: int = 1, 
 
 
 def measure(tool: pathlib.Path, folder: pathlib.Path) -> dict[str, object]:
-    """The figures of each mistake with 1,000 and with 10,000 hosts, of each refusal, and of a large policy."""
+    """The figures for each error with 1,000 and 10,000 hosts, for each rejected file, and for a large policy."""
     file = folder / "limits.toml"
     rack = '[[hosts]]\nname = "r{0}-{{1..10000}}"\naddress = "10.{0}.0.{{1..10000}}"\nroles = ["agent"]\n'
     beyond = {

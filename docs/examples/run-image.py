@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Runs one task from a Docker image in the Mesos containerizer, with an address of Calico.
+"""Runs one task from a Docker image in the Mesos containerizer, with a Calico address.
 
 This is an example of a framework for Mesos 0.28. It prints each state of the task, and the task's output once it has
-ended. It exits with 0 if the task finished, and with 1 otherwise. Ctrl-C ends the task; a restart of the master ends only
+exited. It exits with 0 if the task finished, and with 1 otherwise. Ctrl-C kills the task; a master restart stops only
 this program.
 """
 
@@ -28,7 +28,7 @@ HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Failure(Exception):
-    """A reason to give up, in words for the user."""
+    """A fatal error, with a message for the user."""
 
 
 def task_info(options: argparse.Namespace, offer: Json) -> Json:
@@ -52,7 +52,7 @@ def task_info(options: argparse.Namespace, offer: Json) -> Json:
 
 
 class Framework:
-    """A subscription to the scheduler API. The master ends the framework's tasks when the connection closes."""
+    """A subscription to the scheduler API. The master kills the framework's tasks when the connection closes."""
 
     def __init__(self, master: str, user: str) -> None:
         self.master = master
@@ -126,7 +126,7 @@ def show_output(offer: Json) -> None:
 
 
 def run(options: argparse.Namespace) -> bool:
-    """Launches the task on the first offer that fits, waits for its end, and returns whether it finished."""
+    """Launches the task on the first offer that fits, waits for it to exit, and returns whether it finished."""
     framework = Framework(options.master, options.user)
     show("Waiting for an offer")
     events = framework.events("OFFERS", "UPDATE")

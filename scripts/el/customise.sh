@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Makes the lab's base image resemble a minimal Enterprise Linux; runs inside it.
 #
-# $1: 8 or 9; $2: the names of the packages in /usr/lib/el, one a line
+# $1: 8 or 9; $2: the names of the packages in /usr/lib/el, one per line
 set -eu
 version=$1 packages=$2
 el=/usr/lib/el
@@ -14,7 +14,7 @@ with-debian apt-get clean
 rm -rf /var/lib/apt/lists/*
 replaced=$(grep -vx 'openjdk\|python' <<<"$packages" | with-debian xargs dpkg-query -L | sed -En 's,^(/usr)?/bin/,,p')
 
-# package NAME VERSION [PROGRAM]: builds a package with the tags on standard input, and with a link to a program of conda-forge.
+# package NAME VERSION [PROGRAM]: builds a package from the spec tags on standard input, with a symlink to a conda-forge program.
 package() {
     {
         printf '%s\n' "Name: $1" "Version: $2" 'Release: 2' 'License: none' 'Summary: none' 'BuildArch: noarch'
@@ -39,19 +39,19 @@ mv "$work"/RPMS/noarch/{java,python3}-* $repository
 with-debian createrepo_c --quiet --no-database $repository
 rm -r "$work"
 
-# Debian 11 has /bin beside /usr/bin.
+# Merge /usr, which Debian 11 has not done.
 for folder in /bin /sbin /lib /lib64; do
     [ ! -L $folder ] || continue
     mkdir -p /usr$folder
-    # Some links only lead from one to the other.
+    # Remove symlinks that only point to the same path under /usr.
     find $folder -lname "/usr$folder/*" -printf '%p\t%l\n' | awk '"/usr" $1 == $2 { print $1 }' | xargs -r rm
     cp -al --remove-destination $folder/. /usr$folder
-    # No program starts between the removal of /lib and its link, so one process does both.
+    # No program can start while /lib is missing, so one process both removes it and creates the symlink.
     /usr/bin/python3 -c 'import os, shutil, sys; shutil.rmtree(sys.argv[1]); os.symlink("usr" + sys.argv[1], sys.argv[1])' $folder
     hash -r
 done
 
-# dnf, firewalld and the stand-ins keep Debian's Python, by the name that it has where the stand-ins are built.
+# dnf, firewalld and the stubs keep using Debian's Python, under its name on the machine that builds the stubs.
 [ -e /usr/bin/python3.11 ] || ln -s "$(readlink /usr/bin/python3)" /usr/bin/python3.11
 grep -rlI '^#! \?/usr/bin/python3' /usr/bin /usr/sbin /usr/local/libexec | xargs sed -Ei '1s,python3( |$),python3.11\1,'
 rm /usr/bin/python3
@@ -61,7 +61,7 @@ ln -s $el/bin/python3 /usr/libexec/platform-python
 for program in $replaced; do
     [ ! -e "$el/bin/$program" ] || ln -sf "$el/bin/$program" /usr/bin/
 done
-# Without /proc, as when a host is prepared, bash does not find the libraries beside it.
+# Without /proc, as when a host is prepared, bash cannot find libraries relative to its own path.
 [ ! -e $el/lib/libreadline.so.7 ] || ln -s $el/lib/libreadline.so.7 /usr/lib/
 rm /usr/sbin/*tables-legacy*
 
@@ -97,7 +97,7 @@ EOF
 systemctl enable --quiet sshd.service lab-interfaces.service
 systemctl mask --quiet wpa_supplicant.service
 
-# As in the base image, every host gets its own.
+# As in the base image, every host generates its own machine ID.
 : >/etc/machine-id
 rm -f /var/lib/dbus/machine-id
 touch /etc/.updated /var/.updated

@@ -2,14 +2,14 @@
 # Turns the lab's base image into a machine with Debian's kernel; runs inside it. $1: the public key for logins
 set -eu
 export DEBIAN_FRONTEND=noninteractive
-# Only what finds the disks and the network: emulation unpacks slowly.
+# Include only the disk and network drivers, since unpacking is slow under emulation.
 mkdir -p /etc/initramfs-tools/conf.d /usr/share/initramfs-tools/modules.d
 printf '%s\n' MODULES=list COMPRESS=gzip >/etc/initramfs-tools/conf.d/small
 printf '%s\n' virtio_pci virtio_blk virtio_net ext4 >/usr/share/initramfs-tools/modules.d/small
 with-debian apt-get -qq update
 with-debian apt-get -qq install --no-install-recommends linux-image-cloud-amd64 selinux-policy-default systemd-container
 
-# Debian's policy has no type for the files of containers. Red Hat's has one with a second name, by which the roles know it.
+# Debian's policy has no type for container files. Add Red Hat's, with the alias that the roles use.
 cat >/tmp/container_files.cil <<'END'
 (type container_file_t)
 (roletype object_r container_file_t)

@@ -2,8 +2,8 @@
 # Written by calico-mesos-install: change the inventory, not this file.
 """Compares Calico's endpoints of this host with Docker's containers. Runs with Python 3.6 and later.
 
-usage: docker-endpoints containers          prints the ids of the running containers on Calico's networks
-       docker-endpoints leaked ETCD HOST    prints the addresses of endpoints whose containers have ended
+usage: docker-endpoints containers          prints the IDs of the running containers on Calico's networks
+       docker-endpoints leaked ETCD HOST    prints the addresses of endpoints whose containers have exited
        docker-endpoints release ETCD HOST   deletes these endpoints and Docker's records of them, and releases their addresses
 
 ETCD is ADDRESS:PORT of the relay to etcd, and HOST is this host's name in Calico.
@@ -20,7 +20,7 @@ from typing import Any, Dict, Iterator, List, Set, Tuple
 DOCKER = "/var/run/docker.sock"
 DRIVER = "/run/docker/plugins/calico.sock"
 STORE = "/v2/keys/docker/network/v1.0"
-# In seconds. Docker answers about a starting container only when it has found the driver, for which it tries for 30 s.
+# In seconds. Inspecting a starting container blocks while Docker looks for the driver, which can take 30 s.
 TIMEOUT = 40
 
 # The addresses of each endpoint, by its key in etcd.
@@ -28,16 +28,16 @@ Endpoints = Dict[str, List[str]]
 
 
 class Failure(Exception):
-    """A server gave no usable answer. Nothing may be concluded from that."""
+    """A server gave no usable response, so the state is unknown."""
 
 
 def ask(server: str, path: str, body: Any = None, may_be_missing: bool = False, method: str = "GET") -> Any:
-    """Returns the JSON answer of a Unix socket or of ADDRESS:PORT; None for what may be missing, and is, or has changed."""
+    """Returns the JSON response from a Unix socket or ADDRESS:PORT. With `may_be_missing`, a missing or changed item gives None."""
     method, content = (method, "") if body is None else ("POST", json.dumps(body))
     request = f"{method} {path} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {len(content)}\r\n\r\n{content}"
     address, _, port = server.partition(":")
     try:
-        # http.client knows no Unix sockets.
+        # http.client does not support Unix sockets.
         with socket.socket(socket.AF_INET if port else socket.AF_UNIX) as connection:
             connection.settimeout(TIMEOUT)
             connection.connect((address, int(port)) if port else address)
@@ -54,7 +54,7 @@ def ask(server: str, path: str, body: Any = None, may_be_missing: bool = False, 
 
 
 def values(node: Dict[str, Any]) -> Iterator[Tuple[str, str]]:
-    """Yields the keys and values in a tree of etcd."""
+    """Yields the keys and values in an etcd tree."""
     if "value" in node:
         yield node["key"], node["value"]
     for child in node.get("nodes", []):
@@ -78,14 +78,14 @@ def endpoint_ids(containers: List[Dict[str, Any]]) -> Set[str]:
 
 
 def running_containers() -> List[Dict[str, Any]]:
-    """Inspects each container. Unlike the list, that waits for one which is just starting or ending."""
+    """Inspects each container. Unlike listing, this waits for a container that is starting or exiting."""
     listed = ask(DOCKER, "/containers/json?all=1")
     inspected = [ask(DOCKER, f"/containers/{container['Id']}/json", may_be_missing=True) for container in listed]
     return [container for container in inspected if container and container["State"]["Running"]]
 
 
 def leaked(etcd: str, host: str) -> Endpoints:
-    """Returns the endpoints that exist both before and after Docker says that no container has them."""
+    """Returns the endpoints that exist both before and after Docker reports that no container has them."""
     folder = f"/calico/v1/host/{host}/workload/libnetwork"
     suspects = {os.path.basename(key) for key in endpoints(etcd, folder)}
     if not suspects:
@@ -109,7 +109,7 @@ def count_down(etcd: str, network: str) -> None:
 
 
 def forget(etcd: str, endpoint: str) -> None:
-    """Deletes Docker's own record. Docker gives up on it if etcd is down when it starts after a crash."""
+    """Deletes Docker's own record, which Docker leaves behind if etcd is down when it starts after a crash."""
     networks = ask(etcd, f"{STORE}/endpoint?quorum=true", may_be_missing=True)
     for node in networks["node"].get("nodes", []) if networks else []:
         network = os.path.basename(node["key"])
@@ -118,7 +118,7 @@ def forget(etcd: str, endpoint: str) -> None:
 
 
 def release(etcd: str, host: str) -> None:
-    """Makes the calls to the driver that Docker has missed. The endpoint goes last, so that a repetition finds it."""
+    """Makes the driver calls that Docker missed. The endpoint is deleted last, so that a retry still finds it."""
     for key, addresses in leaked(etcd, host).items():
         # Docker or an operator may have released an address already, and a task on any host may have it by now.
         taken = {address for other, own in endpoints(etcd, "/calico/v1/host").items() if other != key for address in own}
@@ -134,13 +134,13 @@ def release(etcd: str, host: str) -> None:
 def main(verb: str = "", *arguments: str) -> None:
     if verb == "containers" and not arguments:
         for container in running_containers():
-            # The interface tells even while etcd, which has Docker's networks, is down.
+            # Checking the interface works even while etcd, which stores Docker's networks, is down.
             if any(os.path.exists(f"/sys/class/net/cali{own[:11]}") for own in endpoint_ids([container])):
                 print(container["Id"])
     elif verb == "leaked" and len(arguments) == 2:
         print(*sorted(address for addresses in leaked(*arguments).values() for address in addresses))
     elif verb == "release" and len(arguments) == 2:
-        # The driver's start and an `apply` must not both release one address. Only root can open this folder.
+        # The lock keeps a starting driver and `apply` from releasing the same address. Only root can open this directory.
         fcntl.flock(os.open(os.path.dirname(DRIVER), os.O_RDONLY), fcntl.LOCK_EX)
         release(*arguments)
     else:

@@ -1,9 +1,9 @@
 #!/usr/bin/python3 -I
 # Written by calico-mesos-install: change the inventory, not this file.
-"""Passes a call of net-modules on to Calico's plugin, and completes the network of a new task. Runs with Python 3.6 and later.
+"""Forwards a net-modules call to Calico's plugin, and completes a new task's network setup. Runs with Python 3.6 and later.
 
-The plugin leaves the task's loopback down, without which it reaches neither 127.0.0.1 nor its own address, and passes no health check.
-It also opens only the host's first address to the task, which need not be that of the agent.
+The plugin leaves the task's loopback interface down, so the task cannot reach 127.0.0.1 or its own address, and health checks fail.
+It also allows traffic only with the host's first address, which may not be the agent's.
 """
 
 import http.client
@@ -18,7 +18,7 @@ Json = Dict[str, Any]
 MODULES = "/calico/modules.json"
 SETTINGS = "/etc/sysconfig/calico"
 PROFILES = "/v2/keys/calico/v1/policy/profile"
-# The key of a rule that names the other side, by direction.
+# The rule key that holds the peer's network, by direction.
 PEER = {"inbound_rules": "src_net", "outbound_rules": "dst_net"}
 
 
@@ -36,7 +36,7 @@ def setting(name: str) -> str:
 
 
 def etcd(method: str, path: str, value: Optional[Json] = None) -> Json:
-    """Returns the JSON that the key has afterwards."""
+    """Returns the key's JSON value after the request."""
     body = None if value is None else urllib.parse.urlencode({"value": json.dumps(value)})
     connection = http.client.HTTPConnection(setting("ETCD_AUTHORITY"), timeout=20)
     connection.request(method, path, body, {"Content-Type": "application/x-www-form-urlencoded"})
@@ -51,7 +51,7 @@ def raise_loopback(pid: int) -> None:
 
 
 def lacks(rules: List[Json], wanted: Json) -> bool:
-    """Whether the rule is missing among rules of its own form. Any others are an operator's, and stay as they are."""
+    """Whether the rule is missing from a list of rules of the same form. Any other list is an operator's, and is left alone."""
     has_same_form = all(rule.keys() == wanted.keys() and rule["action"] == "allow" for rule in rules)
     return bool(rules) and has_same_form and wanted not in rules
 

@@ -4,7 +4,7 @@ The argument is `read` or `write`, and descriptor 3 has the request as JSON.
 
 read   {"networks": BOOL, "tasks": BOOL} prints {"policy": ...}, or {"error": CAUSE}. It changes nothing.
 write  {"write": [PROFILE], "remove": [NAME]} can be repeated after an interruption. A profile is Calico's JSON of rules, with
-       `tags`. As a name or a tag, `network NAME` stands for the id of that network.
+       `tags`. As a name or a tag, `network NAME` stands for that network's ID.
 """
 
 import http.client
@@ -23,7 +23,7 @@ PROFILES = ROOT + "/policy/profile"
 NETWORKS = "/docker/network/v1.0/network"
 NETWORK = "network "
 DRIVER = "calico"
-# Seconds for each request. The tool waits 20 for all of a read.
+# Request timeouts in seconds. The tool allows 20 s for a whole read.
 TIMEOUTS = {"read": 8, "write": 60}
 
 
@@ -32,12 +32,12 @@ class Failed(Exception):
 
 
 def exchange(service: str, connection: http.client.HTTPConnection, method: str, path: str, body: Optional[str], kind: str) -> Any:
-    """Returns the JSON of the answer, or None if what is read or removed does not exist."""
+    """Returns the JSON response, or None if the target of a GET or DELETE does not exist."""
     try:
         connection.request(method, path, body, {"Content-Type": kind})
         response = connection.getresponse()
         text = response.read().decode(errors="replace")
-        # etcd without its API of version 2 says 404 too, but not in JSON.
+        # etcd also returns 404 if its v2 API is disabled, but without a JSON body.
         if response.status == 404 and method in ("GET", "DELETE") and text.startswith("{"):
             return None
         if response.status >= 300:
@@ -106,10 +106,10 @@ def has_networks_of_docker() -> bool:
 
 
 def read_networks() -> Tuple[Dict[str, str], Dict[str, str]]:
-    """Returns the names of Calico's networks by id, and why each other name cannot be used."""
+    """Returns the names of Calico's networks by ID, and why each other name cannot be used."""
     by_name: Dict[str, List[Json]] = {}
     listed = docker("GET", "/networks")
-    # A Docker that does not reach etcd lists its local networks, and reports no error.
+    # If Docker cannot reach etcd, it lists only its local networks, and reports no error.
     if all(network["Scope"] != "global" for network in listed) and has_networks_of_docker():
         raise Failed("Docker lists none of the networks that it has in etcd: see `journalctl -u docker`")
     for network in listed:
@@ -135,7 +135,7 @@ def read(request: Json) -> Json:
 
 
 def create_network(name: str) -> str:
-    """Creates a network for all hosts, and returns its id. Docker refuses a name that is taken."""
+    """Creates a network for all hosts, and returns its ID. Docker rejects a name that is taken."""
     ipam = {"Driver": DRIVER, "Config": []}
     return docker("POST", "/networks/create", {"Name": name, "Driver": DRIVER, "IPAM": ipam, "CheckDuplicate": True})["Id"]
 
@@ -152,7 +152,7 @@ def with_ids(value: Any, ids: Dict[str, str]) -> Any:
 
 
 def write_profile(profile: Json) -> None:
-    """Both directions are in one key, so Felix never sees a part of a change. Rules come first: tags give access to others."""
+    """Both directions are in one key, so Felix never sees a partial change. Rules come first: tags give access to others."""
     folder, tags = f"{PROFILES}/{profile['id']}", profile.pop("tags")
     etcd("PUT", folder + "/rules", profile)
     etcd("PUT", folder + "/tags", tags)
@@ -174,7 +174,7 @@ def remove(names: List[str], ids: Dict[str, str]) -> None:
 
 
 def write(request: Json) -> None:
-    # A host without Docker gets no request that names a network.
+    # Query Docker only if the request refers to a network, which it never does on a host without Docker.
     names = read_networks()[0] if f'"{NETWORK}' in json.dumps(request) else {}
     ids = {NETWORK + name: network_id for network_id, name in names.items()}
     for name in (profile["id"] for profile in request["write"]):

@@ -1,14 +1,14 @@
 # shellcheck shell=bash disable=SC2034 # functions return their results in variables
-# Questions without an answer, and answers that several scripts share. The other half is in facts/questions.sh of the tool.
+# Unknown results, and results that several scripts share. The counterpart is installer/facts/src/questions.sh.
 
-# unknown CAUSE: ends the script without an answer.
+# unknown CAUSE: exits the script with an unknown result.
 unknown() {
     no_answer "$1"
     exit
 }
 
-# no_answer CAUSE: fails with 75 (EX_TEMPFAIL of sysexits.h). The question that is being asked is unknown then, even if this is
-# a subshell whose status nobody looks at.
+# no_answer CAUSE: marks the current query as unknown, and returns 75 (EX_TEMPFAIL). This works even in a subshell whose status is
+# ignored.
 no_answer() {
     local cause=${1:0:300}
     cause=${cause//[![:print:]]/ }
@@ -16,8 +16,8 @@ no_answer() {
     return 75
 }
 
-# once FUNCTION [ARGUMENT…]: sets $shared to the output of a function, and returns its status. Of the scripts that make the same
-# call in one gathering, the first runs it, and the others wait for its result.
+# once FUNCTION [ARGUMENT…]: sets $shared to a function's output, and returns its status. If several scripts in a batch make the
+# same call, the first runs it, and the others wait for its result.
 once() {
     local pipes=PIPES_OF_$1 lock store status length call="$*" kept=''
     if [ -z "${!pipes-}" ]; then
@@ -31,11 +31,11 @@ once() {
     if [ "${kept:0:${#call}+1}" = "$call:" ]; then
         shared=${kept:${#call}+1}
     else
-        # Under `set -e`, a failure must not end the script while it has the lock.
+        # Under `set -e`, a failure must not exit the script while it holds the lock.
         shared=$(UNKNOWN_TO=/dev/fd/99 && "$@" 99>&1) && status=0 || status=$?
     fi
     kept=$call:$shared
-    # More than a pipe holds would block.
+    # Writing more than the pipe's capacity would block.
     if [ ${#kept} -lt 56000 ]; then printf '%s %s\n%s' "$status" ${#kept} "$kept"; else echo; fi >&"$store"
     echo >&"$lock"
     [[ $shared == *"$UNKNOWN_MARK"* ]] || return "$status"

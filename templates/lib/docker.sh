@@ -1,9 +1,9 @@
 # shellcheck shell=bash disable=SC2154 # functions return their results in variables
-# Docker's API. Its client would cost several times as much.
+# Requests to the Docker API. The `docker` client would be several times slower.
 
-# ask_docker PATH…: prints the answers, without those that are "not found"; fails with 4 if all are.
+# ask_docker PATH…: prints the responses, except for "not found". Returns 4 if nothing is found.
 ask_docker() {
-    # With docker.socket, a question would start the daemon.
+    # With docker.socket, a request would start the daemon.
     unit_runs docker.service || no_answer 'Docker is not running' || return
     curl_bodies Docker -i --unix-socket /var/run/docker.sock "${@/#/http://docker}"
 }
@@ -13,18 +13,18 @@ ask_docker() {
 docker_state() {
     {
         ask_docker '/images/json?digests=1' /containers/json /containers/calico-node/json || exit
-        # For /version the daemon would start two programs.
+        # Take the version from a header, since /version makes the daemon start two programs.
         [[ $http_head =~ Server:\ Docker/([[:alnum:].+~_-]+) ]] && printf '{"Version":"%s"}' "${BASH_REMATCH[1]}"
     } | json_rows 'daemon . /Version' 'image /* /RepoTags/* /RepoDigests/*' 'process . /Name /State/Pid' \
         'container /* /Names/* /NetworkSettings/Networks/*/EndpointID /Id'
 }
 
-# image_digests IMAGE: prints the digest of an image on this host and, if another one is recorded for its tag, also that.
+# image_digests IMAGE: prints the local image's digest, followed by the digest recorded for its tag if that differs.
 image_digests() {
     local name=${1%%@*} recorded='' present=() line digest
     read -r recorded 2>/dev/null <"${IMAGE_RECORDS:-/var/cache/calico-mesos-install/images}/${name//\//_}"
     [[ ${name##*/} == *:* ]] || name+=:latest
-    # Docker leaves these out of the names that it lists.
+    # Docker omits these prefixes when it lists images.
     name=${name#docker.io/} name=${name#library/}
     shared=''
     if unit_runs docker.service; then once docker_state || return; fi

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # functions return their results in variables
-# The users of version 2 of etcd's API, as lines `USER ROLES`: the roles are JSON in one fixed form, separated by commas.
+# etcd's v2 users, as `USER ROLES` lines. ROLES is a comma-separated list of JSON objects in a canonical form.
 
-# etcd_users: prints the users but root that are in the answer to /v2/auth/users on standard input.
+# etcd_users: reads a /v2/auth/users response from standard input, and prints all users except root.
 etcd_users() {
     local rows line roles=''
     rows=$(json_rows 'role /users/*/roles/* /role /permissions/kv/read/* /permissions/kv/write/*' 'user /users/* /user') || return
@@ -18,7 +18,8 @@ etcd_users() {
     done
 }
 
-# etcd_wanted_users RIGHTS CLIENTS: prints the users for `ensembles.etcd.rights` as JSON, and for the words of `etcd_clients`.
+# etcd_wanted_users RIGHTS CLIENTS: prints the desired users, given `ensembles.etcd.rights` as JSON and the words of
+# `etcd_clients`.
 etcd_wanted_users() {
     local rows line client
     rows=$(printf %s "$1" | json_rows '- /* /all /read/* /write/* /users/*') || return
@@ -40,8 +41,8 @@ etcd_wanted_users() {
     done
 }
 
-# etcd_users_with KEYS USER…: prints users with these keys, in which `&` is the user's name. A role is named after its user and
-# its keys, so that a user changes from one role to another in one step.
+# etcd_users_with KEYS USER…: prints users with access to KEYS, in which `&` stands for the user's name. A role is named after its
+# user and keys, so that a user can switch roles atomically.
 etcd_users_with() {
     local sum user
     sum=$(printf %s "$1" | cksum)

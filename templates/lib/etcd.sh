@@ -1,8 +1,8 @@
 # shellcheck shell=bash disable=SC2154 # functions return their results in variables
 # Requests to etcd.
 
-# ask_etcd URL [CURL ARGUMENT…]: prints an answer of version 2 of the API; fails with 4 if it is "not found". For https, the
-# certificates are those in the folder $ETCD_TLS, or else the member's, or else those of the host's clients.
+# ask_etcd URL [CURL ARGUMENT…]: prints a v2 API response, or returns 4 for "not found". For https, it uses the certificates in
+# $ETCD_TLS if set, otherwise the member's, otherwise the host's client certificates.
 ask_etcd() {
     local folder=${ETCD_TLS:-/etc/etcd/tls} tls_options=()
     [ -n "${ETCD_TLS-}" ] || [ -s "$folder/ca.pem" ] || folder=/etc/calico/tls
@@ -15,8 +15,8 @@ ask_etcd() {
     fi
 }
 
-# ask_any_member URL,… PATH: `http_ask` with the certificates of the host's clients, for one member after another until one answers
-# or ten seconds are over. Sets $answering_member to its URL.
+# ask_any_member URL,… PATH: calls `http_ask` with the host's client certificates on each member until one responds, for up to ten
+# seconds. Sets $answering_member to that member's URL.
 ask_any_member() {
     local end=$((SECONDS + 10)) asked limit left
     # The first round skips dead members quickly, and the second waits for a busy one.
@@ -32,7 +32,7 @@ ask_any_member() {
     return 1
 }
 
-# etcd_ctl URL ARGUMENT…: runs etcdctl for version 3 of the API, on a member.
+# etcd_ctl URL ARGUMENT…: runs etcdctl with the v3 API, on a member's host.
 etcd_ctl() {
     local tls_options=()
     [[ $1 != https:* ]] || set_tls_options /etc/etcd/tls

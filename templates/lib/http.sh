@@ -1,9 +1,9 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # functions return their results in variables
-# Requests over HTTP. None goes through a proxy.
+# HTTP requests. None uses a proxy.
 
-# http_ask URL [FOLDER [HEADERS]]: sets $http_status and $http_body, and fails if there is no answer within $HTTP_TIMEOUT seconds (5).
-# For https, the folder has ca.pem, and cert.pem and key.pem if any. Headers, each with its CR LF, are sent over plain HTTP only, and
-# are in no argument list.
+# http_ask URL [DIR [HEADERS]]: sets $http_status and $http_body. Fails without a response in $HTTP_TIMEOUT seconds (default: 5).
+# For https, DIR contains ca.pem, and optionally cert.pem and key.pem. HEADERS, each ending in CRLF, are sent only over plain
+# HTTP, and never appear on a command line.
 http_ask() {
     local from line status='' tls_options place=${1#*://} timeout=${HTTP_TIMEOUT:-5}
     # In a UTF-8 locale, the `read` of bash 4.4 stops at the first character that is not ASCII.
@@ -15,8 +15,8 @@ http_ask() {
             set_tls_options "$2"
             exec curl -gsiN --noproxy '*' --connect-timeout 2 -m "$timeout" "${tls_options[@]}" "$1"
         fi
-        # Starting curl costs as much as ten other programs. Some services read only once, and from its second use on, `echo` sends
-        # all lines in one piece.
+        # Avoid curl, which costs as much as ten other programs. Some services read only once, and `echo` sends all lines in one
+        # write only from its second call on.
         printf -v line 'GET %s HTTP/1.0\r\nHost: %s\r\n%s\r\n' "$path" "$authority" "${3-}"
         echo >/dev/null
         exec <>"/dev/tcp/${authority%:*}/${authority##*:}" && echo -n "$line" >&0 && exec cat
@@ -34,9 +34,8 @@ http_ask() {
     [ -n "$http_status" ]
 }
 
-# http_get ADDRESS:PORT PATH [FOLDER]: prints the body of an answer with status 200. Fails with 22 if the request is refused (4xx),
-# and with 1 after other answers or none. If the folder has a ca.pem, TLS is tried first: while a change is rolled out, only some
-# hosts use it. No passwords are sent.
+# http_get ADDRESS:PORT PATH [DIR]: prints the body of a 200 response. Returns 22 for a 4xx, and 1 for any other failure. If DIR
+# contains ca.pem, it tries TLS and then plain HTTP, since only some hosts use TLS during a rollout. It sends no passwords.
 http_get() {
     { [ -s "${3-}/ca.pem" ] && http_ask "https://$1$2" "$3"; } || http_ask "http://$1$2"
     case $http_status in
@@ -46,21 +45,21 @@ http_get() {
     esac
 }
 
-# set_tls_options FOLDER: sets the array $tls_options for curl.
+# set_tls_options DIR: sets the array $tls_options for curl.
 set_tls_options() {
     tls_options=(--cacert "$1/ca.pem")
     [ ! -s "$1/cert.pem" ] || tls_options+=(--cert "$1/cert.pem" --key "$1/key.pem")
 }
 
-# curl_bodies SERVICE ARGUMENT…: makes all requests with one curl, and goes on as `print_bodies`.
+# curl_bodies SERVICE ARGUMENT…: makes all requests with one curl, and passes the responses to `print_bodies`.
 curl_bodies() {
     local fields
     split_fields "$(exec curl -gs --noproxy '*' -m "${HTTP_TIMEOUT:-8}" -w $'\036%{http_code}\036' "${@:2}")" $'\036'
     print_bodies "$1" "${fields[@]}"
 }
 
-# print_bodies SERVICE BODY STATUS…: prints the bodies of successful answers. Fails with 4 if all answers are "not found"; any
-# other status is no answer. Where curl has left the headers before a body, they are the beginning of $http_head.
+# print_bodies SERVICE BODY STATUS…: prints the bodies of successful responses. Returns 4 if all are "not found". Any other status
+# makes the query unknown. If curl included headers, $http_head starts with them.
 print_bodies() {
     local service=$1 body bodies=()
     shift

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# remove_chains CHAINS [RULES [RUNNER]]: removes the chains of iptables whose names match CHAINS, the rules that lead to them, and the rules
-# that match RULES. Both are extended regular expressions. All other rules stay in force. The command RUNNER runs
-# another iptables than the host's: rules of the legacy back end and of nftables are invisible to each other.
+# remove_chains CHAINS [RULES [RUNNER]]: removes the iptables chains whose names match CHAINS, the rules that jump to them, and
+# the rules that match RULES. Both are extended regular expressions. RUNNER is a command that runs an iptables other than the
+# host's, since the legacy and nftables backends cannot see each other's rules.
 remove_chains() (
     for family in ip ip6; do
         changes=$(${3:+"$3"} "${family}tables-save" 2>/dev/null | awk -v chains="^:?($1)$" -v rules=" -[jg] ($1)$|${2:-^$}" '
@@ -11,7 +11,7 @@ remove_chains() (
             $1 == "COMMIT" && deleted flushed != "" { print table "\n" deleted flushed removed "COMMIT" }')
         [ -n "$changes" ] || continue
         printf '%s\n' "$changes" | ${3:+"$3"} "${family}tables-restore" --noflush || exit
-        # Where iptables uses nftables, its first rule has made a table. One with more than empty built-in chains stays.
+        # The nftables backend creates a table with the first rule. Delete it if only empty built-in chains remain.
         frame='^[[:space:]]*(table .*|chain [A-Z]+ [{]|type .* policy accept;|[}])?$'
         for table in $(printf '%s\n' "$changes" | sed -n 's/^\*//p'); do
             content=$(nft list table "$family" "$table" 2>/dev/null) || continue

@@ -1,17 +1,17 @@
 # shellcheck shell=bash
-# Reads JSON from standard input: one document, or several in a row. Input that is empty, cut off or not JSON is no answer.
+# Reads one or more JSON documents from standard input. Empty, truncated or invalid input makes the query unknown.
 # A path is a JSON pointer in which `*` stands for any one key or index: /slaves/*/hostname.
 
-# json_field PATH: prints each string, number and boolean at the path, a line each.
+# json_field PATH: prints each string, number and boolean at the path, one per line.
 json_field() {
     json_rows "- $1 ."
 }
 
-# json_rows 'NAME PATH FIELD…'…: prints a line for each value at a path: the name, and the fields, separated by tabs. A field is a
-# path below that value, or `.` for the value itself. Several values of a field are joined by blanks; a field without any is `-`.
-# The path `.` is the document, and a row without any field is left out, as is the name `-`.
+# json_rows 'NAME PATH FIELD…'…: prints a tab-separated row for each value at PATH, with NAME and the fields. A field is a path
+# below that value, or `.` for the value itself. Multiple values are joined by spaces, and a missing field is `-`. The PATH `.` is
+# the whole document. The NAME `-` is not printed, nor is a row whose fields are all missing.
 json_rows() {
-    # Records end at quotation marks, so they alternate between the structure and a string.
+    # The record separator is the quotation mark, so records alternate between JSON structure and string contents.
     # shellcheck disable=SC2016 # a program of awk
     LC_ALL=C awk '
     function pattern(path) {

@@ -8,7 +8,7 @@ split_lines() {
     lines=("${fields[@]}")
 }
 
-# split_fields TEXT [SEPARATOR]: sets the array $fields to the parts between tabs, or between another character.
+# split_fields TEXT [SEPARATOR]: splits TEXT into the array $fields. The default separator is a tab.
 split_fields() {
     local IFS=${2-$'\t'} options=$-
     set -f

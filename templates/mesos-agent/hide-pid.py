@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -IS
 # Written by calico-mesos-install: change the inventory, not this file.
 # when: {{ cluster.packages is having(package="mesos", below="1.0") and "mesos" not in cluster.provided }}
-"""Copies the output of `docker inspect`, without the processes of containers that are no executors. `mesos-docker` says why."""
+"""Copies the output of `docker inspect`, hiding the PIDs of containers other than executors. `mesos-docker` explains why."""
 
 import json
 import sys
