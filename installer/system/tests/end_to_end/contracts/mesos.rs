@@ -178,8 +178,8 @@ fn a_killed_task_gets_ten_seconds_in_docker_and_three_otherwise(lab: &Lab) {
 }
 
 fn output_is_rotated_also_after_a_restart_of_the_agent(lab: &Lab) {
-    let cmd = "until [ -e /run/write ]; do sleep 0.1; done; seq 1000000; exec sleep 3600";
-    launch(lab, "verbose", json!({"cmd": cmd}));
+    let cmd = "until [ -e /run/write ]; do sleep 0.1; done; seq 1000000 >/dev/stdout; exec sleep 3600";
+    launch(lab, "verbose", json!({"cmd": cmd, "user": "nobody"}));
     restart_agent(lab);
     let sandbox = "cd $(ls -d /var/lib/mesos/slaves/*/frameworks/*/executors/verbose.*/runs/*-*)";
     lab.eventually_on(
