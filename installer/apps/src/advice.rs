@@ -11,6 +11,11 @@ use policy::Kind;
 /// Docker's built-in networks, in which a container has no Calico address.
 const BUILT_IN: [&str; 3] = ["bridge", "host", "none"];
 
+/// Mesos does this recursively, and does not run the container as that user (`updatePersistentVolumes` in
+/// src/slave/containerizer/docker.cpp of 0.28.2).
+pub(crate) const VOLUME_OWNER: &str = "at each start, Mesos gives all files of a volume to the app's `user`, or \
+     else to Marathon's `mesos_user` (docs/volumes.md#owners)";
+
 /// Returns warnings about settings in the definition `app` that are unlikely to work as intended in `cluster`.
 pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     let (id, json) = (app.id(), app.json());
@@ -38,15 +43,27 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
              name"
         ));
     }
-    let has_volume =
-        items(&json["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object());
-    if has_volume && marathon_role(cluster).is_none() {
+    if has_volume(json) && marathon_role(cluster).is_none() {
         warnings.push(format!(
             "{id} has a persistent volume, which Marathon can reserve only if `mesos_role` is set in \
              `marathon_options`"
         ));
     }
     warnings
+}
+
+/// A note for a new Docker app that may work on its empty volume, and then fail at its first restart.
+pub(crate) fn volume_owner(app: &AppDefinition) -> Option<String> {
+    let json = app.json();
+    let sets_owner =
+        json["user"].is_string() || ["cmd", "args"].iter().any(|key| json[key].to_string().contains("chown"));
+    (json["container"]["docker"].is_object() && has_volume(json) && !sets_owner).then(|| {
+        format!("unless {} runs as root, its container must `chown` its volume: {VOLUME_OWNER}", app.id())
+    })
+}
+
+fn has_volume(app: &Value) -> bool {
+    items(&app["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object())
 }
 
 /// Returns the names of the Docker networks that an app definition uses, apart from Docker's built-in networks. The

@@ -11,7 +11,6 @@ use super::view::{self, App, Network};
 use config::resolve::Cluster;
 use facts::http_answer;
 use model::Version;
-use model::diagnostic::Explain;
 
 /// How long Marathon may keep an app locked although no deployment is in progress. Marathon locks an app while it
 /// counts or kills the app's tasks, and for ten seconds after a lost task is wiped (`KillTasks` in
@@ -38,21 +37,7 @@ pub struct ApiError {
     /// The status and message of the response.
     answered: String,
     /// The HTTP status, 0 if the response has none.
-    status: u16,
-}
-
-impl Explain for ApiError {}
-
-impl ApiError {
-    /// Whether Marathon reports that the app or group does not exist.
-    pub fn is_unknown(&self) -> bool {
-        self.status == 404
-    }
-
-    /// Whether Marathon rejected a change because a deployment of the app has not finished.
-    pub fn is_locked(&self) -> bool {
-        self.status == 409
-    }
+    pub(crate) status: u16,
 }
 
 impl Call {
@@ -99,6 +84,21 @@ impl Call {
     pub fn stop_tasks(ids: &[&str], force: bool) -> Self {
         let path = format!("/v2/tasks/delete?scale=true&force={force}");
         Self { method: "POST", path, body: json!({"ids": ids}).to_string() }
+    }
+
+    /// Kills these tasks. Marathon replaces as many as their app is then missing.
+    pub(crate) fn kill(ids: &[&str]) -> Self {
+        Self { method: "POST", path: "/v2/tasks/delete".to_owned(), body: json!({"ids": ids}).to_string() }
+    }
+
+    /// Stops a deployment, and leaves its definition and all tasks. Without `force`, Marathon would start a restart
+    /// with the earlier definition (DeploymentsResource.scala of 1.1.5).
+    pub(crate) fn cancel(deployment: &str) -> Self {
+        Self {
+            method: "DELETE",
+            path: format!("/v2/deployments/{deployment}?force=true"),
+            body: String::new(),
+        }
     }
 
     /// Wipes these tasks from Marathon and releases their volumes. Mesos before 1.0 keeps the volume directories and
@@ -335,6 +335,13 @@ impl AppState {
 
     /// Summarizes the state of the app's tasks in one sentence.
     pub fn sentence(&self) -> String {
+        match self.failure.as_ref().filter(|_| self.has_failed || !self.is_done()) {
+            Some(failure) => format!("{}; last task failure {failure}", self.counts()),
+            None => self.counts(),
+        }
+    }
+
+    pub(crate) fn counts(&self) -> String {
         let Self { instances, running, staged, .. } = self;
         let waiting = instances.saturating_sub(running.saturating_add(*staged));
         let mut text = format!("{running} of {instances} tasks are running");
@@ -347,9 +354,6 @@ impl AppState {
         if waiting > 0 {
             let what = if self.has_failed { " to be restarted" } else { "" };
             text.push_str(&format!(", {waiting} waiting{what}"));
-        }
-        if let Some(failure) = self.failure.as_ref().filter(|_| self.has_failed || !self.is_done()) {
-            text.push_str(&format!("; last task failure {failure}"));
         }
         text
     }
@@ -392,7 +396,7 @@ mod tests {
         ");
         insta::assert_snapshot!(error(b""), @"Marathon's response to GET /v2/apps/x: nothing");
         insta::assert_snapshot!(error(b"HTTP/1.1 502 X\r\n\r\n<html>"), @"Marathon's response to GET /v2/apps/x: status 502, `<html>`");
-        assert!(error(&answer(404, &json!({"message": "no"}))).is_unknown());
+        assert_eq!(error(&answer(404, &json!({"message": "no"}))).status, 404);
     }
 
     #[test]

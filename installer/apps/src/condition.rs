@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::advice::VOLUME_OWNER;
 use super::places;
 use super::view::{Agent, App, Failure, Task, View};
 use model::diagnostic::{few, shortened};
@@ -39,6 +40,8 @@ pub enum Condition {
     /// All of its tasks are running, but one uses an empty replacement volume because the volume with its data was
     /// lost.
     Replaced,
+    /// An `apps recover` has not finished, so a task may be stopped or missing its data.
+    Recovering,
 }
 
 /// The reason why Marathon cannot launch a task.
@@ -61,6 +64,10 @@ impl View {
     /// Classifies `app` as running, waiting, stuck and so on. Also returns a description of the cause, if there is a
     /// problem.
     pub fn condition(&self, app: &App) -> (Condition, Option<String>) {
+        if self.recovering.contains(&app.id) {
+            let cause = "`apps recover` has not finished; unless it is still running, run it again";
+            return (Condition::Recovering, Some(cause.to_owned()));
+        }
         let unknown_tasks: Vec<&Task> = self.unknown_tasks(app).collect();
         if !unknown_tasks.is_empty() {
             return (
@@ -91,13 +98,19 @@ impl View {
         let failure = app.own_failure().filter(|_| app.instances > 0);
         let is_within = |time: &str, limit| self.since(time).is_some_and(|passed| passed < limit);
         if let Some(failure) = failure.filter(|failure| is_within(&failure.timestamp, RECENT)) {
-            return (Condition::Failing, Some(failure.cause()));
+            return (Condition::Failing, Some(crash(app, failure)));
         }
         if !unhealthy.is_empty() && !is_within(&app.version, STARTING) {
             return (
                 Condition::Unhealthy,
                 Some(format!("health checks are failing for {}", of_its_tasks(&unhealthy))),
             );
+        }
+        let outdated: Vec<&Task> = app.outdated_tasks().collect();
+        if !outdated.is_empty() && !app.is_deploying() && app.instances > 0 {
+            let tasks = of_its_tasks(&outdated);
+            let cause = format!("a cancelled deployment has not replaced {tasks}; run `apps launch` again");
+            return (Condition::Stuck, Some(cause));
         }
         if !is_short && !app.is_deploying() {
             let lost = few(app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| &task.host));
@@ -119,7 +132,7 @@ impl View {
         match failure {
             // The failure is not recent, but still explains the missing tasks: Marathon delays each relaunch longer
             // after a failure, up to an hour.
-            Some(failure) => (Condition::Failing, Some(failure.cause())),
+            Some(failure) => (Condition::Failing, Some(crash(app, failure))),
             None if app.unready() > 0 => {
                 let unready: Vec<&Task> = running.filter(|task| task.is_healthy() != Some(true)).collect();
                 (
@@ -154,6 +167,9 @@ impl View {
             |failure: &&Failure| HOST_FAULTS.iter().any(|part| failure.message.contains(part));
         if let Some(failure) = app.own_failure().filter(is_host_fault) {
             return Some(Obstacle::Cluster(failure.cause()));
+        }
+        if let Some(conflict) = places::excluded_volume(app, &master.agents) {
+            return Some(Obstacle::Definition(conflict));
         }
         let (near, away): (Vec<&Task>, Vec<&Task>) = app
             .tasks
@@ -206,6 +222,13 @@ impl Failure {
         let host = self.host.as_deref().unwrap_or("an agent");
         let message = shortened(self.message.split_whitespace().collect::<Vec<_>>().join(" "), 300);
         format!("a task failed on {host} at {}: {message}", self.timestamp)
+    }
+}
+
+fn crash(app: &App, failure: &Failure) -> String {
+    match app.is_docker() && app.has_volumes() {
+        true => format!("{}; if it cannot access its data, note that {VOLUME_OWNER}", failure.cause()),
+        false => failure.cause(),
     }
 }
 
@@ -347,6 +370,11 @@ mod tests {
         assert_eq!(
             condition(away),
             "stuck: a task is waiting for its volume on b, which is not connected to the master"
+        );
+        let waiting = json!({"id": "web.v", "state": "TASK_STAGING", "host": "a", "localVolumes": [{}]});
+        assert_eq!(
+            condition(json!({"tasks": [waiting], "constraints": [["hostname", "UNLIKE", "a"]]})),
+            "stuck: the constraint `hostname UNLIKE a` excludes a, which has the volume of web.v"
         );
         let sick = json!({"id": "web.a", "state": "TASK_RUNNING", "healthCheckResults": [{"alive": false}]});
         assert!(condition(json!({"tasks": [sick]})).starts_with("unhealthy"));

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{is_from, nested_keys};
 use model::Version;
-use model::diagnostic::quantity;
+use model::diagnostic::{Explain, Explanation, quantity};
 
 /// A valid app definition, as far as it can be checked without Marathon.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -21,6 +21,8 @@ pub struct BadDefinition {
     /// The validation errors, each formatted as `path: message`, where `path` is the location in the JSON definition.
     pub(super) wrong: Vec<String>,
 }
+
+impl Explain for BadDefinition {}
 
 impl AppDefinition {
     /// The app's ID with a leading `/`.
@@ -138,13 +140,14 @@ pub(super) fn parts_of_id(id: &str) -> Vec<&str> {
 ///
 /// # Errors
 /// `text` is the root group's ID or is not a valid ID.
-pub fn parse_id(text: &str) -> Result<String, String> {
+pub fn parse_id(text: &str) -> Result<String, Explanation> {
     let mut validator = Validator { wrong: Vec::new() };
     validator.id(&text.into());
     match validator.wrong.is_empty() {
         true => Ok(format!("/{}", parts_of_id(text).join("/"))),
-        false => Err(format!(
-            "`{text}` is not a valid application or group ID, such as /shop/web; `apps list` shows the IDs"
+        false => Err(Explanation::new(
+            format!("`{text}` is not a valid application or group ID, such as /shop/web"),
+            "`apps list` shows the IDs",
         )),
     }
 }

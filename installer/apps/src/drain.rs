@@ -22,9 +22,11 @@ use std::time::Duration;
 use transport::Command;
 
 use self::access::Access;
-use super::undo::AGENT_UNIT;
-use super::{OnHost, Procedure, ServiceOnHost, Stop};
+use crate::event::Event;
+use crate::hosts::Hosts;
 use crate::places;
+use crate::procedure::{Drains, Procedure, ServiceOnHost, Stop};
+use crate::undo::AGENT_UNIT;
 use crate::unfinished::{Change, Record};
 use crate::view::{Agent, App, Resources, Task, View, task_names};
 use facts::Question;
@@ -33,29 +35,29 @@ use model::{HostName, UnitName};
 
 const LEAVE: &str = include_str!("leave.sh");
 
-/// The pause between polls of the applications' state.
-const PAUSE: Duration = Duration::from_secs(2);
-
 /// The time allowed for the masters and Marathon to recover after a restart.
 const SETTLES: Duration = Duration::from_secs(60);
 
 const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of \
-     this agent's tasks with `[rollout] drain = \"never\"`.";
+     this agent's tasks with `--no-drain`.";
 
 /// The drain before a restart or a removal. `lists` are the scripts that list the tasks that it would kill, and
 /// `returns` is whether the agent comes back with its volumes.
-pub fn move_tasks(on: &ServiceOnHost<'_>, lists: Vec<String>, returns: bool) -> Option<Arc<dyn Procedure>> {
-    Some(Arc::new(Move::new(on, lists, returns)?))
+pub fn move_tasks(
+    service: &ServiceOnHost<'_>,
+    lists: Vec<String>,
+    returns: bool,
+) -> Option<Arc<dyn Procedure>> {
+    Some(Arc::new(Move::new(service, lists, returns)?))
 }
 
 /// The drain before a reboot, which leaves the agent stopped.
-pub fn vacate(on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
-    Some(Arc::new(Move { reboots: true, ..Move::new(on, Vec::new(), true)? }))
+pub fn vacate(service: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
+    Some(Arc::new(Move { reboots: true, ..Move::new(service, Vec::new(), true)? }))
 }
 
 /// The drain of one Mesos agent: the procedure that moves the agent's tasks to other agents.
 struct Move {
-    host: HostName,
     address: IpAddr,
     unit: UnitName,
     /// Scripts that each print a list of tasks that would be killed by restarting the agent. An empty vector means that
@@ -92,28 +94,31 @@ struct Load {
 }
 
 impl Procedure for Move {
-    fn run(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
-        if !self.reboots && self.tasks_to_kill(on).is_ok_and(|tasks| tasks.is_empty()) {
+    fn host(&self) -> &HostName {
+        &self.access.agent
+    }
+
+    fn run(&self, hosts: &mut dyn Hosts, drains: &Drains) -> Result<(), Stop> {
+        if !self.reboots && self.tasks_to_kill(hosts).is_ok_and(|tasks| tasks.is_empty()) {
             return Ok(());
         }
-        let drains = on.drains();
         let _turn = drains.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut load = self.prepare_drain(on)?;
+        let mut load = self.prepare_drain(hosts)?;
         if load.tasks.is_empty() && !self.reboots {
             return Ok(());
         }
         // Do not wait for applications whose tasks cannot run on other agents. Those tasks restart when this agent is
         // back.
         load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
-        self.leave(on, &load)
+        self.leave(hosts, &load)
     }
 
-    fn view(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
-        self.access.view(on)
+    fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
+        self.access.view(hosts)
     }
 
-    fn dry_run(&self, on: &mut dyn OnHost, view: &View) -> Result<Vec<String>, Stop> {
-        let Ok(tasks) = self.tasks_to_kill(on) else { return Ok(Vec::new()) };
+    fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Vec<String>, Stop> {
+        let Ok(tasks) = self.tasks_to_kill(hosts) else { return Ok(Vec::new()) };
         let load = self.load(tasks, view)?;
         self.ensure_serving(&load, true)?;
         Ok(load.resident_tasks())
@@ -128,12 +133,11 @@ impl Load {
 }
 
 impl Move {
-    fn new(on: &ServiceOnHost<'_>, lists: Vec<String>, returns: bool) -> Option<Self> {
-        let ServiceOnHost { cluster, desired, unit } = on;
+    fn new(service: &ServiceOnHost<'_>, lists: Vec<String>, returns: bool) -> Option<Self> {
+        let ServiceOnHost { cluster, desired, unit } = service;
         let own = &unit.tasks.as_ref()?.listed_by;
         let health = unit.health.first()?;
         Some(Self {
-            host: desired.host.clone(),
             address: health.address,
             unit: unit.name.clone(),
             lists,
@@ -141,26 +145,27 @@ impl Move {
             returns,
             reboots: false,
             within: cluster.rollout.drain_within.into(),
-            access: Access::new(cluster, health),
+            access: Access::new(cluster, &desired.host, health),
         })
     }
 
     /// Determines which tasks the drain must move, and checks that other agents can take them. This runs before any
     /// task is killed.
-    fn survey(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
-        let tasks = self.tasks_to_kill(on)?;
+    fn survey(&self, hosts: &mut dyn Hosts) -> Result<Load, Stop> {
+        let tasks = self.tasks_to_kill(hosts)?;
         if tasks.is_empty() {
             return Ok(Load::default());
         }
-        self.load(tasks, &self.access.view(on)?)
+        self.load(tasks, &self.access.view(hosts)?)
     }
 
     /// Returns the IDs of the tasks that the drain must move. If restarting the agent would kill no task, no drain is
     /// needed, and the set is empty. Otherwise, the set contains all of the agent's tasks, because a drain kills them
     /// all.
-    fn tasks_to_kill(&self, on: &mut dyn OnHost) -> Result<BTreeSet<String>, Stop> {
+    fn tasks_to_kill(&self, hosts: &mut dyn Hosts) -> Result<BTreeSet<String>, Stop> {
         let scripts: Vec<_> = self.lists.iter().chain([&self.tasks]).cloned().map(Question::Script).collect();
-        let lists: Option<Vec<_>> = on.ask(&scripts, Duration::ZERO)?.iter().map(task_names).collect();
+        let lists: Option<Vec<_>> =
+            self.access.ask(hosts, &scripts, Duration::ZERO)?.iter().map(task_names).collect();
         let Some((tasks, lists)) = lists.and_then(|mut lists| Some((lists.pop()?, lists))) else {
             return Err(because(
                 "cannot determine which tasks the restart would kill",
@@ -216,13 +221,13 @@ impl Move {
     /// Whether `agent` is the agent being drained. It is enough that either the host name or the address matches,
     /// because this run may be changing one of the two.
     fn is(&self, agent: &Agent) -> bool {
-        agent.hostname == self.host.as_str() || agent.pid.contains(&format!("@{}:", self.address))
+        agent.hostname == self.access.agent.as_str() || agent.pid.contains(&format!("@{}:", self.address))
     }
 
     /// Called on each poll while the drain waits for `apps` to have a ready task on another agent. Reports the wait to
     /// the operator, or fails if the drain's timeout has passed since `begun`.
-    fn await_serving(&self, on: &mut dyn OnHost, apps: &[&str], begun: Duration) -> Result<(), Stop> {
-        if on.elapsed() >= begun + self.within {
+    fn await_serving(&self, hosts: &mut dyn Hosts, apps: &[&str], begun: Duration) -> Result<(), Stop> {
+        if hosts.elapsed() >= begun + self.within {
             let why = format!(
                 "timed out after {} waiting for {} to have a ready task on another agent",
                 write_duration(self.within),
@@ -230,27 +235,27 @@ impl Move {
             );
             return Err(because(&why, "Check the application with `apps list`, and run the command again."));
         }
-        on.waits("tasks to become ready on other agents", &few(apps));
+        hosts.report(Event::Waits { what: "tasks to become ready on other agents", reason: &few(apps) });
         Ok(())
     }
 
     /// Makes the agent kill its tasks and leave the cluster, then waits until the tasks run elsewhere.
-    fn leave(&self, on: &mut dyn OnHost, load: &Load) -> Result<(), Stop> {
-        let until = on.elapsed() + self.within;
+    fn leave(&self, hosts: &mut dyn Hosts, load: &Load) -> Result<(), Stop> {
+        let until = hosts.elapsed() + self.within;
         let seconds = self.within.as_secs().to_string();
         // Give the command a timeout, because other drains cannot start until this one finishes.
         let limit = self.within + SETTLES;
         let leave = Command::script(LEAVE, [self.unit.as_str(), &seconds]).limit(limit);
-        self.access.record(on, &self.stopped())?;
-        let left = self.access.while_scaled(on, &self.host, resident::scale_downs(load), |on| {
-            resident::suspend(&self.access, on, load, until)?;
-            on.run("make the agent kill its tasks and leave the cluster", leave)
+        self.access.record(hosts, &self.stopped())?;
+        let left = self.access.while_scaled(hosts, resident::scale_downs(load), |hosts| {
+            resident::suspend(&self.access, hosts, load, until)?;
+            self.access.run(hosts, "make the agent kill its tasks and leave the cluster", leave)
         });
-        let moved = left.and_then(|()| self.wait(on, load, until));
+        let moved = left.and_then(|()| self.wait(hosts, load, until));
         if moved.is_err() {
             // The drain failed, so start the agent again to let the tasks return to it. Ignore any error from the
             // start, so that the drain's error is reported.
-            let _ = self.start(on);
+            let _ = self.start(hosts);
         }
         moved
     }
@@ -258,22 +263,22 @@ impl Move {
     /// Builds the record which says that this drain has stopped the agent. If this run is killed, a later run finds the
     /// record and starts the agent. Otherwise, this run removes the record once it has started the agent again.
     fn stopped(&self) -> Record {
-        Record::new(&self.host, Change::Stopped { unit: self.unit.clone() })
+        Record::new(&self.access.agent, Change::Stopped { unit: self.unit.clone() })
     }
 
-    fn start(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
+    fn start(&self, hosts: &mut dyn Hosts) -> Result<(), Stop> {
         let start = Command::script(AGENT_UNIT, ["start", self.unit.as_str()]);
-        on.run("start the agent again", start)?;
-        self.access.forget(on, &self.stopped());
+        self.access.run(hosts, "start the agent again", start)?;
+        self.access.undo.forget(&self.stopped(), hosts);
         Ok(())
     }
 
     /// Waits until each application has as many running tasks as before the drain, all of them on other agents.
-    fn wait(&self, on: &mut dyn OnHost, load: &Load, until: Duration) -> Result<(), Stop> {
+    fn wait(&self, hosts: &mut dyn Hosts, load: &Load, until: Duration) -> Result<(), Stop> {
         loop {
             // Marathon may be briefly unresponsive during an election.
-            let apps = match self.access.apps(on, PAUSE) {
-                Err(Stop::Because(_)) if on.elapsed() < until => continue,
+            let apps = match self.access.poll(hosts) {
+                Err(Stop::Because(_)) if hosts.elapsed() < until => continue,
                 apps => apps?,
             };
             let lacking = load.apps.iter().filter_map(|before| {
@@ -291,7 +296,7 @@ impl Move {
             if lacking.is_empty() {
                 return Ok(());
             }
-            if on.elapsed() >= until {
+            if hosts.elapsed() >= until {
                 let limit = write_duration(self.within);
                 let why = format!(
                     "timed out after {limit} waiting for the tasks to run on other agents: {lacking}; the \
@@ -299,7 +304,7 @@ impl Move {
                 );
                 return Err(because(&why, REMEDY));
             }
-            on.waits("the agent's tasks to run on other agents", &lacking);
+            hosts.report(Event::Waits { what: "the agent's tasks to run on other agents", reason: &lacking });
         }
     }
 }
@@ -319,8 +324,4 @@ fn has_room(used: Resources, others: &[&Agent]) -> Result<(), String> {
 
 fn because(why: &str, remedy: &str) -> Stop {
     Stop::Because(Explanation::new(why, remedy))
-}
-
-fn pause(on: &mut dyn OnHost) -> Result<(), Stop> {
-    on.ask(&[Question::Script(":".to_owned())], PAUSE).map(drop)
 }

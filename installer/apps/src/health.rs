@@ -159,7 +159,7 @@ fn applications(view: &View) -> Vec<Finding> {
     let finding = |app: &App| {
         let (condition, cause) = view.condition(app);
         // Skip an app whose problem is a lost task or a lost volume, because other checks report those.
-        if matches!(condition, Condition::Lost | Condition::Replaced) {
+        if matches!(condition, Condition::Lost | Condition::Replaced | Condition::Recovering) {
             return None;
         }
         let seen = format!("{} is {condition}: {}", app.id, cause?);
@@ -209,16 +209,13 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
         Finding::new(VOLUMES, host.map(|host| &host.name), level, seen).with_remedy(help)
     };
     let recover = || {
-        format!(
-            "Recover the data with `apps recover INVENTORY {}`: docs/emergencies.md#a-lost-volume",
-            app.id
-        )
+        format!("Recover the data with `apps recover INVENTORY {}`: docs/volumes.md#a-lost-volume", app.id)
     };
     let choose = |task: &Task| {
         format!(
             "The volume may hold the only copy of the data. To switch the application to that data, run \
              `apps recover INVENTORY {} --from {}`. To only release the volume, add `--release`. Neither \
-             deletes any data: docs/maintenance.md#persistent-volumes",
+             deletes any data: docs/volumes.md#changes",
             app.id, task.id
         )
     };

@@ -1,25 +1,34 @@
 //! Launches, inspects, drains and recovers the applications of a cluster.
 //!
-//! This crate is pure. [`Catalogue`] loads the templates, [`Samples::render`] creates definitions, [`AppDefinition`]
-//! validates them, and [`api`] defines requests and responses. Sources: Marathon's REST API and AppDefinition schema of
-//! versions 1.1 to 1.5, and the networking documentation of the same versions.
+//! The crate is pure: it reaches hosts, the clock and the operator only through [`Hosts`], which `deploy` implements.
+//! `marathon.rs` is the client on top of that, and `records.rs` the store for unfinished work.
+//!
+//! Start with [`commands`], [`drain`] or [`tasks`], which do the work. They take their decisions from an
+//! [`AppDefinition`] and a [`view`] of what is running.
 
 mod addresses;
 mod advice;
 pub mod api;
 mod catalogue;
+pub mod commands;
 mod condition;
 mod definition;
 mod dependencies;
 pub mod drain;
+mod event;
+#[cfg(test)]
+mod fake;
 mod file;
 mod framework;
 pub mod health;
+mod hosts;
 pub mod logs;
+mod marathon;
 mod nested_keys;
 pub(crate) mod places;
 mod probe;
 mod procedure;
+mod records;
 pub mod recovery;
 pub mod reset;
 mod samples;
@@ -36,10 +45,12 @@ pub use advice::{networks, warnings};
 pub use catalogue::{Catalogue, Sample, UnknownSample};
 pub use definition::{AppDefinition, BadDefinition, parse_id};
 pub use dependencies::{Cycle, Dependencies};
+pub use event::{Event, Output, Stream};
 pub use file::Definitions;
+pub use hosts::Hosts;
 pub use probe::probe_command;
-pub use procedure::{Drains, OnHost, Procedure, ServiceOnHost, Stop};
+pub use procedure::{Drains, Procedure, ServiceOnHost, Stop};
 pub use samples::{Rendered, Samples};
-pub use undo::{Ask, Undo, Undone};
+pub use undo::{Undo, Undone};
 pub use update::Update;
 pub(crate) use version::is_from;

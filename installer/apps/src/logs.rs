@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use transport::Command;
 
+use super::event::Stream;
 use super::view::{App, STATE, app_of, is_plain, master_question, read};
 use config::desired::DesiredHost;
 use config::resolve::ClusterHost;
@@ -17,26 +18,6 @@ use facts::{Answer, Question};
 
 /// The maximum number of bytes read from one file at a time.
 const MOST_BYTES: usize = 1 << 20;
-
-/// One of the two outputs of a task.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, schemars::JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Stream {
-    /// The task's standard output.
-    Stdout,
-    /// The task's standard error.
-    Stderr,
-}
-
-impl Stream {
-    /// The name of the file in the task's sandbox that this stream is written to.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Stdout => "stdout",
-            Self::Stderr => "stderr",
-        }
-    }
-}
 
 /// One launch of a Mesos task. The task ID alone does not identify a launch, because a task with persistent volumes
 /// keeps its ID when it is launched again.
@@ -148,7 +129,7 @@ pub struct Reader {
 pub struct Lines {
     /// The lines of output, without their line terminators.
     pub lines: Vec<String>,
-    /// Whether some output before these lines was skipped, because the task wrote too much since the last read.
+    /// Whether some output before these lines was skipped, because only the last MiB is read.
     pub has_gap: bool,
 }
 
@@ -165,11 +146,12 @@ impl Reader {
 
     /// Builds the query that reads more of the task's output on its agent. The first query reads the last `lines`
     /// lines, and later queries read only new output.
-    pub fn question(&self, lines: u32) -> Question {
+    pub fn question(&self, lines: u32, with_mesos: bool) -> Question {
         let numbers = [self.run.later, lines as usize, MOST_BYTES].map(|number| number.to_string());
         let arguments = ["/etc/mesos-slave/work_dir", &self.run.task, self.stream.name(), &self.position];
+        let filter = if with_mesos { "" } else { include_str!("mesos_lines.sed") };
         Question::Script(
-            Command::bash(&joined([include_str!("logs.sh")]), arguments).args(numbers).to_shell(),
+            Command::bash(&joined([include_str!("logs.sh")]), arguments).args(numbers).arg(filter).to_shell(),
         )
     }
 

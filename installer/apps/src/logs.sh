@@ -2,9 +2,9 @@
 # Prints the end of a task's stdout or stderr, or what was added since an earlier call. The first line is `all` or `gap`, and the
 # position for the next call: the run, the file's inode and its size. Prints nothing if the agent has no such sandbox.
 # $1: the file that names the agent's work directory, $2: the task, $3: the file, $4: the last position or nothing, $5: the number of
-# later runs of the task, $6: the number of lines without a position, $7: the most bytes.
+# later runs of the task, $6: the number of lines without a position, $7: the most bytes, $8: a sed script that filters the lines.
 read -r work <"$1"
-task=$2 name=$3 later=$5 lines=$6 most=$7
+task=$2 name=$3 later=$5 lines=$6 most=$7 filter=$8
 # shellcheck disable=SC2086 # its three fields
 set -- $4
 run=${1-} inode=${2-} offset=${3-0}
@@ -32,6 +32,7 @@ sandbox=(./*/frameworks/*/executors/"$task"/runs/"${run:-none}"*)
 # The task owns these files, so links and devices are not read.
 identify() { [ -f "$1" ] && [ ! -L "$1" ] && stat -c '%i %s' -- "$1" || echo 0 0; }
 part() { [ "$3" -le "$2" ] || dd if="$1" bs=64K skip="$2" count=$(($3 - $2)) iflag=nofollow,nonblock,skip_bytes,count_bytes status=none; }
+output() { { part "$name.1" "$rotated_from" "$rotated"; part "$name" "$from" "$size"; } | LC_ALL=C sed -E -e "$filter"; }
 
 now=$(identify "$name") before=$(identify "$name.1")
 size=${now#* } rotated=${before#* } from=0 rotated_from=$rotated gap=all
@@ -49,9 +50,10 @@ fi
 [ "$now" != '0 0' ] || now=$before
 excess=$((size - from + rotated - rotated_from - most))
 if [ $excess -gt 0 ]; then
-    [ -z "$inode" ] || gap=gap
     rotated_from=$((rotated_from + excess))
     [ "$rotated_from" -le "$rotated" ] || from=$((from + rotated_from - rotated))
+    # A first call skips earlier lines on purpose, so it has a gap only if the requested ones do not fit.
+    if [ -n "$inode" ] || [ "$(output | wc -l)" -le "$lines" ]; then gap=gap; fi
 fi
 echo "$gap $run $now"
-{ part "$name.1" "$rotated_from" "$rotated"; part "$name" "$from" "$size"; } | if [ -z "$inode" ]; then tail -n "$lines"; else cat; fi
+output | if [ -z "$inode" ]; then tail -n "$lines"; else cat; fi

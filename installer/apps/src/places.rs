@@ -59,6 +59,28 @@ pub(super) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> 
     (!fits).then(|| format!("no agent{among} has enough free resources for a task ({needed}{disk})"))
 }
 
+/// Describes a constraint that keeps a task of `app` from a volume that it needs. Marathon waits for that volume
+/// forever, instead of creating another (`inferForResidents` in TaskOpFactoryImpl.scala of 1.1.5).
+pub(crate) fn excluded_volume(app: &App, agents: &[Agent]) -> Option<String> {
+    let mut rules = rules(app);
+    // Whether `GROUP_BY` allows an agent depends on the order in which the tasks start.
+    rules.retain(|rule| !matches!(rule.demand, Demand::Spread(_)));
+    let (mut usable, mut conflict) = (0, None);
+    for task in app.tasks.iter().filter(|task| !task.local_volumes.is_empty() && !task.is_lost()) {
+        let Some(agent) = agents.iter().find(|agent| agent.hostname == task.host) else { continue };
+        if let Some(Rule { text, .. }) = rules.iter().find(|rule| !rule.allows(agent)) {
+            conflict = Some(format!(
+                "the constraint `{text}` excludes {}, which has the volume of {}",
+                task.host, task.id
+            ));
+        } else {
+            rules.iter_mut().for_each(|rule| rule.place(agent));
+            usable += 1;
+        }
+    }
+    conflict.filter(|_| usable < app.instances)
+}
+
 /// The constraints of `app` that this module cannot evaluate.
 pub(crate) fn unknown_constraints(app: &App) -> impl Iterator<Item = String> {
     app.constraints.iter().filter(|words| Rule::read(words).is_none()).map(|words| words.join(" "))

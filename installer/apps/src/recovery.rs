@@ -18,11 +18,10 @@ pub use scripts::{CHUNK, Transfer};
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use transport::Command;
 
 use super::api::Call;
-use super::view::{App, RECOVERIES, Task, is_plain};
-use facts::STATE_DIR;
+use super::records::RECOVERIES;
+use super::view::{App, Task, is_plain};
 use model::Format;
 use model::diagnostic::{Explain as _, Explanation};
 
@@ -190,9 +189,10 @@ impl Recovery {
 
     /// Returns one copy operation for each volume to recover. Returns none while the tasks that receive the data are
     /// not known yet.
-    pub fn transfers(&self) -> impl Iterator<Item = Transfer<'_>> {
-        self.sources.iter().zip(&self.targets).flat_map(|(from, to)| {
-            from.volumes.iter().zip(&to.volumes).map(move |(old, new)| Transfer { from, to, old, new })
+    /// `work` is the work directory of a host that is no longer an agent.
+    pub fn transfers<'a>(&'a self, work: &'a str) -> impl Iterator<Item = Transfer<'a>> {
+        self.sources.iter().zip(&self.targets).flat_map(move |(from, to)| {
+            from.volumes.iter().zip(&to.volumes).map(move |(old, new)| Transfer { from, to, work, old, new })
         })
     }
 
@@ -203,7 +203,7 @@ impl Recovery {
             .all(|target| app.tasks.iter().any(|task| task.id == target.task && task.is_running()))
     }
 
-    /// Parses the output of [`Recovery::load`]. Returns `None` if there is no record.
+    /// Parses a stored record. Returns `None` if `text` is empty.
     ///
     /// # Errors
     /// The record is damaged, or was written by a later version.
@@ -211,7 +211,7 @@ impl Recovery {
         if text.is_empty() {
             return Ok(None);
         }
-        let path = record_path(app);
+        let path = format!("{}/{}", RECOVERIES.directory(), file(app));
         FORMAT.of_json(text).map_err(|later| later.explanation().prefixed(format!("{path} ")))?;
         let record: Option<Self> = facts::json_as(&String::from_utf8_lossy(text));
         let record = record.filter(|record| record.app == app && record.is_valid());
@@ -227,30 +227,11 @@ impl Recovery {
         self.sources.iter().chain(&self.targets).chain(&self.released).all(Holder::is_valid)
             && [0, self.sources.len()].contains(&self.targets.len())
     }
-
-    /// The command that prints the stored recovery record of an application.
-    pub fn load(app: &str) -> Command {
-        Command::script(r#"[ ! -e "$1" ] || head -c 1000000 -- "$1""#, [record_path(app)])
-    }
-
-    /// Builds the command that stores this recovery's record on a host. The record is synced to disk, so that it
-    /// survives a power loss.
-    pub fn store(&self) -> Command {
-        const STORE: &str = r#"umask 077 && mkdir -p -- "${1%/*}" && printf %s "$2" | dd of="$1.new" conv=fsync status=none &&
-mv -fT -- "$1.new" "$1" && dd if=/dev/null conv=fsync status=none 1<"${1%/*}""#;
-        Command::script(STORE, [record_path(&self.app), serde_json::to_string(self).unwrap_or_default()])
-    }
-
-    /// The command that removes the stored recovery record of an application.
-    pub fn forget(app: &str) -> Command {
-        const FORGET: &str =
-            r#"[ ! -e "$1" ] || { rm -- "$1" && dd if=/dev/null conv=fsync status=none 1<"${1%/*}"; }"#;
-        Command::script(FORGET, [record_path(app)])
-    }
 }
 
-fn record_path(app: &str) -> String {
-    format!("{STATE_DIR}/{RECOVERIES}/{}.json", app.trim_start_matches('/').replace('/', "_"))
+/// The name of the record of an application's recovery.
+pub(crate) fn file(app: &str) -> String {
+    format!("{}.json", app.trim_start_matches('/').replace('/', "_"))
 }
 
 /// For each task in `sources`, picks the task from `candidates` that will receive its data. A candidate on the same

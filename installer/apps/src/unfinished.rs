@@ -4,14 +4,17 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use transport::Command;
 
+use crate::hosts::Hosts;
+pub use crate::records::DONE;
+use crate::records::{self, UNFINISHED};
 use config::resolve::ClusterHost;
-use config::shell::joined;
 use facts::finding::{Finding, Level, NamedCheck};
-use facts::{Answer, Question, UNFINISHED_DIR};
+use facts::{Answer, Question};
 use model::diagnostic::{Explain as _, Explanation, few, quantity};
 use model::{Format, HostName, UnitName};
 use policy::Group;
@@ -24,11 +27,6 @@ pub const CHECK: NamedCheck = NamedCheck {
 };
 
 const FORMAT: Format = Format(1);
-
-const FUNCTIONS: &str = include_str!("unfinished.sh");
-
-/// The line that the scripts of this module print last if they have succeeded.
-pub const DONE: &str = "succeeded";
 
 /// The stored record of a temporary change to the cluster. It lets a later run undo the change if this run is killed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,31 +91,18 @@ pub fn is_trusted(host: &ClusterHost) -> bool {
 
 /// Builds the query that lists all records of temporary changes that are stored on a host.
 pub fn list() -> Question {
-    script(&Command::new("list_records"))
+    UNFINISHED.question(&Command::new("list_records"))
 }
 
 /// The valid records in the response to [`list`]; `None` if the host did not respond.
 pub fn listed(answer: &Answer) -> Option<Vec<Record>> {
-    let text = answer.text().filter(|_| succeeded(answer).is_ok())?;
+    let text = records::output(answer).ok()?;
     Some(text.lines().filter_map(|line| Record::read(line).ok()).collect())
 }
 
-/// Checks from a host's response whether one of this module's scripts has succeeded.
-///
-/// # Errors
-/// The script failed. The error is the last line of its output.
-pub(crate) fn succeeded(answer: &Answer) -> Result<(), String> {
-    let output = answer.text().unwrap_or_else(|| answer.absence_of_script());
-    match output.lines().next_back().unwrap_or_default() {
-        DONE => Ok(()),
-        last => Err(last.chars().take(300).collect()),
-    }
-}
-
-/// Builds a query that runs `command`, which may be a function of `unfinished.sh`.
-pub(crate) fn script(command: &Command) -> Question {
-    let start = format!("exec 2>&1\nunfinished={UNFINISHED_DIR}");
-    Question::Script(format!("{}{} && echo {DONE}", joined([start.as_str(), FUNCTIONS]), command.to_shell()))
+/// The valid records on a host; `None` if it does not respond.
+pub(crate) fn on(hosts: &mut dyn Hosts, host: &HostName) -> Option<Vec<Record>> {
+    listed(hosts.answers(host, &[list()], Duration::ZERO).first()?)
 }
 
 impl Record {
@@ -158,16 +143,18 @@ impl Record {
 
     /// The query that stores this record.
     pub(crate) fn store(&self) -> Question {
-        script(&Command::new("store_record").args([self.file(), self.to_text()]))
+        UNFINISHED.store(&self.file(), &self.to_text())
     }
 
     /// Builds the query that removes this record from a host. If the record says that a unit was stopped, the query
     /// removes it only once that unit is running again.
     pub fn remove(&self) -> Question {
-        script(&match &self.change {
-            Change::Stopped { unit } => Command::new("remove_if_started").args([&self.file(), unit.as_str()]),
-            Change::Scaled { .. } | Change::Probes(_) => Command::new("remove_record").arg(self.file()),
-        })
+        match &self.change {
+            Change::Stopped { unit } => {
+                UNFINISHED.question(&Command::new("remove_if_started").args([&self.file(), unit.as_str()]))
+            }
+            Change::Scaled { .. } | Change::Probes(_) => UNFINISHED.remove(&self.file()),
+        }
     }
 
     /// Whether this record is about a drain that could have scaled the application `id` down to `instances`.

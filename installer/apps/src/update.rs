@@ -13,7 +13,8 @@ use serde_json::{Map, Value, json};
 use super::AppDefinition;
 use super::api::Call;
 use super::file::{STATUS, put_below};
-use super::view::App;
+use super::places;
+use super::view::{Agent, App};
 use super::volumes::{blocks_deployment, blocks_restart, directory};
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, few, shortened};
@@ -114,7 +115,7 @@ impl Update<'_> {
         fetch.iter().map(|now| &now["uri"]).eq(uris).then(|| fetch.iter().map(entry).collect())
     }
 
-    fn instances(&self) -> Option<u64> {
+    pub(crate) fn instances(&self) -> Option<u64> {
         self.whole().get("instances")?.as_f64().map(|count| count as u64)
     }
 
@@ -123,6 +124,23 @@ impl Update<'_> {
         self.key_changes()
             .iter()
             .any(|change| change.path != "instances" || !matches!(change.edit, Edit::Replaced(..)))
+    }
+
+    /// Whether tasks would keep an earlier definition unless they are restarted: the deployment that was to replace
+    /// them has been cancelled, or this update cancels it by scaling.
+    pub(crate) fn leaves_outdated_tasks(&self) -> bool {
+        let app = App::deserialize(self.current).unwrap_or_default();
+        let continues = app.is_deploying() && self.key_changes().is_empty();
+        let has_outdated = app.outdated_tasks().next().is_some();
+        has_outdated && !continues && !self.restarts() && self.instances() != Some(0)
+    }
+
+    /// Describes a constraint of the new definition that would keep a task from its volume.
+    pub(crate) fn excluded_volume(&self, agents: &[Agent]) -> Option<String> {
+        let mut app = App::read(self.current)?;
+        app.constraints = Vec::deserialize(&self.wanted.json()["constraints"]).ok()?;
+        app.instances = self.instances()?;
+        places::excluded_volume(&app, agents)
     }
 
     /// Returns the requests that stop the app's surplus tasks, to be sent before the update itself. After each request,
@@ -159,7 +177,9 @@ impl Update<'_> {
                 2000,
             )
         });
-        self.difference().into_iter().chain(stopped).collect()
+        let restart = "! all tasks restart, since some still have an earlier definition";
+        let restart = self.leaves_outdated_tasks().then(|| restart.to_owned());
+        self.difference().into_iter().chain(stopped).chain(restart).collect()
     }
 
     /// Returns the keys in `STICKY_KEYS` that the deployed app has but the new definition does not. A request for this
@@ -240,9 +260,10 @@ impl Update<'_> {
                  its cpus, mem, disk and ports cannot change either";
             return Some(Explanation::new(why, "launch the application under a new ID, and copy its data"));
         }
-        let difference = self.difference();
-        let of_restart = || blocks_restart(self.current, self.instances()?).filter(|_| self.restarts());
-        blocks_deployment(self.current).filter(|_| !difference.is_empty()).or_else(of_restart)
+        let restarts = self.restarts() || self.leaves_outdated_tasks();
+        let deploys = restarts || !self.difference().is_empty();
+        let of_restart = || blocks_restart(self.current, self.instances()?).filter(|_| restarts);
+        blocks_deployment(self.current).filter(|_| deploys).or_else(of_restart)
     }
 
     /// Describes the changes, one line per key. Values in `env` are hidden, since they may be secrets.

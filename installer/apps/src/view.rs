@@ -19,12 +19,13 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::records::RECOVERIES;
 use super::store::{self, Endpoint};
 use super::unfinished;
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};
-use facts::{Answer, HttpRequest, Question, STATE_DIR};
+use facts::{Answer, HttpRequest, Question};
 
 /// The Marathon endpoint that lists the applications with their tasks.
 pub(super) const APPS: &str = "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure";
@@ -34,10 +35,6 @@ pub(crate) const STATE: &str = "/state";
 
 /// The only master endpoint that lists the agents' volumes.
 const AGENTS: &str = "/slaves";
-
-/// The directory that has one record for each unfinished `apps recover`. It is below the tool's state directory on each
-/// Marathon host.
-pub(super) const RECOVERIES: &str = "recoveries";
 
 /// Prints the current time on Marathon's host, for comparison with Marathon's timestamps.
 const CLOCK: &str = "date +%s";
@@ -92,7 +89,14 @@ impl View {
             })
         };
         let master = Master::elected(of_masters(STATE)).ok();
-        let volumes = of_masters(AGENTS).filter_map(read).flat_map(volumes_on_agents).collect();
+        // A host that is no longer an agent will not offer its volumes again.
+        let has_left = |host: &&ClusterHost| {
+            !host.has("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(host.name.as_str()))
+        };
+        let retired =
+            proof.cluster.hosts.iter().filter(has_left).map(|host| (host.name.to_string(), BTreeSet::new()));
+        let volumes =
+            of_masters(AGENTS).filter_map(read).flat_map(volumes_on_agents).chain(retired).collect();
         let records = proof
             .hosts
             .iter()
@@ -165,7 +169,7 @@ pub(super) fn master_question(host: &ClusterHost, desired: &DesiredHost, path: &
 
 fn recoveries_question(cluster: &Cluster, host: &ClusterHost) -> Option<Question> {
     let is_possible = host.has("marathon") && marathon_role(cluster).is_some();
-    is_possible.then(|| Question::Script(format!("cd {STATE_DIR}/{RECOVERIES} 2>/dev/null && ls")))
+    is_possible.then(|| Question::Script(format!("cd {} 2>/dev/null && ls", RECOVERIES.directory())))
 }
 
 fn app_of_record(file: &str) -> Option<String> {

@@ -90,7 +90,7 @@ pub fn missed(host: &HostName, saved: &Owners, answers: &[Answer], is_accepted: 
              not start after the restore"
     );
     let remedy = "If the volume directories still exist, `apps recover` can recover the data afterwards: \
-         docs/emergencies.md#a-lost-volume.";
+         docs/volumes.md#a-lost-volume.";
     (!whose.is_empty()).then(|| loss(host, seen, remedy, is_accepted))
 }
 
@@ -153,7 +153,7 @@ pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
             shortened(task.id.clone(), 300)
         ),
         "run `apps recover` to recover the task's data, or add --release to release the volume: \
-         docs/emergencies.md#a-lost-volume",
+         docs/volumes.md#a-lost-volume",
     ))
 }
 
@@ -180,7 +180,7 @@ pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<Explanation>
             shortened(orphan.id.clone(), 300)
         ),
         "run `apps recover --from TASK` to switch to that volume's data, or add --release to release the \
-         volume: docs/maintenance.md#persistent-volumes",
+         volume: docs/volumes.md#changes",
     ))
 }
 
@@ -210,11 +210,21 @@ impl App {
     }
 }
 
+/// The work directory of the cluster's first agent. A host that is no longer an agent is assumed to have had the same.
+pub(crate) fn work_directory(cluster: &Cluster) -> &str {
+    let mut agents = cluster.with_role("mesos-agent");
+    agents.find_map(|agent| agent.vars.get("mesos_agent_work_dir")?.as_str()).unwrap_or(DEFAULT_DIRECTORY)
+}
+
 /// The directory of a volume on its agent.
 pub(super) fn directory(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
     let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);
     let role = marathon_role(cluster).unwrap_or("*");
-    format!("{}/volumes/roles/{role}/{}", work.unwrap_or("<work directory>"), volume.persistence_id)
+    format!(
+        "{}/volumes/roles/{role}/{}",
+        work.unwrap_or_else(|| work_directory(cluster)),
+        volume.persistence_id
+    )
 }
 
 impl Threat {
@@ -249,7 +259,7 @@ impl Threat {
             ),
             Self::Left => (
                 format!("the volumes of {whose} would be left behind in the agent's work directory"),
-                "Back up the data in these volumes first.",
+                "Back up the data in these volumes first, or move it: docs/volumes.md#retire-a-host.",
             ),
             Self::Forgotten(time) => (
                 format!(

@@ -9,9 +9,10 @@ use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
 use apps::AppDefinition;
+use apps::Stream;
 use apps::api::Task;
+use apps::commands::AppOutcome;
 use apps::health::Condition;
-use apps::logs::Stream;
 use deploy::event::{Outcome, Totals};
 use deploy::mission::EarlierRun;
 use planner::archive::Manifest;
@@ -96,6 +97,9 @@ pub enum Answer<'a> {
         outcome: Option<AppOutcome>,
         /// The error, if the command failed for this app.
         error: Option<&'a str>,
+        /// How to fix the error. It is also part of `error`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        help: Option<&'a str>,
         /// A description: the state of the app's tasks, how the app differs from its definition, or the error. For
         /// `list`, the cause of the app's condition.
         text: Option<&'a str>,
@@ -235,47 +239,6 @@ pub enum Answer<'a> {
     },
     /// The summary: the last line of every command.
     Summary(&'a Summary),
-}
-
-/// The result of a command for an app.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum AppOutcome {
-    /// All tasks of the app are running.
-    Running,
-    /// Marathon accepted the request for the app.
-    Accepted,
-    /// Some tasks were not running before the timeout.
-    Waiting,
-    /// Marathon rejected the request or did not respond, or one of the app's dependencies is not running.
-    Failed,
-    /// The app was removed, which stops its tasks.
-    Removed,
-    /// In a dry run: the app would be created or changed.
-    Differs,
-    /// In a dry run: the app matches its definition. For `recover`: the app has no lost volume.
-    Unchanged,
-    /// Marathon has the app in a group that was launched, but the group's definition file does not list it. The app was
-    /// left unchanged.
-    Unlisted,
-    /// The app's lost or orphaned volumes were released.
-    Released,
-}
-
-impl std::fmt::Display for AppOutcome {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Running => "running",
-            Self::Accepted => "accepted",
-            Self::Waiting => "waiting",
-            Self::Failed => "failed",
-            Self::Removed => "removed",
-            Self::Differs => "differs",
-            Self::Unchanged => "unchanged",
-            Self::Unlisted => "unlisted",
-            Self::Released => "released",
-        })
-    }
 }
 
 /// The state of a local host.

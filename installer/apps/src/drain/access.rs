@@ -1,22 +1,29 @@
-//! Sends the requests that a drain makes to the Mesos masters and to Marathon.
+//! Sends the requests that a drain makes to its agent, to the Mesos masters and to Marathon.
 
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::{PAUSE, because};
+use serde::Deserialize as _;
+use transport::Command;
+
+use super::because;
 use crate::api::{Call, LOCK};
-use crate::undo::{INVALID, request};
+use crate::hosts::{Hosts, PAUSE};
+use crate::marathon::MarathonError;
+use crate::procedure::Stop;
+use crate::undo::{Undo, Undone};
 use crate::unfinished::{self, Change, Record, Scaled};
 use crate::view::{App, Master, STATE, View, is_plain};
-use crate::{OnHost, Stop, Undo, Undone};
 use config::desired::{HealthCheck, Probe};
 use config::resolve::Cluster;
-use facts::{Answer, Question, http_answer};
+use facts::{Answer, Question};
 use model::HostName;
+use model::diagnostic::Explain as _;
 
 /// The access of a drain to the cluster's Mesos masters and Marathon instances.
 pub(super) struct Access {
+    pub(super) agent: HostName,
     /// For each Mesos master, the query for its `/state` endpoint.
     pub(super) masters: Vec<Question>,
     /// Records and undoes the drain's temporary changes. It also holds the list of Marathon hosts, to which the drain
@@ -25,11 +32,11 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// Creates the queries for the cluster's masters. `agent` is the health check of the agent being drained. If that
+    /// Creates the queries for the cluster's masters. `health` is the health check of the agent being drained. If that
     /// check uses TLS, so do the queries, because masters use TLS whenever their agents do.
-    pub(super) fn new(cluster: &Cluster, agent: &HealthCheck) -> Self {
+    pub(super) fn new(cluster: &Cluster, agent: &HostName, health: &HealthCheck) -> Self {
         let path = STATE.to_owned();
-        let probe = match &agent.probe {
+        let probe = match &health.probe {
             Probe::Https { directory, .. } => {
                 Probe::Https { path, contains: None, directory: directory.clone() }
             }
@@ -41,119 +48,120 @@ impl Access {
         // Also query the master port on the agent's own host, even if the inventory has no master there. This run may
         // be removing the master role from that host. That master is stopped only after the agent, so it may still be
         // the leader.
-        let own_master = masters.first().map(|(_, port)| (agent.address, *port));
+        let own_master = masters.first().map(|(_, port)| (health.address, *port));
         let own_master = own_master.filter(|own| !masters.contains(own));
         let masters = masters
             .into_iter()
             .chain(own_master)
             .map(|(address, port)| Question::of_health(&HealthCheck { address, port, probe: probe.clone() }));
-        Self { masters: masters.collect(), undo: Undo::new(cluster) }
+        Self { agent: agent.clone(), masters: masters.collect(), undo: Undo::new(cluster) }
+    }
+
+    /// Runs queries on the agent.
+    pub(super) fn ask(
+        &self,
+        hosts: &mut dyn Hosts,
+        questions: &[Question],
+        pause: Duration,
+    ) -> Result<Vec<Answer>, Stop> {
+        stop_if_cancelled(hosts)?;
+        hosts.ask(&self.agent, questions, pause).map_err(Stop::Host)
+    }
+
+    /// Runs a command on the agent, even after an interrupt.
+    pub(super) fn run(&self, hosts: &mut dyn Hosts, what: &str, command: Command) -> Result<(), Stop> {
+        hosts.run_once(&self.agent, what, command).map_err(Stop::Host)
+    }
+
+    /// Sleeps on the agent, since the other hosts may be unreachable.
+    pub(super) fn pause(&self, hosts: &mut dyn Hosts) -> Result<(), Stop> {
+        self.ask(hosts, &[Question::Script(":".to_owned())], PAUSE).map(drop)
     }
 
     /// Queries the applications and the elected master.
-    pub(super) fn view(&self, on: &mut dyn OnHost) -> Result<View, Stop> {
-        let master = Master::elected(&on.ask(&self.masters, Duration::ZERO)?)
+    pub(super) fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
+        let master = Master::elected(&self.ask(hosts, &self.masters, Duration::ZERO)?)
             .map_err(|why| because(why, "Check the masters with `status`, and run the command again."))?;
-        Ok(View { apps: self.apps(on, Duration::ZERO)?, master: Some(master), ..View::default() })
+        let mut apps = self.apps(hosts)?;
+        let records = self.undo.marathon.hosts().find_map(|host| unfinished::on(hosts, host));
+        App::mark_drained(&mut apps, &records.unwrap_or_default());
+        Ok(View { apps, master: Some(master), ..View::default() })
     }
 
-    /// Queries Marathon's applications, after sleeping for `pause`. The list is empty if the cluster has no Marathon.
-    pub(super) fn apps(&self, on: &mut dyn OnHost, pause: Duration) -> Result<Vec<App>, Stop> {
-        for (host, marathon) in &self.undo.marathons {
-            let answers =
-                on.ask_other(host, &[request(marathon, &Call::apps()), unfinished::list()], pause)?;
-            if answers.iter().any(Answer::is_truncated) {
-                return Err(because(
-                    "Marathon's application list exceeds the limit of 16 MiB",
-                    "Remove unused applications, or accept the loss of this agent's tasks with `[rollout] \
-                     drain = \"never\"`.",
-                ));
-            }
-            // Validate the app IDs and host names in Marathon's response, because they are embedded in later requests.
-            let is_valid = |app: &App| is_plain(&app.id) && app.tasks.iter().all(|task| is_plain(&task.host));
-            if let Some(mut apps) =
-                answers.first().and_then(App::list).filter(|apps| apps.iter().all(is_valid))
-            {
-                App::mark_drained(
-                    &mut apps,
-                    &answers.last().and_then(unfinished::listed).unwrap_or_default(),
-                );
-                return Ok(apps);
-            }
+    /// Queries the applications after a pause.
+    pub(super) fn poll(&self, hosts: &mut dyn Hosts) -> Result<Vec<App>, Stop> {
+        self.pause(hosts)?;
+        self.apps(hosts)
+    }
+
+    fn apps(&self, hosts: &mut dyn Hosts) -> Result<Vec<App>, Stop> {
+        stop_if_cancelled(hosts)?;
+        if self.undo.marathon.hosts().next().is_none() {
+            return Ok(Vec::new());
         }
-        match self.undo.marathons.is_empty() {
-            true => Ok(Vec::new()),
-            false => Err(because(
+        let listed = self.undo.marathon.call(hosts, &Call::apps());
+        if let Err(error @ MarathonError::TooLong) = &listed {
+            let help = "Or accept the loss of this agent's tasks with `--no-drain`.";
+            return Err(Stop::Because(error.explanation().with_help(help)));
+        }
+        // The app IDs and host names are embedded in later requests.
+        let is_valid = |app: &App| is_plain(&app.id) && app.tasks.iter().all(|task| is_plain(&task.host));
+        let apps = listed.ok().and_then(|json| Vec::<App>::deserialize(&json["apps"]).ok());
+        let mut apps = apps.filter(|apps| apps.iter().all(is_valid)).ok_or_else(|| {
+            because(
                 "no Marathon instance responds, so the tasks cannot be launched on other agents",
                 "Check Marathon with `status`, and run the command again.",
-            )),
-        }
+            )
+        })?;
+        apps.sort_by(|one, other| one.id.cmp(&other.id));
+        Ok(apps)
     }
 
-    /// Sends a request that changes an app to Marathon, and retries it while Marathon briefly has the app locked.
-    /// Marathon may receive the request twice.
-    pub(super) fn change(&self, on: &mut dyn OnHost, call: &Call) -> Result<Reply, Stop> {
-        let until = on.elapsed() + LOCK;
-        for (host, marathon) in &self.undo.marathons {
-            let mut pause = Duration::ZERO;
-            while let Some(Answer::Bytes(answer)) =
-                on.ask_other(host, &[request(marathon, call)], pause)?.pop()
-            {
-                let status = http_answer(&String::from_utf8_lossy(&answer)).map(|(status, _)| status);
-                match call.read(&answer) {
-                    Ok(_) => return Ok(Reply::Accepted),
-                    Err(_) if status == Some(INVALID) => return Ok(Reply::Invalid),
-                    Err(error) if error.is_locked() && on.elapsed() < until => pause = PAUSE,
-                    Err(_) => break,
-                }
-            }
+    /// Sends a change, and repeats it while Marathon briefly has the app locked.
+    pub(super) fn change(&self, hosts: &mut dyn Hosts, call: &Call) -> Result<Reply, Stop> {
+        stop_if_cancelled(hosts)?;
+        let until = hosts.elapsed() + LOCK;
+        match self.undo.marathon.change(hosts, call, until) {
+            Ok(_) => Ok(Reply::Accepted),
+            Err(error) if error.is_invalid() => Ok(Reply::Invalid),
+            Err(_) => stop_if_cancelled(hosts).map(|()| Reply::Failed),
         }
-        Ok(Reply::Failed)
     }
 
     /// Stores the record of a temporary change before the change is made, so that a later run can undo it.
-    pub(super) fn record(&self, on: &mut dyn OnHost, record: &Record) -> Result<(), Stop> {
-        self.undo.record(record, &mut undoing(on)).map_err(|why| {
-            because(
-                &format!("cannot store the drain's undo record on {why}"),
-                "Check that host with `status`, and run the command again.",
-            )
+    pub(super) fn record(&self, hosts: &mut dyn Hosts, record: &Record) -> Result<(), Stop> {
+        self.undo.record(record, hosts).map_err(|why| {
+            let why = why.prefixed("cannot store the drain's undo record on ");
+            Stop::Because(why.with_help("Check that host with `status`, and run the command again."))
         })
-    }
-
-    /// Removes the record of a change that was undone.
-    pub(super) fn forget(&self, on: &mut dyn OnHost, record: &Record) {
-        self.undo.forget(record, &mut undoing(on));
     }
 
     /// Runs `work`, which scales `apps` down. Afterwards, restores their instance counts, even if `work` failed or the
     /// run was interrupted.
     pub(super) fn while_scaled(
         &self,
-        on: &mut dyn OnHost,
-        agent: &HostName,
+        hosts: &mut dyn Hosts,
         apps: Vec<Scaled>,
-        work: impl FnOnce(&mut dyn OnHost) -> Result<(), Stop>,
+        work: impl FnOnce(&mut dyn Hosts) -> Result<(), Stop>,
     ) -> Result<(), Stop> {
         if apps.is_empty() {
-            return work(on);
+            return work(hosts);
         }
-        let record = Record::new(agent, Change::Scaled { apps: apps.clone() });
-        let result = match self.record(on, &record) {
+        let record = Record::new(&self.agent, Change::Scaled { apps: apps.clone() });
+        let result = match self.record(hosts, &record) {
             Ok(()) => {
-                let worked = work(on);
-                self.undo.scale_back(&apps, &mut Undone::default(), &mut undoing(on)).map_err(|why| {
-                    because(
-                        &why,
+                let worked = work(hosts);
+                self.undo.scale_back(&apps, &mut Undone::default(), hosts).map_err(|why| {
+                    Stop::Because(why.with_help(
                         "Check Marathon with `status`. The next `apply` or `reboot` tries again to scale \
                          the applications back up.",
-                    )
+                    ))
                 })?;
                 worked
             }
             unrecorded => unrecorded,
         };
-        self.forget(on, &record);
+        self.undo.forget(&record, hosts);
         result
     }
 }
@@ -173,6 +181,6 @@ pub(super) fn scaled(app: &App, lowered: RangeInclusive<u64>) -> Scaled {
     Scaled { id: app.id.clone(), instances: app.instances, lowered, version: app.version.clone() }
 }
 
-fn undoing(on: &mut dyn OnHost) -> impl FnMut(&HostName, Question, Duration) -> Answer {
-    move |host, question, pause| on.undo_on_other(host, question, pause).unwrap_or(Answer::Nothing)
+fn stop_if_cancelled(hosts: &dyn Hosts) -> Result<(), Stop> {
+    if hosts.is_cancelled() { Err(Stop::Interrupted) } else { Ok(()) }
 }

@@ -15,11 +15,13 @@ use transport::Command;
 
 use super::access::{Reply, scaled};
 use super::serving::{Need, Spread};
-use super::{Load, Move, PAUSE, SETTLES, because, pause, resident};
+use super::{Load, Move, SETTLES, because, resident};
 use crate::api::Call;
+use crate::event::Event;
+use crate::hosts::{Hosts, PAUSE};
+use crate::procedure::Stop;
 use crate::undo::AGENT_UNIT;
 use crate::view::{App, Master};
-use crate::{OnHost, Stop};
 use model::diagnostic::{beginning, few};
 
 /// How long the agent may stay stopped while new tasks are launched on other agents. This must be below 75 s, after
@@ -30,15 +32,18 @@ const STOPPED: Duration = Duration::from_secs(30);
 /// killed.
 const STOPPED_AT_MOST: &str = "50";
 
+const DOWNTIME_HELP: &str = "Check the application with `apps list` and run the command again, or accept its \
+     downtime with `--no-drain`.";
+
 impl Move {
     /// Waits until the agent can leave the cluster without taking down an application that has several instances. If
     /// necessary, moves some tasks to other agents to get there. Returns the tasks that the agent has at that point.
-    pub(super) fn prepare_drain(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
-        let begun = on.elapsed();
+    pub(super) fn prepare_drain(&self, hosts: &mut dyn Hosts) -> Result<Load, Stop> {
+        let begun = hosts.elapsed();
         let mut split_before = BTreeSet::new();
         loop {
-            let load = self.survey_with_retries(on)?;
-            let is_early = on.elapsed() < begun + SETTLES.min(self.within);
+            let load = self.survey_with_retries(hosts)?;
+            let is_early = hosts.elapsed() < begun + SETTLES.min(self.within);
             self.ensure_serving(&load, is_early)?;
             let gathered = load.needing(Need::Split, is_early);
             let mut awaited = resident::awaited(&load);
@@ -49,29 +54,32 @@ impl Move {
             if let Some(app) = gathered.iter().find(|app| !split_before.insert(app.id.clone())) {
                 return Err(because(
                     &format!("Marathon keeps placing all tasks of {} on this agent", app.id),
-                    &self.remedy(),
+                    DOWNTIME_HELP,
                 ));
             }
             match gathered.is_empty() {
-                true => self.await_serving(on, &awaited, begun)?,
-                false => self.split(on, &load.tasks, &gathered)?,
+                true => self.await_serving(hosts, &awaited, begun)?,
+                false => self.split(hosts, &load.tasks, &gathered)?,
             }
-            pause(on)?;
+            self.access.pause(hosts)?;
         }
     }
 
     /// Calls `survey` to examine the agent's tasks, and retries for a while if it fails, because the masters or
     /// Marathon may be electing a leader.
-    fn survey_with_retries(&self, on: &mut dyn OnHost) -> Result<Load, Stop> {
-        let until = on.elapsed() + SETTLES.min(self.within);
+    fn survey_with_retries(&self, hosts: &mut dyn Hosts) -> Result<Load, Stop> {
+        let until = hosts.elapsed() + SETTLES.min(self.within);
         loop {
-            match self.survey(on) {
-                Err(Stop::Because(why)) if on.elapsed() < until => {
-                    on.waits("the agent to be ready for draining", why.headline());
+            match self.survey(hosts) {
+                Err(Stop::Because(why)) if hosts.elapsed() < until => {
+                    hosts.report(Event::Waits {
+                        what: "the agent to be ready for draining",
+                        reason: why.headline(),
+                    });
                 }
                 result => return result,
             }
-            pause(on)?;
+            self.access.pause(hosts)?;
         }
     }
 
@@ -79,33 +87,34 @@ impl Move {
     /// temporarily. Even after a failure, the applications are scaled back up and the agent is started again.
     pub(super) fn split(
         &self,
-        on: &mut dyn OnHost,
+        hosts: &mut dyn Hosts,
         tasks: &BTreeSet<String>,
         apps: &[&App],
     ) -> Result<(), Stop> {
         let halved = apps.iter().map(|app| scaled(app, half(app, tasks)..=half(app, tasks))).collect();
-        self.access.record(on, &self.stopped())?;
-        let stopped = self.access.while_scaled(on, &self.host, halved, |on| {
-            self.halve(on, tasks, apps)?;
-            on.run(
+        self.access.record(hosts, &self.stopped())?;
+        let stopped = self.access.while_scaled(hosts, halved, |hosts| {
+            self.halve(hosts, tasks, apps)?;
+            self.access.run(
+                hosts,
                 "stop the agent",
                 Command::script(AGENT_UNIT, ["stop", self.unit.as_str(), STOPPED_AT_MOST]),
             )
         });
         let placed = stopped
-            .and_then(|()| self.watch(on, tasks, apps, STOPPED, |now| now.elsewhere + now.starting > 0));
-        placed.and(self.start(on))?;
-        self.await_registered(on)
+            .and_then(|()| self.watch(hosts, tasks, apps, STOPPED, |now| now.elsewhere + now.starting > 0));
+        placed.and(self.start(hosts))?;
+        self.await_registered(hosts)
     }
 
     /// Scales each of `apps` down to half of its tasks on this agent, and waits until the surplus tasks have exited.
-    fn halve(&self, on: &mut dyn OnHost, tasks: &BTreeSet<String>, apps: &[&App]) -> Result<(), Stop> {
+    fn halve(&self, hosts: &mut dyn Hosts, tasks: &BTreeSet<String>, apps: &[&App]) -> Result<(), Stop> {
         for app in apps {
-            let mut reply = self.access.change(on, &Call::scale(&app.id, half(app, tasks), false))?;
+            let mut reply = self.access.change(hosts, &Call::scale(&app.id, half(app, tasks), false))?;
             // If Marathon rejects the definition as invalid, scale down by killing tasks instead, because that request
             // skips the validation (TaskKiller.scala of 1.1.5).
             if let Some(call) = kill_half(app, tasks).filter(|_| reply == Reply::Invalid) {
-                reply = self.access.change(on, &call)?;
+                reply = self.access.change(hosts, &call)?;
             }
             if reply != Reply::Accepted {
                 let why = format!(
@@ -113,30 +122,33 @@ impl Move {
                      application could not be scaled down",
                     app.id
                 );
-                return Err(because(&why, &self.remedy()));
+                return Err(because(&why, DOWNTIME_HELP));
             }
         }
-        self.watch(on, tasks, apps, SETTLES, |now| !now.is_deploying && now.here <= now.instances)
+        self.watch(hosts, tasks, apps, SETTLES, |now| !now.is_deploying && now.here <= now.instances)
     }
 
     /// Waits at most `limit` until `is_ready` is true for all `apps`. A timeout is not an error, because the drain
     /// examines the tasks again before it continues.
     fn watch(
         &self,
-        on: &mut dyn OnHost,
+        hosts: &mut dyn Hosts,
         tasks: &BTreeSet<String>,
         apps: &[&App],
         limit: Duration,
         is_ready: fn(Spread) -> bool,
     ) -> Result<(), Stop> {
-        let until = on.elapsed() + limit;
+        let until = hosts.elapsed() + limit;
         let ids: BTreeSet<&String> = apps.iter().map(|app| &app.id).collect();
-        while on.elapsed() < until {
-            let now = self.access.apps(on, PAUSE)?;
+        while hosts.elapsed() < until {
+            let now = self.access.poll(hosts)?;
             if now.iter().filter(|app| ids.contains(&app.id)).all(|app| is_ready(Spread::of(app, tasks))) {
                 break;
             }
-            on.waits("some of the agent's tasks to move to other agents before the drain", &few(&ids));
+            hosts.report(Event::Waits {
+                what: "some of the agent's tasks to move to other agents before the drain",
+                reason: &few(&ids),
+            });
         }
         Ok(())
     }
@@ -144,11 +156,11 @@ impl Move {
     /// Waits until the agent has re-registered with the master. The signal to leave the cluster must not be sent
     /// earlier: an agent that has not found its master yet would abort and leave its tasks running (`Slave::shutdown`
     /// of 0.28.2).
-    fn await_registered(&self, on: &mut dyn OnHost) -> Result<(), Stop> {
+    fn await_registered(&self, hosts: &mut dyn Hosts) -> Result<(), Stop> {
         let is_active = |master: Master| master.agents.iter().any(|agent| self.is(agent) && agent.active);
-        let until = on.elapsed() + SETTLES;
-        while !Master::elected(&on.ask(&self.access.masters, PAUSE)?).is_ok_and(is_active) {
-            if on.elapsed() >= until {
+        let until = hosts.elapsed() + SETTLES;
+        while !Master::elected(&self.access.ask(hosts, &self.access.masters, PAUSE)?).is_ok_and(is_active) {
+            if hosts.elapsed() >= until {
                 return Err(because(
                     "the agent has not re-registered after its restart",
                     "Check the agent with `status`, and run the command again.",
@@ -161,17 +173,9 @@ impl Move {
     /// Fails if the drain would kill the last task of an application that cannot run elsewhere.
     pub(super) fn ensure_serving(&self, load: &Load, is_early: bool) -> Result<(), Stop> {
         match load.needing(Need::Capacity, is_early).into_iter().find_map(|app| load.obstacle(app)) {
-            Some(why) => Err(because(&beginning(why), &self.remedy())),
+            Some(why) => Err(because(&beginning(why), DOWNTIME_HELP)),
             None => Ok(()),
         }
-    }
-
-    fn remedy(&self) -> String {
-        let option = if self.reboots { "--no-drain" } else { "[rollout] drain = \"never\"" };
-        format!(
-            "Check the application with `apps list` and run the command again, or accept its downtime \
-             with `{option}`."
-        )
     }
 }
 

@@ -10,11 +10,13 @@ use std::time::Duration;
 
 use super::access::{Access, Reply, scaled};
 use super::serving::Spread;
-use super::{Load, PAUSE, because};
+use super::{Load, because};
 use crate::api::Call;
+use crate::event::Event;
+use crate::hosts::Hosts;
+use crate::procedure::Stop;
 use crate::unfinished::Scaled;
 use crate::view::App;
-use crate::{OnHost, Stop};
 use model::diagnostic::few;
 
 /// Fails if one of the application's tasks might not get its own volume back.
@@ -39,7 +41,7 @@ pub(super) fn can_return(app: &App) -> Result<(), Stop> {
     Err(because(
         &format!("the task {} of {} on {} {why}", task.id, app.id, task.host),
         "Use `apps recover` to recover the task's data or to release the volume \
-         (docs/maintenance.md#persistent-volumes), and run the command again.",
+         (docs/volumes.md#changes), and run the command again.",
     ))
 }
 
@@ -71,7 +73,7 @@ pub(super) fn scale_downs(load: &Load) -> Vec<Scaled> {
 /// has registered their exit. The caller scales the applications back up.
 pub(super) fn suspend(
     access: &Access,
-    on: &mut dyn OnHost,
+    hosts: &mut dyn Hosts,
     load: &Load,
     until: Duration,
 ) -> Result<(), Stop> {
@@ -79,7 +81,7 @@ pub(super) fn suspend(
     for app in &load.resident {
         let here = app.live_tasks().filter(|task| load.tasks.contains(&task.id));
         for host in here.map(|task| &task.host).collect::<BTreeSet<_>>() {
-            if access.change(on, &Call::scale_down_on(&app.id, host))? != Reply::Accepted {
+            if access.change(hosts, &Call::scale_down_on(&app.id, host))? != Reply::Accepted {
                 return Err(because(
                     &format!(
                         "Marathon did not accept the request to kill the tasks of {} that have persistent \
@@ -93,7 +95,7 @@ pub(super) fn suspend(
     }
     let mut running: Vec<&str> = load.resident.iter().map(|app| app.id.as_str()).collect();
     while !running.is_empty() {
-        if on.elapsed() >= until {
+        if hosts.elapsed() >= until {
             return Err(because(
                 &format!(
                     "timed out waiting for the tasks of {} that have persistent volumes to exit",
@@ -102,8 +104,11 @@ pub(super) fn suspend(
                 remedy,
             ));
         }
-        on.waits("the agent's tasks with persistent volumes to exit", &few(&running));
-        let apps = match access.apps(on, PAUSE) {
+        hosts.report(Event::Waits {
+            what: "the agent's tasks with persistent volumes to exit",
+            reason: &few(&running),
+        });
+        let apps = match access.poll(hosts) {
             Err(Stop::Because(_)) => continue,
             apps => apps?,
         };

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::unfinished::{self, DONE};
+use crate::fake::{Fake, Fault, SITE, Services, at_every_step};
 use crate::view::tests::{http, typed};
-use crate::{Drains, Undo, Undone};
+use crate::{Undo, Undone};
 use facts::{Answer, HttpRequest};
 
 const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
@@ -22,8 +22,8 @@ struct Cluster {
     agents: Vec<Value>,
     /// The application at first, and after each change.
     app: Vec<Value>,
-    /// The number of requests to Marathon until the operator interrupts the run.
-    requests_left: usize,
+    /// The number of changes after which the operator interrupts the run.
+    interrupted_after: usize,
     /// The time until which Marathon rejects changes that are not forced.
     locked_until: Duration,
     /// A log of the commands and the mutating requests.
@@ -32,14 +32,7 @@ struct Cluster {
     history: Vec<u64>,
     /// Whether Marathon's validation rejects the application.
     is_invalid: bool,
-    is_stopped: bool,
-    /// The records by host and file name.
-    records: BTreeMap<(String, String), String>,
-    /// The number of requests and commands until the run is killed.
-    steps_left: Option<usize>,
-    waits: BTreeSet<String>,
-    drains: Arc<Drains>,
-    elapsed: Duration,
+    fake: Fake,
 }
 
 impl Cluster {
@@ -47,28 +40,24 @@ impl Cluster {
         Self {
             agents: agents.to_vec(),
             app: app.to_vec(),
-            requests_left: usize::MAX,
+            interrupted_after: usize::MAX,
             locked_until: Duration::ZERO,
             done: Vec::new(),
             history: Vec::new(),
             is_invalid: false,
-            is_stopped: false,
-            records: BTreeMap::new(),
-            steps_left: None,
-            waits: BTreeSet::new(),
-            drains: Arc::default(),
-            elapsed: Duration::ZERO,
+            fake: Fake::default(),
         }
     }
 
     fn has(&self, host: &str, kind: &str) -> bool {
-        self.records.contains_key(&(host.to_owned(), format!("{kind}-a.json")))
+        self.fake.records.contains_key(&(host.to_owned(), format!("{kind}-a.json")))
     }
 
-    /// Fails once the run is killed.
-    fn step(&mut self) -> Result<(), Stop> {
-        self.steps_left = self.steps_left.map(|left| left.checked_sub(1).ok_or(Stop::Host)).transpose()?;
-        Ok(())
+    fn log(&mut self, change: &str) {
+        self.done.push(change.to_owned());
+        if self.done.len() == self.interrupted_after {
+            self.fake.happened = Some(Fault::Interrupt);
+        }
     }
 
     fn now(&self) -> Value {
@@ -81,27 +70,6 @@ impl Cluster {
             }
         }
         app
-    }
-
-    fn answer(&mut self, host: &str, question: &Question) -> Answer {
-        match question {
-            Question::Script(script) if script.ends_with(DONE) => self.script(host, question, script),
-            Question::Script(list) => Answer::Bytes(list.clone().into_bytes()),
-            Question::Http(request) if request.port == 5050 => {
-                http(&json!({"elected_time": 1, "slaves": self.agents}))
-            }
-            Question::Http(request) if request.method == "GET" => self.get(&request.path),
-            Question::Http(request)
-                if self.elapsed < self.locked_until && !request.path.ends_with("force=true") =>
-            {
-                Answer::Bytes(b"HTTP/1.0 409 Conflict\r\n\r\n{}".to_vec())
-            }
-            Question::Http(request) if self.is_invalid && request.body.contains("instances") => {
-                Answer::Bytes(b"HTTP/1.0 422 Unprocessable\r\n\r\n{}".to_vec())
-            }
-            Question::Http(request) => self.change(request),
-            _ => Answer::Nothing,
-        }
     }
 
     fn get(&self, path: &str) -> Answer {
@@ -124,74 +92,44 @@ impl Cluster {
             let next = body["instances"].as_u64().or(reverted).unwrap_or_else(|| now - killed);
             self.history.extend((next != now).then_some(next));
         }
-        self.done.push(format!("{} {}", request.path, request.body).trim().to_owned());
+        self.log(format!("{} {}", request.path, request.body).trim());
         http(&json!({}))
-    }
-
-    /// Runs a script that handles records, or starts the agent.
-    fn script(&mut self, host: &str, question: &Question, script: &str) -> Answer {
-        let mut output = String::new();
-        let call = script.lines().last().unwrap().replace('\'', "");
-        match call.split(' ').collect::<Vec<_>>()[..] {
-            _ if *question == unfinished::list() => {
-                let own = self.records.iter().filter(|((holder, _), _)| holder == host);
-                own.for_each(|(_, text)| output += &format!("{text}\n"));
-            }
-            ["store_record", file, text, ..] => {
-                drop(self.records.insert((host.into(), file.into()), text.into()))
-            }
-            ["remove_if_started", ..] if self.is_stopped => {}
-            ["remove_record" | "remove_if_started", file, ..] => {
-                drop(self.records.remove(&(host.into(), file.into())))
-            }
-            [.., "start", "mesos-slave.service", "&&", "echo", _] => self.is_stopped = false,
-            _ => panic!("{call}"),
-        }
-        Answer::Bytes((output + DONE).into_bytes())
     }
 }
 
-impl OnHost for Cluster {
-    fn ask(&mut self, questions: &[Question], pause: Duration) -> Result<Vec<Answer>, Stop> {
-        self.step()?;
-        self.elapsed += pause;
-        Ok(questions.iter().map(|question| self.answer("a", question)).collect())
+impl Services for Cluster {
+    fn fake(&self) -> &Fake {
+        &self.fake
     }
 
-    fn ask_other(
-        &mut self,
-        host: &HostName,
-        questions: &[Question],
-        pause: Duration,
-    ) -> Result<Vec<Answer>, Stop> {
-        self.step()?;
-        self.requests_left = self.requests_left.checked_sub(1).ok_or(Stop::Host)?;
-        self.elapsed += pause;
-        Ok(questions.iter().map(|question| self.answer(host.as_str(), question)).collect())
+    fn fake_mut(&mut self) -> &mut Fake {
+        &mut self.fake
     }
 
-    fn undo_on_other(&mut self, host: &HostName, request: Question, _: Duration) -> Option<Answer> {
-        self.step().ok()?;
-        Some(self.answer(host.as_str(), &request))
+    fn answer(&mut self, question: &Question) -> Answer {
+        match question {
+            Question::Script(list) => Answer::Bytes(list.clone().into_bytes()),
+            Question::Http(request) if request.port == 5050 => {
+                http(&json!({"elected_time": 1, "slaves": self.agents}))
+            }
+            Question::Http(request) if request.method == "GET" => self.get(&request.path),
+            Question::Http(request)
+                if self.fake.elapsed < self.locked_until && !request.path.ends_with("force=true") =>
+            {
+                Answer::Bytes(b"HTTP/1.0 409 Conflict\r\n\r\n{}".to_vec())
+            }
+            Question::Http(request) if self.is_invalid && request.body.contains("instances") => {
+                Answer::Bytes(b"HTTP/1.0 422 Unprocessable\r\n\r\n{}".to_vec())
+            }
+            Question::Http(request) => self.change(request),
+            _ => Answer::Nothing,
+        }
     }
 
-    fn run(&mut self, what: &str, _command: Command) -> Result<(), Stop> {
-        self.step()?;
-        self.is_stopped = what != STARTS;
-        self.done.push(what.to_owned());
-        Ok(())
-    }
-
-    fn waits(&mut self, what: &str, reason: &str) {
-        self.waits.insert(format!("{what}: {reason}"));
-    }
-
-    fn drains(&self) -> Arc<Drains> {
-        Arc::clone(&self.drains)
-    }
-
-    fn elapsed(&self) -> Duration {
-        self.elapsed
+    fn execute(&mut self, _: &str, what: &str, _: &Command) -> String {
+        self.fake.is_agent_stopped = what != STARTS;
+        self.log(what);
+        String::new()
     }
 }
 
@@ -211,9 +149,7 @@ fn app(instances: usize, tasks: &[Value]) -> Value {
 /// The drain of an agent that has `tasks`, and whose restart kills those in `ended`.
 fn procedure(tasks: &str, ended: &str) -> Move {
     let masters = vec![Question::Http(HttpRequest::get(HERE, 5050, "/state"))];
-    let marathons = vec![("master".parse().unwrap(), HttpRequest::get(HERE, 8080, "/"))];
     Move {
-        host: "a".parse().unwrap(),
         address: HERE,
         unit: "mesos-slave.service".parse().unwrap(),
         lists: vec![ended.to_owned()],
@@ -221,7 +157,7 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         returns: true,
         reboots: false,
         within: Duration::from_secs(60),
-        access: Access { masters, undo: Undo { marathons } },
+        access: Access { agent: "a".parse().unwrap(), masters, undo: Undo::new(&SITE.0) },
     }
 }
 
@@ -231,12 +167,12 @@ fn drain(cluster: &mut Cluster) -> String {
     let procedure = procedure("2 web.1 web.2", "1 web.1");
     let view = procedure.view(cluster).unwrap();
     let predicted = procedure.dry_run(cluster, &view).map(drop);
-    let result = procedure.run(cluster);
+    let result = procedure.run(cluster, &Drains::default());
     assert_eq!(predicted, if cluster.done.is_empty() { result.clone() } else { Ok(()) });
     match result {
         Ok(()) => String::new(),
-        Err(Stop::Because(why)) => why.message,
-        Err(Stop::Host) => "interrupted".to_owned(),
+        Err(Stop::Because(why) | Stop::Host(why)) => why.message,
+        Err(Stop::Interrupted) => "interrupted".to_owned(),
     }
 }
 
@@ -256,7 +192,7 @@ fn an_agent_leaves_if_others_can_take_its_tasks() {
     assert_eq!(drain(&mut unknown), "", "the master has lost it at its old address");
 
     let mut idle = Cluster::new(&[], &moving(2));
-    assert_eq!(procedure("1 web.1", "0").run(&mut idle), Ok(()));
+    assert_eq!(procedure("1 web.1", "0").run(&mut idle, &Drains::default()), Ok(()));
     assert!(idle.done.is_empty(), "a restart that ends no task moves none");
 }
 
@@ -296,7 +232,7 @@ fn an_agent_takes_the_tasks_back_that_do_not_come_elsewhere() {
     );
     assert_eq!(cluster.done, [LEAVES, STARTS]);
     assert_eq!(
-        Vec::from_iter(cluster.waits),
+        Vec::from_iter(BTreeSet::from_iter(cluster.fake.messages)),
         [format!("the agent's tasks to run on other agents: {lacking}")]
     );
 }
@@ -367,7 +303,7 @@ fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
     );
     assert_eq!(deaf.done, [DOWN, UP, STARTS]);
 
-    let mut interrupted = Cluster { requests_left: 3, ..Cluster::new(&[], &resident()) };
+    let mut interrupted = Cluster { interrupted_after: 1, ..Cluster::new(&[], &resident()) };
     assert_eq!(drain(&mut interrupted), "interrupted");
     assert_eq!(interrupted.done, [DOWN, UP, STARTS]);
 }
@@ -388,7 +324,7 @@ fn a_task_is_not_ended_that_could_come_back_on_another_volume() {
 fn a_replica_ends_only_when_the_last_one_is_back() {
     let mut cluster = Cluster::new(&[], &resident());
     cluster.app[0]["deployments"] = json!([{}]);
-    let stopped = procedure("2 web.1 web.2", "1 web.1").run(&mut cluster);
+    let stopped = procedure("2 web.1 web.2", "1 web.1").run(&mut cluster, &Drains::default());
     assert!(
         matches!(stopped, Err(Stop::Because(why)) if why.message.starts_with("timed out after 1m waiting for /web to have a ready task on another agent"))
     );
@@ -400,10 +336,10 @@ fn an_interrupted_split_gives_the_instances_back_and_starts_the_agent() {
     let drain = procedure("0", "0");
     let tasks = ["web.1", "web.2", "web.3"];
     let gathered = app(3, &tasks.map(|id| task(id, "a")));
-    let done = |requests_left| {
-        let mut cluster = Cluster { requests_left, ..Cluster::new(&[], &[app(2, &[])]) };
+    let done = |interrupted_after| {
+        let mut cluster = Cluster { interrupted_after, ..Cluster::new(&[], &[app(2, &[])]) };
         let split = drain.split(&mut cluster, &tasks.map(str::to_owned).into(), &[&typed(gathered.clone())]);
-        assert_eq!(split, Err(Stop::Host));
+        assert_eq!(split, Err(Stop::Interrupted));
         cluster.done
     };
     let down = r#"/v2/apps/web?force=false {"instances":2}"#;

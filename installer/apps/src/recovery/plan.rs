@@ -158,9 +158,14 @@ fn replacements<'a>(
         ));
     }
     let unclear = || {
+        let into =
+            if used.is_empty() { String::new() } else { format!(" and --into (one of {})", names(used)) };
         Explanation::new(
             "cannot determine which task should receive the data of which old task",
-            format!("choose with --from (one of {}) and --into (one of {})", names(sources), names(used)),
+            format!(
+                "choose with --from (one of {}){into}, or keep none of that data with --release",
+                names(sources)
+            ),
         )
     };
     let Some(unfilled) = instances.checked_sub(used.len()).filter(|_| sources.len() <= instances) else {

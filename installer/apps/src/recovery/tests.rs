@@ -53,6 +53,9 @@ fn the_data_goes_to_the_replacement_and_never_to_another_replica() {
     let both = [lost.clone(), task("too", "c", 2, "LOST"), new.clone(), task("next", "b", 6, "RUNNING")];
     assert_eq!(pairs(2, &both, all).unwrap(), "lost,too>next,new -", "on the same agent where possible");
 
+    let unreplaced = pairs(1, &both[..2], all).unwrap_err();
+    assert!(unreplaced.contains("--release") && !unreplaced.contains("--into"), "{unreplaced}");
+
     let twice = [lost, task("again", "a", 3, "LOST"), replica, new];
     assert!(pairs(2, &twice, all).unwrap_err().starts_with("cannot determine which task"));
     assert_eq!(pairs(2, &twice, Choice { from: Some("db.lost"), ..all }).unwrap(), "lost>new -again");

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Copies the data of one persistent volume into another. Every operation can be repeated, and none deletes a volume's data.
-# $1: the file that names the agent's work directory, $2: the size of a chunk, $3: the ID of a volume on this agent, $4: a function
-# below, the rest: its arguments.
+# $1: the file that names the agent's work directory, $2: the work directory if that file has left with the agent's role, $3: the
+# size of a chunk, $4: the ID of a volume on this host, $5: a function below, the rest: its arguments.
 #
 # Between two agents the archive is never stored whole. A background job on each packs or unpacks it, and they exchange it with the
 # tool through a spool of a few numbered chunks. A job exits when its spool is removed or nothing has moved for ten minutes.
@@ -13,15 +13,15 @@
 set -o pipefail
 unset TAR_OPTIONS
 umask 077
-chunk=$2 id=$3
+work=$2 chunk=$3 id=$4
 
 fail() {
     echo "$*" >&2
     exit 1
 }
 
-read -r work <"$1" || [ -n "$work" ] || fail 'this host is not an agent'
-shift 3
+[ ! -s "$1" ] || read -r work <"$1"
+shift 4
 recovered=$work/volumes/recovered/$id
 
 # directory_of ID. Only root can write in the directories above a volume.

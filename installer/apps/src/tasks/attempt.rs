@@ -5,7 +5,8 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use super::task::Task;
-use super::{Access, PORT, Running};
+use super::{PORT, Running};
+use crate::hosts::Hosts;
 use facts::{HttpRequest, Question, json};
 use model::HostName;
 use policy::{Decision, Declared, Packet, Party, Ports, Reason, Service, Verdict};
@@ -104,7 +105,7 @@ impl<'a> Attempt<'a> {
 
 /// Tests all connections, and retries while any result is unexpected. A retry includes the connections that were
 /// blocked as expected, because they may have failed only because the receiver was not ready.
-pub fn try_all(access: &mut dyn Access, attempts: &mut [Attempt<'_>]) {
+pub fn try_all(hosts: &mut dyn Hosts, attempts: &mut [Attempt<'_>]) {
     for round in 0..ROUNDS {
         if attempts.iter().all(Attempt::agrees) {
             return;
@@ -116,8 +117,8 @@ pub fn try_all(access: &mut dyn Access, attempts: &mut [Attempt<'_>]) {
         }
         let mut pause = if round == 0 { Duration::ZERO } else { PAUSE };
         for (agent, mut senders) in open {
-            while !senders.is_empty() && !access.is_cancelled() {
-                try_some(access, agent, &mut senders, std::mem::take(&mut pause));
+            while !senders.is_empty() && !hosts.is_cancelled() {
+                try_some(hosts, agent, &mut senders, std::mem::take(&mut pause));
             }
         }
     }
@@ -129,7 +130,7 @@ type BySender<'x, 'a> = BTreeMap<Ipv4Addr, Vec<&'x mut Attempt<'a>>>;
 /// Tests the next batch of connections for each probe task on `agent`. Each probe is told by an HTTP request which
 /// connections to try. These requests are sent from `agent` itself, because the network policy could block them from
 /// any other host.
-fn try_some(access: &mut dyn Access, agent: &HostName, senders: &mut BySender<'_, '_>, pause: Duration) {
+fn try_some(hosts: &mut dyn Hosts, agent: &HostName, senders: &mut BySender<'_, '_>, pause: Duration) {
     let (mut taken, mut questions) = (Vec::new(), Vec::new());
     for (address, open) in senders.iter_mut() {
         let some = open.split_off(open.len().saturating_sub(AT_ONCE));
@@ -142,7 +143,7 @@ fn try_some(access: &mut dyn Access, agent: &HostName, senders: &mut BySender<'_
         taken.push(some);
     }
     senders.retain(|_, open| !open.is_empty());
-    for (some, answer) in taken.into_iter().zip(access.ask(agent, &questions, pause)) {
+    for (some, answer) in taken.into_iter().zip(hosts.answers(agent, &questions, pause)) {
         let Some(answer) = answer.body().ok().and_then(|body| json(&body)) else { continue };
         for attempt in some {
             attempt.reached = attempt.target().and_then(|target| answer["reaches"][target].as_bool());

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use super::attempt::{Attempt, try_all};
 use super::launch::Probes;
 use super::task::{Task, pairs};
-use super::{Access, PORT, Running, Setup, containerizer, names, skip};
+use super::{PORT, Running, Setup, containerizer, failed, names, report, skip};
+use crate::hosts::Hosts;
 use facts::finding::{Edge, Finding};
 use policy::Kind::{Netgroup, Network};
 use policy::{Declared, Group, Kind, Profile, Service, Verdict};
@@ -49,9 +50,9 @@ pub fn plan(setup: &Setup<'_>) -> Vec<Task> {
     tasks.collect()
 }
 
-/// Launches the test tasks, and reports the check results to `access`. The tasks are removed afterwards, even after a
+/// Launches the test tasks, and reports the check results. The tasks are removed afterwards, even after a
 /// failure.
-pub fn run(setup: &Setup<'_>, access: &mut dyn Access) {
+pub fn run(setup: &Setup<'_>, hosts: &mut dyn Hosts) {
     let (tasks, mut declared) = (plan(setup), Declared::clone(&setup.cluster.policy));
     let is_temporary = |group: &&Group| !group.is_public() && !declared.policy.profiles.contains_key(group);
     let temporary: BTreeSet<Group> =
@@ -59,9 +60,10 @@ pub fn run(setup: &Setup<'_>, access: &mut dyn Access) {
     declared.policy.profiles.extend(temporary.iter().map(|group| (group.clone(), Profile::initial(group))));
     let probes = Probes { tasks, ports: [PORT].into(), temporary };
     let test = Test { setup, declared, tasks: &probes.tasks };
-    match probes.obstacle(access) {
-        Some(why) => access.report(test.skipped(&why)),
-        None => probes.run(setup, access, |access, running| test.run(access, running)),
+    match probes.obstacle(setup, hosts) {
+        Err(why) => report(hosts, vec![failed("task-runs", why)]),
+        Ok(Some(why)) => report(hosts, test.skipped(&why)),
+        Ok(None) => probes.run(setup, hosts, |hosts, running| test.run(hosts, running)),
     }
 }
 
@@ -74,12 +76,12 @@ struct Test<'a> {
 }
 
 impl Test<'_> {
-    fn run(&self, access: &mut dyn Access, running: &Running<'_>) {
-        access.report(self.tasks.iter().map(|task| task.runs(running)).collect());
+    fn run(&self, hosts: &mut dyn Hosts, running: &Running<'_>) {
+        report(hosts, self.tasks.iter().map(|task| task.runs(running)).collect());
         let mut attempts: Vec<Attempt<'_>> = pairs(self.tasks)
             .filter_map(|pair| Attempt::new(&self.declared, running, pair, SERVICE))
             .collect();
-        try_all(access, &mut attempts);
+        try_all(hosts, &mut attempts);
         let reached = pairs(self.tasks).map(|(from, to)| {
             match attempts.iter().find(|attempt| (attempt.from, attempt.to) == (from, to)) {
                 Some(attempt) => {
@@ -93,9 +95,9 @@ impl Test<'_> {
                 None => not_tried(from, to, running).of_edge(self.edge(from, to)),
             }
         });
-        access.report(reached.chain(unsupported_address_checks()).collect());
-        let named = names::checks(self.setup, access, self.tasks, running);
-        access.report(named);
+        report(hosts, reached.chain(unsupported_address_checks()).collect());
+        let named = names::checks(self.setup, hosts, self.tasks, running);
+        report(hosts, named);
     }
 
     /// Creates the `Edge` for the connection from `from` to `to`. It says whether the network policy allows the

@@ -1,7 +1,7 @@
 //! `verify --tasks` and `verify --policy`: tests with probe tasks on two agents.
 //!
 //! Both launch [`Probes`], test each connection ([`Attempt`]), compare the results with the policy, and remove the
-//! probes, even after a failure. They reach Marathon and the hosts through the [`Access`] trait.
+//! probes, even after a failure.
 
 mod attempt;
 mod defaults;
@@ -15,14 +15,14 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use serde_json::Value;
-
-use super::api::{ApiError, Call};
+use crate::event::Event;
+use crate::hosts::Hosts;
+use crate::marathon::Marathon;
 use ::policy::Kind;
 use config::resolve::Cluster;
 use facts::finding::{Finding, Level, NamedCheck};
-use facts::{Answer, Question};
 use model::HostName;
+use model::diagnostic::Explanation;
 
 pub use attempt::{Attempt, try_all};
 pub use defaults::{plan, run};
@@ -38,45 +38,6 @@ pub const GROUP: &str = "/verify-tasks";
 /// port, because every task has its own IP address.
 const PORT: u16 = 9000;
 
-/// The interface through which a test with probe tasks reaches Marathon and the hosts, and reports its results.
-pub trait Access {
-    /// Sends a request to Marathon after a pause.
-    ///
-    /// # Errors
-    /// Marathon rejected the request or is unreachable.
-    fn marathon(&mut self, call: &Call, pause: Duration) -> Result<Value, AccessError>;
-
-    /// Runs queries on a host after a pause. An unreachable host gives no response.
-    fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer>;
-
-    /// Receives the findings of one stage of the test as soon as they are known.
-    fn report(&mut self, findings: Vec<Finding>);
-
-    /// The time since the test started.
-    fn elapsed(&self) -> Duration;
-
-    /// Whether the operator interrupted the run.
-    fn is_cancelled(&self) -> bool;
-}
-
-/// Why a request to Marathon failed.
-#[derive(Debug, thiserror::Error)]
-pub enum AccessError {
-    /// Marathon rejected the request.
-    #[error(transparent)]
-    Api(#[from] ApiError),
-    /// Marathon could not be reached; the text contains the reason.
-    #[error("{0}")]
-    Host(String),
-}
-
-impl AccessError {
-    /// Whether Marathon reports that the app or group does not exist.
-    fn is_unknown(&self) -> bool {
-        matches!(self, Self::Api(error) if error.is_unknown())
-    }
-}
-
 /// The input of a test with probe tasks.
 #[derive(Debug)]
 pub struct Setup<'a> {
@@ -89,6 +50,10 @@ pub struct Setup<'a> {
 }
 
 impl Setup<'_> {
+    fn marathon(&self) -> Marathon {
+        Marathon::on(self.hosts.iter().filter_map(|name| self.cluster.host(name.as_str())))
+    }
+
     /// The reachable agents that can run tasks in this kind of group. A netgroup needs the Mesos containerizer, and a
     /// network needs the Docker containerizer.
     fn agents(&self, kind: Kind) -> impl Iterator<Item = &HostName> {
@@ -108,6 +73,14 @@ fn containerizer(kind: Kind) -> &'static str {
 
 /// Maps the name of each probe task to its IP address, or to the reason why it has no address.
 pub type Running<'a> = BTreeMap<&'a str, Result<Ipv4Addr, String>>;
+
+fn report(hosts: &mut dyn Hosts, findings: Vec<Finding>) {
+    hosts.report(Event::Findings(findings));
+}
+
+fn failed(name: &'static str, why: Explanation) -> Finding {
+    Finding::explained(name, None, Level::Failed, why)
+}
 
 fn skip(name: &'static str, why: impl Into<String>) -> Finding {
     Finding::new(name, None, Level::Skipped, why)

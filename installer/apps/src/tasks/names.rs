@@ -7,7 +7,8 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::task::Task;
-use super::{Access, GROUP, PORT, Running, Setup};
+use super::{GROUP, PORT, Running, Setup};
+use crate::hosts::Hosts;
 use crate::samples::domain;
 use config::resolve::ClusterHost;
 use facts::finding::Finding;
@@ -32,7 +33,7 @@ pub(super) fn has_dns(setup: &Setup<'_>) -> bool {
 /// - inside each task on an agent with the role `task-dns`.
 pub(super) fn checks(
     setup: &Setup<'_>,
-    access: &mut dyn Access,
+    hosts: &mut dyn Hosts,
     tasks: &[Task],
     running: &Running<'_>,
 ) -> Vec<Finding> {
@@ -51,11 +52,11 @@ pub(super) fn checks(
     };
     let name = name_of(task, setup);
     let refresh = server.vars.get("mesos_dns_refresh").and_then(Value::as_u64).unwrap_or(60);
-    let until = access.elapsed() + Duration::from_secs(refresh) + GRACE;
-    let hosts = setup.hosts.iter().filter_map(|name| setup.cluster.host(name.as_str()));
+    let until = hosts.elapsed() + Duration::from_secs(refresh) + GRACE;
+    let queried = setup.hosts.iter().filter_map(|name| setup.cluster.host(name.as_str()));
     let mut checks = Vec::new();
-    for host in hosts {
-        let mut questions = asked(access, host, &servers, &name);
+    for host in queried {
+        let mut questions = asked(hosts, host, &servers, &name);
         for task in
             tasks.iter().filter(|task| host.has("task-dns") && task.agent.as_ref() == Some(&host.name))
         {
@@ -64,7 +65,7 @@ pub(super) fn checks(
             questions.push((format!("the resolver of the task {}", task.name), Question::Http(request)));
         }
         for (by, question) in questions {
-            checks.push(known(access, host, (&by, &question), (&name, address), until));
+            checks.push(known(hosts, host, (&by, &question), (&name, address), until));
         }
     }
     checks
@@ -78,7 +79,7 @@ fn name_of(task: &Task, setup: &Setup<'_>) -> String {
 
 /// The DNS queries to run on the host itself, each labelled with the resolver that it tests.
 fn asked(
-    access: &mut dyn Access,
+    hosts: &mut dyn Hosts,
     host: &ClusterHost,
     servers: &[&ClusterHost],
     name: &str,
@@ -90,7 +91,7 @@ fn asked(
         let query = Question::Datagram { address: host.interface(), port, bytes: dns::query(name) };
         all.push(("Mesos-DNS".to_owned(), query));
     }
-    let answers = access.ask(&host.name, &[Question::Script(RESOLVERS.to_owned())], Duration::ZERO);
+    let answers = hosts.answers(&host.name, &[Question::Script(RESOLVERS.to_owned())], Duration::ZERO);
     let resolvers = answers.first().and_then(Answer::text).unwrap_or_default();
     let ours =
         |line: &str| line.trim().parse::<IpAddr>().is_ok_and(|at| servers.iter().any(|it| it.address == at));
@@ -103,7 +104,7 @@ fn asked(
 /// Checks that the DNS `name` resolves to `address`. Repeats the query until the response is correct, or until the time
 /// `until`, by which Mesos-DNS should have refreshed its records.
 fn known(
-    access: &mut dyn Access,
+    hosts: &mut dyn Hosts,
     host: &ClusterHost,
     (by, question): (&str, &Question),
     (name, address): (&str, IpAddr),
@@ -111,7 +112,7 @@ fn known(
 ) -> Finding {
     let mut pause = Duration::ZERO;
     loop {
-        let answers = access.ask(&host.name, std::slice::from_ref(question), pause);
+        let answers = hosts.answers(&host.name, std::slice::from_ref(question), pause);
         let found = addresses(question, answers.first());
         let seen = match &found {
             Ok(found) if found.contains(&address) => {
@@ -125,7 +126,7 @@ fn known(
             Ok(found) => format!("resolves to {found:?}, but the task's address is {address}"),
             Err(why) => why.clone(),
         };
-        if access.elapsed() >= until || access.is_cancelled() {
+        if hosts.elapsed() >= until || hosts.is_cancelled() {
             return Finding::proof("dns-task", Some(&host.name), false, format!("{name}: {by}: {seen}"));
         }
         pause = PAUSE;

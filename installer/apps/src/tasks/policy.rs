@@ -6,7 +6,8 @@ use super::attempt::{Attempt, try_all};
 use super::launch::Probes;
 use super::selection::{TriedPorts, batches};
 use super::task::{Task, pairs};
-use super::{Access, Running, Setup, skip};
+use super::{Running, Setup, failed, report, skip};
+use crate::hosts::Hosts;
 use facts::finding::{Edge, Finding};
 use model::diagnostic::{commas, few, quantity};
 use policy::{Decision, Declared, Direction, Group, Rule, Service, Verdict};
@@ -18,28 +19,30 @@ const RULES: &str = "policy-rules";
 /// must stay short, because it becomes part of directory names.
 const LONGEST_NAME: usize = 24;
 
-/// Launches probes in the inventory's netgroups and networks, and reports the check results to `access`. The probes are
+/// Launches probes in the inventory's netgroups and networks, and reports the check results. The probes are
 /// removed afterwards, even after a failure.
-pub fn verify_policy(setup: &Setup<'_>, access: &mut dyn Access) {
+pub fn verify_policy(setup: &Setup<'_>, hosts: &mut dyn Hosts) {
     let declared = &*setup.cluster.policy;
     if declared.policy.is_empty() {
-        return access.report(vec![skip(REACH, "the inventory declares no netgroups and no networks")]);
+        return report(hosts, vec![skip(REACH, "the inventory declares no netgroups and no networks")]);
     }
     let mut test = Test { declared, tried: BTreeSet::new() };
     for batch in batches(&declared.policy) {
-        if access.is_cancelled() {
+        if hosts.is_cancelled() {
             return;
         }
         let ports = TriedPorts::new(declared, &batch);
         let probes =
             Probes { tasks: tasks(setup, &batch), ports: ports.all.clone(), temporary: BTreeSet::new() };
-        match probes.obstacle(access) {
-            Some(why) => access.report(vec![skip(REACH, why)]),
-            None => probes
-                .run(setup, access, |access, running| test.batch(access, &probes.tasks, running, &ports)),
+        match probes.obstacle(setup, hosts) {
+            Err(why) => return report(hosts, vec![failed("task-runs", why)]),
+            Ok(Some(why)) => report(hosts, vec![skip(REACH, why)]),
+            Ok(None) => {
+                probes.run(setup, hosts, |hosts, running| test.batch(hosts, &probes.tasks, running, &ports))
+            }
         }
     }
-    access.report(test.rules());
+    report(hosts, test.rules());
 }
 
 /// Creates two probe tasks for each netgroup or network in `batch`. The two tasks run on different agents, or on the
@@ -73,9 +76,9 @@ struct Test<'a> {
 }
 
 impl Test<'_> {
-    fn batch(&mut self, access: &mut dyn Access, tasks: &[Task], running: &Running<'_>, ports: &TriedPorts) {
+    fn batch(&mut self, hosts: &mut dyn Hosts, tasks: &[Task], running: &Running<'_>, ports: &TriedPorts) {
         let declared = self.declared;
-        access.report(tasks.iter().map(|task| task.runs(running)).collect());
+        report(hosts, tasks.iter().map(|task| task.runs(running)).collect());
         let mut attempts = Vec::new();
         for (from, to) in pairs(tasks) {
             let ports = ports
@@ -84,8 +87,8 @@ impl Test<'_> {
             attempts
                 .extend(services.filter_map(|service| Attempt::new(declared, running, (from, to), service)));
         }
-        try_all(access, &mut attempts);
-        if access.is_cancelled() {
+        try_all(hosts, &mut attempts);
+        if hosts.is_cancelled() {
             return;
         }
         let mut by_groups: BTreeMap<[&Group; 2], Vec<&Attempt<'_>>> = BTreeMap::new();
@@ -96,7 +99,7 @@ impl Test<'_> {
             }
         }
         let of_pairs = by_groups.iter().map(|(groups, attempts)| self.pair(*groups, attempts));
-        access.report(overview(&attempts, ports).into_iter().chain(of_pairs).collect());
+        report(hosts, overview(&attempts, ports).into_iter().chain(of_pairs).collect());
     }
 
     /// Marks the two policy rules that decided a connection as tested: the sender's outbound rule and the receiver's

@@ -30,7 +30,8 @@ pub struct App {
     container: Option<Container>,
     ip_address: Option<IgnoredAny>,
     health_checks: Vec<IgnoredAny>,
-    deployments: Vec<IgnoredAny>,
+    deployments: Vec<Deployment>,
+    upgrade_strategy: Option<UpgradeStrategy>,
     pub(crate) tasks_running: u64,
     pub(crate) tasks_staged: u64,
     pub(crate) tasks: Vec<Task>,
@@ -57,6 +58,18 @@ struct Container {
     network: Option<String>,
     parameters: Option<Vec<Parameter>>,
     volumes: Option<Vec<Mount>>,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+struct Deployment {
+    id: String,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct UpgradeStrategy {
+    minimum_health_capacity: Option<f64>,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -135,6 +148,40 @@ impl App {
 
     pub(crate) fn is_deploying(&self) -> bool {
         !self.deployments.is_empty()
+    }
+
+    pub(crate) fn deployment_ids(&self) -> impl Iterator<Item = &str> {
+        self.deployments.iter().map(|deployment| deployment.id.as_str())
+    }
+
+    /// Whether a restart kills some instances before any new task is ready.
+    pub(crate) fn restarts_below_capacity(&self) -> bool {
+        let minimum = self.upgrade_strategy.as_ref().and_then(|strategy| strategy.minimum_health_capacity);
+        let instances = self.instances as f64;
+        (instances * minimum.unwrap_or(1.0)).ceil() < instances
+    }
+
+    /// The live tasks that were launched from an earlier definition.
+    pub(crate) fn outdated_tasks(&self) -> impl Iterator<Item = &Task> {
+        self.live_tasks().filter(|task| self.is_outdated(task))
+    }
+
+    fn is_outdated(&self, task: &Task) -> bool {
+        task.version.is_some() && task.version < self.version_info.last_config_change_at
+    }
+
+    pub(crate) fn serving_tasks(&self) -> impl Iterator<Item = &Task> {
+        self.live_tasks().filter(|task| self.is_serving(task))
+    }
+
+    pub(crate) fn is_serving(&self, task: &Task) -> bool {
+        // An earlier definition may have had no health check.
+        let needs_no_result = self.health_checks.is_empty() || self.is_outdated(task);
+        task.is_running() && task.is_healthy().unwrap_or(needs_no_result)
+    }
+
+    pub(crate) fn is_docker(&self) -> bool {
+        self.container.as_ref().is_some_and(|container| container.docker.is_some())
     }
 
     /// The application's tasks that are running or starting.
@@ -223,6 +270,8 @@ pub(crate) struct Task {
     pub(crate) id: String,
     pub(crate) host: String,
     pub(crate) slave_id: Option<String>,
+    /// The version of the app that the task was launched from.
+    pub(crate) version: Option<String>,
     /// The task's Mesos state. Marathon does not report it before 1.1.
     pub(crate) state: Option<String>,
     pub(crate) staged_at: Option<String>,

@@ -50,7 +50,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let holder = (args.tasks || args.policy).then(crate::support::lock_owner);
     let options = prepared.options(&reporter, holder.as_deref(), BTreeSet::new());
     let mut run = Run::gather(options, &prepared.desired)?;
-    super::apps::tasks::refuse_second_run(&run)?;
+    run.refuse_second_test()?;
     let mission = prepared.converge();
     run.plan(&mission);
     let format = reporter.format();
@@ -69,11 +69,19 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if is_brief && (args.tasks || args.policy) {
         eprintln!("launching test tasks and checking their connectivity");
     }
+    let reachable = run.hosts.iter().filter(|host| host.connection.is_ok());
+    let hosts = reachable.map(|host| &host.resolved.name).collect();
+    let setup = tasks::Setup { cluster: &prepared.cluster, hosts, timeout: args.timeout };
+    let mut report = |event: apps::Event<'_>| {
+        if let apps::Event::Findings(found) = event {
+            show(found);
+        }
+    };
     if args.tasks {
-        super::apps::tasks::run(tasks::run, &prepared, &mut run, args.timeout, &mut show);
+        tasks::run(&setup, &mut run.connections(Vec::new(), &mut report));
     }
     if args.policy {
-        super::apps::tasks::run(tasks::verify_policy, &prepared, &mut run, args.timeout, &mut show);
+        tasks::verify_policy(&setup, &mut run.connections(Vec::new(), &mut report));
     }
     if is_brief {
         print!("{}", show_verdict(&checks, &|host| prepared.address_of(host)));

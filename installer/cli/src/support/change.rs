@@ -108,18 +108,8 @@ impl Terminal<'_> {
         }
     }
 
-    /// Asks for confirmation, and fails unless the operator enters yes.
     fn confirm(&self, question: &str) -> Result<(), Failure> {
-        if self.reporter.format() == Format::Json || !std::io::stdin().is_terminal() {
-            return Err(Failure::usage(Explanation::new(
-                "cannot ask for confirmation without a terminal",
-                "Review the plan above, then pass `--yes`.",
-            )));
-        }
-        match self.prepared.interrupts.interruptible(|| super::ask(question))? {
-            true => Ok(()),
-            false => Err(Failure::new(Exit::Refused, "the plan was not confirmed; nothing was changed")),
-        }
+        confirm(self.prepared, self.reporter.format() == Format::Json, question)
     }
 
     /// Saves the newly generated secrets and certificates on this machine.
@@ -159,5 +149,19 @@ impl Operator for Terminal<'_> {
 
     fn agree_to_finish(&self) -> Result<(), Failure> {
         if self.how.yes { Ok(()) } else { self.confirm("Undo these changes from an interrupted run?") }
+    }
+}
+
+/// Asks for confirmation, and fails unless the operator enters yes.
+pub(crate) fn confirm(prepared: &Prepared, is_json: bool, question: &str) -> Result<(), Failure> {
+    if is_json || !std::io::stdin().is_terminal() {
+        return Err(Failure::usage(Explanation::new(
+            "cannot ask for confirmation without a terminal",
+            "Review the plan above, then pass `--yes`.",
+        )));
+    }
+    match prepared.interrupts.interruptible(|| super::ask(question))? {
+        true => Ok(()),
+        false => Err(Failure::new(Exit::Refused, "the plan was not confirmed; nothing was changed")),
     }
 }

@@ -99,7 +99,9 @@ fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
     let directory = testkit::directory::for_scripts();
     let [from, to] = ["a", "b"].map(|name| Agent::new(directory.path(), name));
     let (old, recovery) = (fill(&from, &to), recovery("b"));
-    let transfer = recovery.transfers().next().unwrap();
+    // The source has lost the agent's role, and with it the setting.
+    from.shell("rm setting");
+    let transfer = recovery.transfers(from.0.to_str().unwrap()).next().unwrap();
     assert!(from.text(&transfer.measure()).parse::<usize>().unwrap() > 6 * CHUNK / 1024);
 
     stream(&transfer, &from, &to, "killed", 2);
@@ -119,7 +121,7 @@ fn a_swap_on_one_agent_is_finished_after_its_first_rename() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
     let recovery = recovery("a");
-    let transfer = recovery.transfers().next().unwrap();
+    let transfer = recovery.transfers("unused").next().unwrap();
     assert!(agent.run(&transfer.measure()).unwrap_err().contains("is its disk mounted?"));
     let old = fill(&agent, &agent);
     assert!(agent.run(&transfer.require_room(1 << 60)).unwrap_err().contains("free up space"));
@@ -146,7 +148,7 @@ fn output_is_followed_through_rotations_and_restarts() {
     let after = |reader: &mut Reader, change: &str| {
         let runs = "slaves/S0/frameworks/F/executors/db.1/runs";
         agent.shell(&format!("mkdir -p {runs}/a-1 && cd {runs}/a-1 && {change}"));
-        let Question::Script(script) = reader.question(3) else { panic!() };
+        let Question::Script(script) = reader.question(3, false) else { panic!() };
         let taken = reader.take(&Answer::Bytes(agent.try_shell(&script, &[]).unwrap()), false)?;
         Some(format!("{}{}", if taken.has_gap { "gap " } else { "" }, taken.lines.join(" ")))
     };
@@ -171,4 +173,13 @@ fn output_is_followed_through_rotations_and_restarts() {
     let flood = after(&mut reader, "rm ../b-2/stdout && seq 500000 >../b-2/stdout").unwrap();
     assert!(flood.starts_with("gap ") && flood.ends_with(" 500000") && flood.len() < 1_100_000);
     assert_eq!(after(&mut Reader::both(dead)[0], ":").unwrap(), "30 31 36");
+
+    let first =
+        |output: &str| after(&mut Reader::both(live)[0], &format!("({output}) >../b-2/stdout")).unwrap();
+    assert_eq!(first("seq 500000"), "499998 499999 500000");
+    assert!(first("echo first; seq -s x 500000; echo last").starts_with("gap "), "a line is cut");
+    let fetcher = |level: char| format!("{level}0101 10:00:00.123456  4711 fetcher.cpp:424] text");
+    let mixed =
+        format!("echo own; echo '{}'; yes '{}' | head; echo Forked command at 7", fetcher('E'), fetcher('I'));
+    assert_eq!(first(&mixed), format!("own {}", fetcher('E')));
 }

@@ -5,24 +5,23 @@
 
 mod busy;
 mod connection;
+mod connections;
 mod error;
 mod guard;
 #[cfg(feature = "test-support")]
 pub mod memory;
-mod others;
-mod procedure;
 mod reboot;
 mod remote;
 mod store;
 mod stream;
 mod wait;
 
+pub use connections::Connections;
 pub use error::{HostError, relevant_lines, until_last_failure};
 pub use guard::Reconnect;
-pub(crate) use others::Others;
-pub(crate) use procedure::with_read_only_host;
 pub use remote::{RemoteHost, RemoteHosts};
-pub use wait::{Reminder, await_healthy};
+pub(crate) use wait::Reminder;
+pub use wait::await_healthy;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -32,7 +31,7 @@ use config::receipt::Receipt;
 use facts::history::StoredRecord;
 use facts::{Answer, Facts, FactsQuery, Logs, LogsQuery, Question};
 use model::{Digest, HostName, UnitName};
-use planner::plan::Action;
+use planner::plan::{Action, Invocation};
 
 /// Connects to the hosts of a run: over SSH in the product, to hosts in memory in tests.
 pub trait Connect: Sync {
@@ -135,6 +134,11 @@ pub trait Host: Send {
     /// # Errors
     /// The connection or the command failed; `what` describes the command.
     fn execute(&mut self, _what: &str, _command: &transport::Command) -> Result<Vec<u8>, HostError> {
+        Err(HostError::Internal)
+    }
+
+    /// Runs a command that changes the host and must succeed. In-memory hosts do not support this method.
+    fn invoke(&mut self, _invocation: &Invocation) -> Result<(), HostError> {
         Err(HostError::Internal)
     }
 

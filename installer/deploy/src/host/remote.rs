@@ -8,9 +8,9 @@ use jiff::Timestamp;
 
 use super::busy::repeat_while_busy;
 use super::connection::{Connection, Locked, nonce};
+use super::connections::run_procedure;
 use super::error::Tail;
 use super::guard::{Armed, Reconnect};
-use super::procedure::ProcedureHost;
 use super::reboot::reboot;
 use super::store::{self, RECORDS};
 use super::stream::Stream;
@@ -228,11 +228,6 @@ impl<'c> RemoteHost<'c> {
 }
 
 impl RemoteHost<'_> {
-    /// Runs a command that changes the host and must succeed.
-    fn invoke(&mut self, invocation: &Invocation) -> Result<(), HostError> {
-        self.invoke_with_progress(invocation, &mut |_| {})
-    }
-
     /// Runs a command that changes the host and must succeed, and reports what it is waiting for.
     fn invoke_with_progress(
         &mut self,
@@ -359,8 +354,7 @@ impl Host for RemoteHost<'_> {
                 Remote::Procedure(procedure) => {
                     let cancel = self.cancel.clone();
                     let (others, drains) = (self.others, Arc::clone(&self.drains));
-                    ProcedureHost::new(self, Self::invoke, others, drains, cancel, progress)
-                        .complete(procedure)
+                    run_procedure(procedure, self, others, &drains, &cancel, progress)
                 }
                 Remote::Record(record) => {
                     let is_same = |next: &Remote<'_>| matches!(next, Remote::Record(next) if next.command == record.command);
@@ -442,6 +436,10 @@ impl Host for RemoteHost<'_> {
             // Keep standard output, which contains the requested data, out of the error message.
             false => Err(HostError::command(what, &Output { stdout: Vec::new(), ..output })),
         }
+    }
+
+    fn invoke(&mut self, invocation: &Invocation) -> Result<(), HostError> {
+        self.invoke_with_progress(invocation, &mut |_| {})
     }
 
     fn journal(&mut self, unit: &UnitName) -> Option<String> {

@@ -25,7 +25,7 @@ fn keeps_crashing(gives_up_on_crashes: bool, crashes: usize, waited: Duration) -
 
 /// Limits how often the reason for a long wait is reported: first after 10 s, then every 20 s.
 #[derive(Debug)]
-pub struct Reminder(Instant);
+pub(crate) struct Reminder(Instant);
 
 impl Default for Reminder {
     fn default() -> Self {
@@ -35,7 +35,7 @@ impl Default for Reminder {
 
 impl Reminder {
     /// Whether it is time to report the reason for the wait. If so, also schedules the next report.
-    pub fn is_due(&mut self) -> bool {
+    pub(crate) fn is_due(&mut self) -> bool {
         let now = Instant::now();
         (now >= self.0).then(|| self.0 = now + Duration::from_secs(20)).is_some()
     }

@@ -5,14 +5,15 @@ use std::time::{Duration, Instant};
 
 use super::{HostRun, Mission, Run, RunError};
 use crate::event::{Event, Outcome};
-use crate::host::with_read_only_host;
+use crate::host::Connections;
 use apps::health;
 use apps::view::{View, marathon_role};
 use apps::volumes::{self, Owners, Threat};
-use apps::{OnHost, Procedure, Stop};
+use apps::{Procedure, Stop};
 use facts::Question;
 use facts::finding::{Finding, Level};
-use model::diagnostic::{Explanation, few, write_duration};
+use model::HostName;
+use model::diagnostic::{Explain as _, Explanation, few, write_duration};
 use planner::plan::Action;
 
 /// The pause between polls of the applications' state.
@@ -26,6 +27,22 @@ const MAX_POLLS: usize = 3;
 const REGISTRATION: Duration = Duration::from_secs(60);
 
 impl Run<'_> {
+    /// Lends the run's connections to application handling, which may also connect to the hosts in `others`.
+    pub fn connections<'r>(
+        &'r mut self,
+        others: Vec<HostName>,
+        report: &'r mut dyn FnMut(apps::Event<'_>),
+    ) -> Connections<'r> {
+        let mut all = Connections::new(Some(self.options.connect), self.options.cancel);
+        for host in &mut self.hosts {
+            all = match &mut host.connection {
+                Ok(connected) => all.lend(&host.resolved.name, Ok(connected.host.as_mut())),
+                Err(error) => all.lend(&host.resolved.name, Err(error.explanation())),
+            };
+        }
+        all.only(others).reporting(report)
+    }
+
     /// Queries the state of the applications. Returns `None` if no host of the run reports it.
     ///
     /// # Errors
@@ -117,9 +134,13 @@ impl Run<'_> {
         let renewed: Vec<_> = renewed.map(|host| host.name().clone()).collect();
         let findings = self.on_all(|host| {
             let (procedure, connection) = host.drain()?;
-            match with_read_only_host(connection, connect, cancel, |on| procedure.dry_run(on, view)) {
+            let predicted = procedure.dry_run(
+                &mut Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(connection)),
+                view,
+            );
+            match predicted {
                 Ok(resident) => host.resident = resident,
-                Err(Stop::Host) => {}
+                Err(Stop::Host(_) | Stop::Interrupted) => {}
                 Err(Stop::Because(why)) => {
                     // If the run also starts or restarts another agent, report only a warning instead of a failure.
                     // That agent may provide the missing capacity before this host is drained.
@@ -171,13 +192,12 @@ impl Run<'_> {
         let (connect, cancel) = (self.options.connect, self.options.cancel);
         let is_well = |host: &&mut HostRun<'_>| host.report.as_ref().is_none_or(|it| it.error.is_none());
         let (procedure, connection) = self.hosts.iter_mut().filter(is_well).find_map(HostRun::drain)?;
-        let view = |on: &mut dyn OnHost| {
-            if pauses {
-                on.ask(&[Question::Script(":".to_owned())], PAUSE)?;
-            }
-            procedure.view(on)
-        };
-        with_read_only_host(connection, connect, cancel, view).ok()
+        if pauses {
+            connection.ask(&[Question::Script(":".to_owned())], PAUSE).ok()?;
+        }
+        procedure
+            .view(&mut Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(connection)))
+            .ok()
     }
 }
 

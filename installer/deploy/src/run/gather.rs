@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::diagnostic::{Explain as _, Explanation};
 use model::{HostName, HostPath};
 use rayon::prelude::*;
 
@@ -234,17 +233,5 @@ impl Run<'_> {
             host.connected(|connected| connected.gather(FactsQuery::about, &desired, &events));
         });
         asked.map(drop)
-    }
-
-    /// Refuses to continue if other runs hold the locks of all hosts.
-    pub(super) fn refuse_locked(&self) -> Result<(), RunError> {
-        let held = |host: &HostRun<'_>| match &host.connection {
-            Err(error @ HostError::Locked { .. }) => {
-                Some(error.explanation().prefixed(format!("{}: ", host.name())))
-            }
-            Ok(_) | Err(_) => None,
-        };
-        let all_held: Option<Vec<_>> = self.hosts.iter().map(held).collect();
-        all_held.and_then(Explanation::all).map(RunError::Locked).map_or(Ok(()), Err)
     }
 }

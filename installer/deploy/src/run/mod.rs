@@ -11,6 +11,7 @@ mod gather;
 mod host_run;
 mod incomplete;
 mod later;
+mod locks;
 mod mission;
 mod order;
 mod policy;

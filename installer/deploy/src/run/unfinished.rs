@@ -7,14 +7,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::verify::brief_wait;
-use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError, Stopped};
+use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError, RunOptions, Stopped};
 use crate::event::{Event, Outcome};
-use crate::host::{Connect, HostError, Others};
+use crate::host::{Connections, HostError};
 use apps::Undo;
 use apps::unfinished::{self, CHECK, Change, Record};
-use config::resolve::Cluster;
 use facts::finding::{Finding, Level};
-use facts::{Answer, FactsQuery, Question, UNFINISHED_DIR};
+use facts::{FactsQuery, UNFINISHED_DIR};
 use model::diagnostic::{Explanation, few};
 use model::{HostName, UnitName};
 use planner::plan::{Action, PlanError};
@@ -79,8 +78,8 @@ impl Run<'_> {
         // hosts.
         let sees_all = self.hosts.iter().any(|host| unfinished::is_trusted(host.resolved));
         if !sees_all && self.hosts.iter().any(|host| host.own_record().is_some()) {
-            let mut ask = ask_any(self.options.cluster, self.options.connect);
-            for record in Undo::new(self.options.cluster).trusted_records(&mut ask).0 {
+            let mut hosts = all_hosts(&self.options);
+            for record in Undo::new(self.options.cluster).trusted_records(&mut hosts).0 {
                 let finding = record.finding(self.is_in_use(&record.host));
                 if matches!(record.change, Change::Scaled { .. }) && !self.interrupted.contains(&finding) {
                     self.interrupted.push(finding);
@@ -194,7 +193,7 @@ impl Run<'_> {
         &mut self,
         owner: &HostName,
         operator: &impl Operator,
-    ) -> Result<Result<(), Option<String>>, RunError> {
+    ) -> Result<Result<(), Option<Explanation>>, RunError> {
         let (cluster, connect, cancel) = (self.options.cluster, self.options.connect, self.options.cancel);
         let is_outside =
             cluster.host(owner.as_str()).is_some() && self.hosts.iter().all(|host| host.name() != owner);
@@ -208,8 +207,8 @@ impl Run<'_> {
         }
 
         self.has_changed = true;
-        let (undo, mut ask) = (Undo::new(cluster), ask_any(cluster, connect));
-        let result = undo.finish(owner, &mut ask);
+        let (undo, mut hosts) = (Undo::new(cluster), all_hosts(&self.options));
+        let result = undo.finish(owner, &mut hosts);
         let events = self.options.events.clone();
         self.on_all(|host| {
             let desired = Arc::clone(host.desired());
@@ -257,7 +256,7 @@ impl Run<'_> {
             // Wait until the scaled-up tasks are running. If a drain started now, it could lose a task that is just
             // being launched on its persistent volume.
             let begun = Instant::now();
-            while !undo.are_running(&undone.apps, &mut ask) && !cancel.is_cancelled() {
+            while !undo.are_running(&undone.apps, &mut hosts) && !cancel.is_cancelled() {
                 if begun.elapsed() >= RETURN {
                     notes.push(format!(
                         "these applications were scaled back up, but not all of their tasks are \
@@ -327,14 +326,8 @@ fn owners(findings: &[Finding]) -> BTreeSet<HostName> {
     findings.iter().filter_map(|finding| finding.host.clone()).collect()
 }
 
-/// Returns a function that queries any host of the inventory.
-fn ask_any<'c>(
-    cluster: &'c Cluster,
-    connect: &'c dyn Connect,
-) -> impl FnMut(&HostName, Question, Duration) -> Answer + 'c {
-    let mut others = Others::new(Some(connect));
-    move |host, question, pause| {
-        let answers = cluster.host(host.as_str()).and_then(|_| others.ask(host, &[question], pause));
-        answers.and_then(|mut answers| answers.pop()).unwrap_or(Answer::Nothing)
-    }
+/// New connections to any host of the inventory, even one that `--limit` excludes.
+fn all_hosts<'a>(options: &RunOptions<'a>) -> Connections<'a> {
+    let names = options.cluster.hosts.iter().map(|host| host.name.clone());
+    Connections::new(Some(options.connect), options.cancel).only(names)
 }

@@ -32,6 +32,4 @@ pub use number_or_text::NumberOrText;
 pub use schema::{belongs_to, schema_of};
 pub use source::{Place, Position, Source, Spanned};
 pub use value::{Entry, Kind, Table, Value};
-pub use words::{
-    alternatives, beginning, closest, commas, few, list, quantity, shortened, suggestion, with_causes,
-};
+pub use words::{alternatives, beginning, closest, commas, few, list, quantity, shortened, suggestion};

@@ -156,11 +156,6 @@ pub fn quantity(count: usize, one: &str) -> String {
     if count == 1 { format!("1 {one}") } else { format!("{count} {one}s") }
 }
 
-/// Formats an error followed by all its causes, one per line.
-pub fn with_causes(error: &impl super::Explain) -> String {
-    error.explanation().to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,4 +1,4 @@
-//! Runs the commands of docs/emergencies.md, for the tests that bring an emergency about.
+//! Runs the commands of the manual's procedures, for the tests that bring an emergency about.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -23,7 +23,11 @@ pub(crate) struct Procedure {
 impl Procedure {
     /// The commands of the section with this anchor.
     pub(crate) fn of(anchor: &str) -> Self {
-        let page = Page::read(Path::new("docs/emergencies.md")).section(anchor);
+        Self::on_page("docs/emergencies.md", anchor)
+    }
+
+    pub(crate) fn on_page(page: &str, anchor: &str) -> Self {
+        let page = Page::read(Path::new(page)).section(anchor);
         let mut remaining = VecDeque::new();
         for (index, block) in page.blocks.iter().enumerate() {
             if block.marker.as_deref() == Some(MARKER) {

@@ -60,7 +60,9 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     no_task_gets_an_orphaned_volume(lab, &born);
     a_removed_application_is_restored_with_its_data(lab, &born);
     an_interrupted_recovery_on_another_agent_is_finished(lab);
-    lab.apps("remove", &["/store", "/plain", "--yes"]).exit(0);
+    lab.apps("remove", &["/plain", "--yes"]).exit(0);
+    the_host_of_a_database_is_retired(lab);
+    lab.apps("remove", &["/store"]).exit(0);
     lab.await_tasks(0);
     match vars.get("marathon_options") {
         Some(options) => lab.set("vars", "marathon_options", options.clone()),
@@ -132,7 +134,7 @@ fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
     assert!(app_line(&planned)["changes"].to_string().contains(&directory), "{planned}");
     assert_eq!(lab.on("agent-1", BORN), newer, "nothing is changed without consent");
 
-    Procedure::of("a-lost-volume").finish(lab);
+    Procedure::on_page("docs/volumes.md", "a-lost-volume").finish(lab);
     lab.await_tasks(4);
     assert_eq!(lab.on("agent-1", BORN), born);
     assert_eq!(lab.on("agent-1", &format!("cat '{directory}/born'")), born, "the old directory stays");
@@ -203,6 +205,9 @@ fn an_interrupted_recovery_on_another_agent_is_finished(lab: &Lab) {
     lab.apps("recover", &["/store", "--from", orphan["id"].as_str().unwrap(), "--yes"]).exit(1);
     let status = lab.run("status", &[]).exit(1);
     assert!(status.to_string().contains("the recovery of /store is unfinished"), "{status}");
+    assert_eq!(app_line(&lab.apps("list", &["/store"]).exit(0))["condition"], "recovering");
+    let refused = lab.launch_file(&store(1)).exit(1);
+    assert!(app_line(&refused)["help"].as_str().unwrap().contains("apps recover"), "{refused}");
 
     lab.on(to, &format!("rm {RECOVERED}"));
     lab.apps("recover", &["/store", "--yes"]).exit(0);
@@ -210,6 +215,25 @@ fn an_interrupted_recovery_on_another_agent_is_finished(lab: &Lab) {
     assert_eq!(lab.on(to, BORN), born[from]);
     assert_eq!(lab.on(to, &format!("cat {RECOVERED}/*/*/newer/born")), born[1 - from]);
     lab.run("status", &[]).exit(0);
+}
+
+/// `/store` has one instance, and is the only application. The host becomes an agent again afterwards.
+fn the_host_of_a_database_is_retired(lab: &mut Lab) {
+    lab.await_tasks(1);
+    let (old, new) =
+        if lab.tasks_on("agent-1").is_empty() { ("agent-2", "agent-1") } else { ("agent-1", "agent-2") };
+    let born = lab.on(old, BORN);
+    let mut moved = store(1);
+    moved["constraints"] = json!([["hostname", "CLUSTER", new]]);
+    let refused = lab.launch_file(&moved).exit(1);
+    assert!(refused.to_string().contains(&format!("excludes {old}")), "{refused}");
+
+    let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
+    lab.set_roles(old, &[]);
+    Procedure::on_page("docs/volumes.md", "retire-a-host").finish(lab);
+    assert_eq!(lab.on(new, BORN), born);
+    lab.set_hosts(hosts);
+    lab.apply().exit(0);
 }
 
 fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
@@ -246,7 +270,7 @@ fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
     status.exit(1).assert_check("volumes-in-use", "agent-1", &[&old, "#a-lost-volume"]);
     lab.run("verify", &[]).exit(1).assert_check("volumes-in-use", "agent-1", &[&old]);
 
-    Procedure::of("a-lost-volume").finish(lab);
+    Procedure::on_page("docs/volumes.md", "a-lost-volume").finish(lab);
     lab.await_tasks(4);
     assert_eq!(lab.on("agent-1", BORN), born);
 }

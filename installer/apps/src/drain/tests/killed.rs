@@ -8,53 +8,53 @@ fn with_history(stages: &[Value]) -> Cluster {
     Cluster { history: vec![instances], ..Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], stages) }
 }
 
-/// Runs a drain that is killed after `steps` requests and commands. Returns whether it was cut short.
-fn kill_after(steps: usize, cluster: &mut Cluster) -> bool {
-    cluster.steps_left = Some(steps);
-    let _ = procedure("2 web.1 web.2", "1 web.1").run(cluster);
-    cluster.steps_left.take() == Some(0)
+/// Runs a drain, and returns whether the fault has happened.
+fn drain_with(fault: (Fault, usize), cluster: &mut Cluster) -> bool {
+    cluster.fake.planned = Some(fault);
+    let _ = procedure("2 web.1 web.2", "1 web.1").run(cluster, &Drains::default());
+    cluster.fake.next_run()
 }
 
 /// A cluster whose drain was killed right after it had scaled an application with volumes from 3 to 1.
 fn killed_after_the_scale_down() -> Cluster {
     let killed = (0..100).map(|steps| {
         let mut cluster = with_history(&resident());
-        kill_after(steps, &mut cluster);
+        drain_with((Fault::Kill, steps), &mut cluster);
         cluster
     });
     killed.into_iter().find(|cluster| cluster.history == [3, 1]).unwrap()
 }
 
 /// Undoes the killed drain, as the next run would.
-fn finish(cluster: &mut Cluster) -> Result<Undone, String> {
-    procedure("", "").access.undo.finish(&"a".parse().unwrap(), &mut |host, question, pause| {
-        cluster.undo_on_other(host, question, pause).unwrap_or(Answer::Nothing)
-    })
+fn finish(cluster: &mut Cluster) -> Result<Undone, Explanation> {
+    procedure("", "").access.undo.finish(&"a".parse().unwrap(), cluster)
 }
 
 #[test]
-fn the_next_run_undoes_a_drain_that_was_killed_at_any_step() {
+fn the_next_run_undoes_a_drain_that_was_stopped_at_any_step() {
     for stages in [&resident()[..], &gathered()[..]] {
-        let (mut steps, mut was_scaled, mut was_stopped) = (0, false, false);
-        loop {
+        let (mut was_scaled, mut was_stopped) = (false, false);
+        at_every_step(|fault| {
             let mut cluster = with_history(stages);
             let before = cluster.history[0];
-            let is_killed = kill_after(steps, &mut cluster);
+            let has_happened = drain_with(fault, &mut cluster);
             if cluster.history.last() != Some(&before) {
                 was_scaled = true;
-                assert!(cluster.has("a", "scaled") && cluster.has("master", "scaled"), "step {steps}");
+                assert_eq!(fault.0, Fault::Kill, "a run that is alive scales back by itself");
+                assert!(cluster.has("a", "scaled") && cluster.has("master-1", "scaled"), "{fault:?}");
             }
-            was_stopped |= cluster.is_stopped;
-            assert!(!cluster.is_stopped || cluster.has("a", "stopped"), "step {steps}");
+            was_stopped |= cluster.fake.is_agent_stopped;
+            assert!(!cluster.fake.is_agent_stopped || cluster.has("a", "stopped"), "{fault:?}");
 
             finish(&mut cluster).unwrap();
-            assert_eq!((cluster.history.last(), cluster.is_stopped), (Some(&before), false), "step {steps}");
-            assert_eq!(cluster.records, BTreeMap::new(), "step {steps}");
-            if !is_killed {
-                break;
-            }
-            steps += 1;
-        }
+            assert_eq!(
+                (cluster.history.last(), cluster.fake.is_agent_stopped),
+                (Some(&before), false),
+                "{fault:?}"
+            );
+            assert_eq!(cluster.fake.records, BTreeMap::new(), "{fault:?}");
+            has_happened
+        });
         assert!(was_scaled && was_stopped);
     }
 }
@@ -63,11 +63,11 @@ fn the_next_run_undoes_a_drain_that_was_killed_at_any_step() {
 fn a_run_that_is_killed_while_it_undoes_a_drain_is_continued() {
     for steps in 0..20 {
         let mut cluster = killed_after_the_scale_down();
-        cluster.steps_left = Some(steps);
+        cluster.fake.planned = Some((Fault::Kill, steps));
         let _ = finish(&mut cluster);
-        cluster.steps_left = None;
+        cluster.fake.next_run();
         finish(&mut cluster).unwrap();
-        assert_eq!((cluster.history.last(), cluster.records.len()), (Some(&3), 0), "step {steps}");
+        assert_eq!((cluster.history.last(), cluster.fake.records.len()), (Some(&3), 0), "after {steps}");
     }
 }
 
@@ -79,16 +79,16 @@ fn a_number_that_was_set_meanwhile_stands() {
         cluster.history.extend(meanwhile);
         let undone = finish(&mut cluster).unwrap();
         assert_eq!(cluster.history.last(), Some(&expected), "{meanwhile:?}");
-        assert_eq!((undone.kept.is_empty(), cluster.records.len()), (expected == 3, 0), "{meanwhile:?}");
+        assert_eq!((undone.kept.is_empty(), cluster.fake.records.len()), (expected == 3, 0), "{meanwhile:?}");
     }
 }
 
 #[test]
 fn an_agent_alone_cannot_have_an_application_scaled() {
     let mut cluster = killed_after_the_scale_down();
-    cluster.records.retain(|(host, _), _| host == "a");
+    cluster.fake.records.retain(|(host, _), _| host == "a");
     finish(&mut cluster).unwrap();
-    assert_eq!((cluster.history, cluster.records.len()), (vec![3, 1], 0));
+    assert_eq!((cluster.history, cluster.fake.records.len()), (vec![3, 1], 0));
 }
 
 #[test]
@@ -97,11 +97,11 @@ fn the_volumes_of_an_unfinished_drain_are_not_taken_for_orphans() {
     let orphans =
         |cluster: &mut Cluster| procedure("", "").view(cluster).unwrap().apps[0].orphaned_tasks().count();
     assert_eq!(orphans(&mut cluster), 0);
-    let stopped = procedure("1 web.3", "1 web.3").run(&mut cluster);
+    let stopped = procedure("1 web.3", "1 web.3").run(&mut cluster, &Drains::default());
     assert!(
         matches!(stopped, Err(Stop::Because(why)) if why.message.starts_with("an unfinished drain has scaled down /web"))
     );
-    cluster.records.clear();
+    cluster.fake.records.clear();
     assert_eq!(orphans(&mut cluster), 2);
 }
 
@@ -126,6 +126,6 @@ fn a_later_change_of_the_definition_is_never_reverted() {
     let mut cluster = Cluster { is_invalid: true, ..killed_after_the_scale_down() };
     cluster.history.push(1);
     cluster.app[1]["versionInfo"] = json!({"lastConfigChangeAt": "02"});
-    assert!(finish(&mut cluster).unwrap_err().starts_with("cannot scale /web back to 3:"));
-    assert!(cluster.has("master", "scaled"));
+    assert!(finish(&mut cluster).unwrap_err().message.starts_with("cannot scale /web back to 3:"));
+    assert!(cluster.has("master-1", "scaled"));
 }

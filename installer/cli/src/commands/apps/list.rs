@@ -3,21 +3,22 @@
 use std::time::Duration;
 
 use super::ListArgs;
-use super::session::with_hosts;
-use super::show::{self, Outcome};
+use super::session::{Kind, with_hosts};
+use super::show;
 use crate::commands::{Common, Exit, Failure};
 use crate::report::{print, show_apps, show_table};
 use apps::api::{AppState, Task};
+use apps::commands::{CommandError, Outcome};
 use apps::view::View;
 use config::resolve::Cluster;
 
 pub(super) fn run(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
-    with_hosts(common, &args.hosts, "apps list", |session| {
-        let mut view = session.view()?;
+    with_hosts(common, &args.hosts, "apps list", Kind::Inspect, |session, _| {
+        let mut view = session.view().map_err(CommandError::Unavailable)?;
         if let Some(id) = &args.app {
             view.apps.retain(|app| app.id == *id || app.id.starts_with(&format!("{id}/")));
             if view.apps.is_empty() {
-                return Ok(vec![Outcome::unknown(id)]);
+                return Ok(vec![Outcome::not_found(id)]);
             }
         }
         match (common.json, &args.app) {

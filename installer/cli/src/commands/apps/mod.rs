@@ -1,18 +1,13 @@
 //! `apps`: manages applications on Marathon.
 
-mod agents;
-mod deployment;
 mod launch;
 mod list;
 mod logs;
-pub(super) mod marathon;
 mod recover;
 mod remove;
 mod render;
 mod session;
 mod show;
-pub(super) mod tasks;
-mod transfer;
 
 use camino::Utf8PathBuf;
 use clap::Subcommand;
@@ -46,6 +41,8 @@ enum Verb {
     #[command(after_long_help = examples::APPS_LIST)]
     List(ListArgs),
     /// Print the latest stdout and stderr of an application's tasks, including the last task that exited.
+    ///
+    /// The routine messages of Mesos' fetcher and executors are shown only with -v.
     #[command(after_long_help = examples::APPS_LOGS)]
     Logs(LogsArgs),
     /// Perform a rolling restart of applications. Their tasks keep their volumes.
@@ -98,6 +95,10 @@ struct LaunchArgs {
     /// Keep the current instance count of existing applications.
     #[arg(long)]
     keep_instances: bool,
+    /// Return each application that is not running at the timeout to its previous definition. The exit status is
+    /// still 1.
+    #[arg(long, conflicts_with = "no_wait")]
+    rollback_on_failure: bool,
     /// Show how the applications differ from their definitions, without changing anything.
     #[arg(long)]
     dry_run: bool,
@@ -108,7 +109,8 @@ struct LaunchArgs {
 /// The options of commands that start a deployment.
 #[derive(Debug, clap::Args)]
 struct DeployArgs {
-    /// Cancel unfinished deployments of these applications, such as one whose tasks cannot start.
+    /// Cancel unfinished deployments of these applications, such as one whose tasks cannot start. Their failed
+    /// tasks are killed first, so that the healthy ones keep serving.
     #[arg(long)]
     force: bool,
     /// Return without waiting for the tasks.

@@ -3,126 +3,101 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use super::agents::Agents;
-use super::marathon::Marathon;
-use super::show::{self, Outcome};
+use super::show::{self, Printer};
 use super::{rendered, version_of_release};
 use crate::commands::{Common, Exit, Failure};
-use crate::line::{AppOutcome, Summary};
+use crate::line::Summary;
 use crate::report::show_summary_as;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::{finish, lock_owner};
-use apps::view::View;
-use apps::{AppDefinition, Catalogue};
-use config::resolve::{Cluster, ClusterHost};
+use apps::commands::{AppOutcome, CommandError, Outcome, Session};
+use apps::{AppDefinition, Catalogue, Event};
+use config::resolve::ClusterHost;
 use deploy::event::Totals;
 use deploy::run::Run;
-use model::diagnostic::Explanation;
 
-/// The only `apps` command that changes hosts. It connects to all agents and takes the host locks.
-pub(super) const RECOVER: &str = "apps recover";
-
-/// Everything that an `apps` command works with: its options, the cluster, and the connections to Marathon and the
-/// agents.
-pub(super) struct Session<'s, 'h> {
-    pub(super) common: &'s Common,
-    pub(super) prepared: &'s Prepared,
-    pub(super) cluster: &'s Cluster,
-    pub(super) marathon: Marathon<'s, 'h>,
-    pub(super) agents: Agents<'s>,
+/// What a command does to the cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// Only reads, and leaves no journal.
+    Inspect,
+    /// Sends changes to Marathon, or shows them.
+    Request,
+    /// Also changes agents, and therefore takes the hosts' locks.
+    ChangeHosts,
 }
 
-impl Session<'_, '_> {
-    /// Whether the operator has interrupted the command.
-    pub(super) fn is_cancelled(&self) -> bool {
-        self.prepared.interrupts.cancel.is_cancelled()
-    }
-
-    /// Fetches the current state of all applications from the cluster.
-    pub(super) fn view(&mut self) -> Result<View, Failure> {
-        let silent = Explanation::new(
-            format!("cannot get the list of applications from Marathon on {}", self.marathon.name()),
-            "run `status` to check the services",
-        );
-        self.marathon.run.view()?.ok_or_else(|| Failure::new(Exit::HostFailed, silent))
-    }
-
-    /// Returns the failed outcome for an app that cannot be changed for the reason `obstacle`.
-    ///
-    /// If an unfinished agent drain has scaled the app down, the drain is reported instead of `obstacle`. The volumes
-    /// of the stopped tasks then look orphaned (no longer needed by any instance), although they are needed again after
-    /// the drain.
-    pub(super) fn blocked(&mut self, id: &str, obstacle: Explanation) -> Outcome {
-        match self.view().is_ok_and(|view| view.app(id).is_some_and(|app| app.is_drained)) {
-            true => Outcome::failed(
-                id,
-                Explanation::new(
-                    "the app is still scaled down, because draining an agent did not finish",
-                    "run `apply` first",
-                ),
-            ),
-            false => Outcome::failed(id, obstacle),
+impl From<CommandError> for Failure {
+    fn from(error: CommandError) -> Self {
+        match error {
+            CommandError::Usage(why) => Self::usage(why),
+            CommandError::Refused(why) => Self::new(Exit::Refused, why),
+            CommandError::Unavailable(why) => Self::new(Exit::HostFailed, why),
         }
-    }
-
-    /// Renders the app definitions of the sample applications in `names`, for the Marathon version that is running. If
-    /// Marathon reports no version, uses the Marathon version of the inventory's release.
-    pub(super) fn samples(
-        &self,
-        catalogue: &Catalogue,
-        names: &[String],
-    ) -> Result<Vec<AppDefinition>, Failure> {
-        if names.is_empty() {
-            return Ok(Vec::new());
-        }
-        let version = match self.marathon.info.kind.clone() {
-            Some(version) => version,
-            None => version_of_release(&self.common.data()?, &self.prepared.inventory.release)?,
-        };
-        Ok(rendered(catalogue, self.cluster, names, &version)?
-            .into_iter()
-            .flat_map(|sample| sample.apps)
-            .collect())
     }
 }
 
-/// Runs an `apps` command that contacts the cluster. Connects to the Marathon and master hosts and calls `work`, which
-/// returns an outcome for each app. Then prints and records those outcomes, and returns the exit status.
+/// Renders samples for the Marathon version that is running, or else for that of the inventory's release.
+pub(super) fn samples(
+    common: &Common,
+    prepared: &Prepared,
+    session: &Session<'_>,
+    catalogue: &Catalogue,
+    names: &[String],
+) -> Result<Vec<AppDefinition>, Failure> {
+    if names.is_empty() {
+        return Ok(Vec::new());
+    }
+    let version = match session.info.kind.clone() {
+        Some(version) => version,
+        None => version_of_release(&common.data()?, &prepared.inventory.release)?,
+    };
+    let samples = rendered(catalogue, session.cluster, names, &version)?;
+    Ok(samples.into_iter().flat_map(|sample| sample.apps).collect())
+}
+
+/// Connects to the cluster and calls `work`. Then prints and records its outcomes, and returns the exit status.
 pub(super) fn with_hosts(
     common: &Common,
     args: &HostArgs,
     command: &'static str,
-    work: impl FnOnce(&mut Session<'_, '_>) -> Result<Vec<Outcome>, Failure>,
+    kind: Kind,
+    work: impl FnOnce(&mut Session<'_>, &Prepared) -> Result<Vec<Outcome>, Failure>,
 ) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let mut prepared = Prepared::load_for_inspection(common, args)?;
-    let selected = prepared.desired.iter().map(|host| host.host.clone()).collect();
-    let cluster = &prepared.cluster;
-    let is_asked = |host: &ClusterHost| {
-        host.has("marathon")
-            || host.has("mesos-master")
-            || command.starts_with(RECOVER) && host.has("mesos-agent")
+    let selected = Vec::from_iter(prepared.desired.iter().map(|host| host.host.clone()));
+    let locks = kind == Kind::ChangeHosts;
+    // Other hosts are connected to only when they are needed.
+    let is_needed = |host: &ClusterHost| locks || host.has("marathon") || host.has("mesos-master");
+    prepared.desired.retain(|host| prepared.cluster.host(host.host.as_str()).is_some_and(is_needed));
+    let reporter = match kind {
+        Kind::Inspect => common.reporter()?,
+        Kind::Request | Kind::ChangeHosts => prepared.reporter(common, command)?,
     };
-    prepared.desired.retain(|host| cluster.host(host.host.as_str()).is_some_and(is_asked));
-    let reporter = match command {
-        "apps list" | "apps logs" => common.reporter()?,
-        _ => prepared.reporter(common, command)?,
+    let outcomes = {
+        let holder = locks.then(lock_owner);
+        let mut run =
+            Run::gather(prepared.options(&reporter, holder.as_deref(), BTreeSet::new()), &prepared.desired)?;
+        reporter.flush();
+        // Another run could be draining an agent, and scale the same application.
+        run.refuse_any_locked()?;
+        let unreachable = run.hosts.iter().filter(|host| host.connection.is_err());
+        let unreachable = unreachable.map(|host| host.name().clone()).collect();
+        let mut printer = Printer::new(common.json);
+        let mut report = |event: Event<'_>| printer.show(event);
+        let mut hosts = run.connections(selected, &mut report);
+        let mut session = Session::open(&prepared.cluster, &prepared.desired, &unreachable, &mut hosts)?;
+        work(&mut session, &prepared)?
     };
-    let holder = (command == RECOVER).then(lock_owner);
-    let options = prepared.options(&reporter, holder.as_deref(), BTreeSet::new());
-    let agents = Agents::new(options.connect, selected);
-    let mut run = Run::gather(options, &prepared.desired)?;
-    reporter.flush();
-    let marathon = Marathon::find(&mut run)?;
-    let outcomes =
-        work(&mut Session { common, prepared: &prepared, cluster: &prepared.cluster, marathon, agents })?;
-    drop(run);
-    show::outcomes(common.json, &outcomes);
-    outcomes.iter().for_each(|outcome| reporter.record(outcome.line()));
-    let is_change = |it: &&Outcome| it.ok && !matches!(it.word, AppOutcome::Unchanged | AppOutcome::Unlisted);
+    for outcome in &outcomes {
+        show::outcome(common.json, &reporter, outcome);
+    }
+    let is_change =
+        |it: &&Outcome| it.is_ok() && !matches!(it.kind, AppOutcome::Unchanged | AppOutcome::Unlisted);
     let changes = outcomes.iter().filter(is_change).count();
-    let failures = outcomes.iter().filter(|it| !it.ok).count();
+    let failures = outcomes.iter().filter(|it| !it.is_ok()).count();
     let totals = match (failures, changes) {
         (0, 0) => Totals { unchanged: 1, ..Totals::default() },
         (0, _) => Totals { changed: 1, ..Totals::default() },

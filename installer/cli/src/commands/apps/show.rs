@@ -2,78 +2,81 @@
 
 use std::collections::BTreeMap;
 
-use crate::line::{Answer, AppOutcome};
-use crate::report::{indented, json_line, println};
+use crate::line::Answer;
+use crate::report::{Paint as _, Reporter, eprintln, indented, json_line, println, show_verbatim};
 use apps::api::AppState;
+use apps::commands::{AppOutcome, Outcome};
 use apps::health::Condition;
 use apps::view::View;
+use apps::{Event, Output};
 use config::resolve::Cluster;
-use model::diagnostic::{Explanation, commas, quantity};
+use model::diagnostic::{commas, quantity};
 
-/// The result of an `apps` command for one app.
-pub(super) struct Outcome {
-    /// The kind of result, which is printed as one word such as `running` or `failed`.
-    pub(super) word: AppOutcome,
-    /// The app ID.
-    pub(super) id: String,
-    /// The app's current state, if known.
-    pub(super) state: Option<AppState>,
-    /// A description of the state of the app's tasks, or the error message.
-    pub(super) text: String,
-    /// Whether the command succeeded for the app.
-    pub(super) ok: bool,
-    /// The changes to the app that the command made, or would make in a dry run. Each entry is one line of output.
-    pub(super) changes: Vec<String>,
+/// Shows the events of a command.
+pub(super) struct Printer {
+    json: bool,
+    /// The source of the last task output. More lines from it need no new heading.
+    source: String,
 }
 
-impl Outcome {
-    /// Creates the result for the app `id`, with no task state and no list of changes.
-    pub(super) fn new(word: AppOutcome, id: &str, text: impl Into<String>) -> Self {
-        let ok = !matches!(word, AppOutcome::Failed | AppOutcome::Waiting);
-        Self { word, id: id.to_owned(), state: None, text: text.into(), ok, changes: Vec::new() }
+impl Printer {
+    pub(super) fn new(json: bool) -> Self {
+        Self { json, source: String::new() }
     }
 
-    /// Creates a failed result for the app `id`, with `why` as the error message.
-    pub(super) fn failed(id: &str, why: impl Into<Explanation>) -> Self {
-        Self::new(AppOutcome::Failed, id, why.into().to_string())
-    }
-
-    /// Creates the failed result for an app ID that does not exist in Marathon.
-    pub(super) fn unknown(id: &str) -> Self {
-        Self::failed(id, Explanation::new("the app does not exist in Marathon", "`apps list` shows all apps"))
-    }
-
-    /// Converts the result to the JSON line that is printed with `--json` and written to the run's journal file.
-    pub(super) fn line(&self) -> Answer<'_> {
-        answer(&self.id, self.state.as_ref(), Some(&self.text), Reported::Outcome(self))
-    }
-}
-
-/// Prints the result for each app: as a JSON object if `json` is set, and otherwise as text followed by the app's
-/// tasks.
-pub(super) fn outcomes(json: bool, outcomes: &[Outcome]) {
-    for outcome in outcomes {
-        let Outcome { word, id, state, text, .. } = outcome;
-        if json {
-            json_line(outcome.line());
-        } else {
-            println!("{id}: {word}: {}", indented(text, 4));
-            for task in state.iter().flat_map(|state| &state.tasks) {
-                let addresses: Vec<String> = task.addresses.iter().map(ToString::to_string).collect();
-                let addresses = if addresses.is_empty() { &task.reachable_at } else { &addresses };
-                println!("  {} on {} {}", task.id, task.host, addresses.join(" "));
+    pub(super) fn show(&mut self, event: Event<'_>) {
+        match event {
+            Event::Progress(text) => eprintln!("{text}"),
+            Event::Note(text) => eprintln!("note: {text}"),
+            Event::Warning(text) => eprintln!("warning: {text}"),
+            // In JSON, the changes are part of the app's result.
+            Event::Changes { .. } if self.json => {}
+            Event::Changes { app, heading, lines } => {
+                let lines: String = lines.iter().map(|line| format!("\n    {}", indented(line, 6))).collect();
+                println!("{app}: {heading}{lines}");
             }
+            Event::Output(output) => self.output(output),
+            // Only drains and `verify` send these.
+            Event::Waits { .. } | Event::Findings(_) => {}
         }
     }
+
+    fn output(&mut self, Output { task, host, has_exited, stream, lines, has_gap }: Output<'_>) {
+        if self.json {
+            return json_line(Answer::TaskOutput {
+                task,
+                host,
+                exited: has_exited,
+                stream,
+                lines,
+                gap: has_gap,
+            });
+        }
+        let exited = if has_exited { ", exited" } else { "" };
+        let source = format!("{} of {task} on {host}{exited}", stream.name());
+        if self.source != source || has_gap {
+            let gap = if has_gap { ", some output skipped" } else { "" };
+            println!("{}", format!("==> {source}{gap} <==").bold());
+            self.source = source;
+        }
+        show_verbatim(&format!("{}\n", lines.join("\n")));
+    }
 }
 
-/// Shows the changes that are about to be made to an app. With `--json`, they are part of the app's result instead.
-pub(super) fn changes(json: bool, id: &str, heading: &str, lines: &[String]) {
-    if !json {
-        println!(
-            "{id}: {heading}{}",
-            lines.iter().map(|line| format!("\n    {}", indented(line, 6))).collect::<String>()
-        );
+/// Prints the result for an app, and writes it to the run's journal.
+pub(super) fn outcome(json: bool, reporter: &Reporter, outcome: &Outcome) {
+    let Outcome { kind, id, state, .. } = outcome;
+    let (text, help) = (outcome.text.to_string(), outcome.text.all_help());
+    let line = || answer(id, state.as_ref(), Some(&text), Reported::Outcome(outcome, help.as_deref()));
+    reporter.record(line());
+    if json {
+        return json_line(line());
+    }
+    println!("{id}: {kind}: {}", indented(&text, 4));
+    for task in state.iter().flat_map(|state| &state.tasks) {
+        let addresses: Vec<String> = task.addresses.iter().map(ToString::to_string).collect();
+        let addresses = if addresses.is_empty() { &task.reachable_at } else { &addresses };
+        println!("  {} on {} {}", task.id, task.host, addresses.join(" "));
     }
 }
 
@@ -83,8 +86,8 @@ pub(super) fn count(outcomes: &[Outcome]) -> String {
         return "done".to_owned();
     }
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for Outcome { word, .. } in outcomes {
-        let word = if *word == AppOutcome::Differs { "to change".to_owned() } else { word.to_string() };
+    for Outcome { kind, .. } in outcomes {
+        let word = if *kind == AppOutcome::Differs { "to change".to_owned() } else { kind.to_string() };
         *counts.entry(word).or_default() += 1;
     }
     commas(counts.into_iter().map(|(word, count)| format!("{} {word}", quantity(count, "app"))))
@@ -92,7 +95,8 @@ pub(super) fn count(outcomes: &[Outcome]) -> String {
 
 /// What a command reports about an app: the result of an operation, or for `apps list`, the app's current condition.
 enum Reported<'a> {
-    Outcome(&'a Outcome),
+    /// With its help.
+    Outcome(&'a Outcome, Option<&'a str>),
     Condition(Condition),
 }
 
@@ -102,14 +106,17 @@ fn answer<'a>(
     text: Option<&'a str>,
     told: Reported<'a>,
 ) -> Answer<'a> {
-    let (outcome, error, condition, changes) = match told {
-        Reported::Outcome(it) => (Some(it.word), text.filter(|_| !it.ok), None, &*it.changes),
-        Reported::Condition(condition) => (None, None, Some(condition), &[][..]),
+    let (outcome, error, help, condition, changes) = match told {
+        Reported::Outcome(it, help) => {
+            (Some(it.kind), text.filter(|_| !it.is_ok()), help, None, &*it.changes)
+        }
+        Reported::Condition(condition) => (None, None, None, Some(condition), &[][..]),
     };
     Answer::App {
         id,
         outcome,
         error,
+        help,
         condition,
         text,
         changes,

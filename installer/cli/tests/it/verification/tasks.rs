@@ -4,16 +4,18 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-use apps::api::Call;
-use apps::tasks::{Access, AccessError, Setup, Task, plan, verify_policy};
+use apps::tasks::{Setup, Task, plan, verify_policy};
+use apps::{Event, Hosts};
 use calico_mesos_install::report::{count_checks, screen, show_checks, show_verdict};
 use config::resolve::Cluster;
 use data::Data;
 use facts::finding::{Finding, Level};
-use facts::{Answer, Question};
+use facts::{Answer, HttpRequest, Question};
 use model::HostName;
+use model::diagnostic::Explanation;
 use policy::Group;
 use serde_json::{Value, json};
+use transport::Command;
 
 /// A cluster whose agents have routes and filters, with calico-node in Docker.
 fn cluster(agents: usize, containerizer: &str) -> Cluster {
@@ -161,42 +163,48 @@ impl Fake {
         Answer::Bytes(answer)
     }
 
-    fn read(call: &Call, status: u16, body: &Value) -> Result<Value, AccessError> {
-        Ok(call.read(format!("HTTP/1.1 {status} X\r\n\r\n{body}").as_bytes())?)
+    fn read(status: u16, body: &Value) -> Answer {
+        Answer::Bytes(format!("HTTP/1.1 {status} X\r\n\r\n{body}").into_bytes())
     }
-}
 
-impl Access for Fake {
-    fn marathon(&mut self, call: &Call, pause: Duration) -> Result<Value, AccessError> {
-        self.elapsed += pause + Duration::from_millis(1);
+    fn marathon(&mut self, call: &HttpRequest) -> Answer {
+        self.elapsed += Duration::from_millis(1);
         self.requests.push(format!("{} {}", call.method, call.path));
         let none = json!({"message": "no such thing"});
         match (call.method, call.path.as_str()) {
-            ("GET", "/v2/info") => Self::read(call, 200, &self.info),
+            ("GET", "/v2/info") => Self::read(200, &self.info),
             ("PUT", "/v2/groups/verify-tasks") => {
                 let body: Value = serde_json::from_str(&call.body).unwrap();
                 let apps = body["apps"].as_array().unwrap().iter().cloned();
                 self.apps = Some(apps.map(|app| (app["id"].as_str().unwrap().to_owned(), app)).collect());
-                Self::read(call, 200, &json!({}))
+                Self::read(200, &json!({}))
             }
             ("DELETE", "/v2/groups/verify-tasks?force=true") | ("GET", "/v2/groups/verify-tasks") => {
                 let there = self.apps.is_some();
                 if call.method == "DELETE" && !self.sticky {
                     self.apps = None;
                 }
-                Self::read(call, if there { 200 } else { 404 }, &none)
+                Self::read(if there { 200 } else { 404 }, &none)
             }
             ("GET", path) => {
-                Self::read(call, 200, &json!({"app": self.app(path.strip_prefix("/v2/apps").unwrap())}))
+                Self::read(200, &json!({"app": self.app(path.strip_prefix("/v2/apps").unwrap())}))
             }
             other => panic!("{other:?} is not asked of Marathon"),
         }
     }
+}
 
-    fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer> {
+impl Hosts for Fake {
+    fn ask(
+        &mut self,
+        host: &HostName,
+        questions: &[Question],
+        pause: Duration,
+    ) -> Result<Vec<Answer>, Explanation> {
         self.elapsed += pause;
         self.probes += 1;
         let answer = |question: &Question| match question {
+            Question::Http(request) if request.port == 8080 => self.marathon(request),
             Question::Http(request) => self.probe(host, request.address.parse().unwrap(), &request.path),
             Question::Datagram { bytes, .. } => self.dns(bytes),
             Question::Script(script)
@@ -228,10 +236,19 @@ impl Access for Fake {
             }
             other => panic!("{other:?} is not asked"),
         };
-        questions.iter().map(answer).collect()
+        Ok(questions.iter().map(answer).collect())
     }
 
-    fn report(&mut self, findings: Vec<Finding>) {
+    fn run(&mut self, _: &HostName, what: &str, _: &Command) -> Result<Vec<u8>, Explanation> {
+        panic!("probes do not {what}")
+    }
+
+    fn run_once(&mut self, host: &HostName, what: &str, command: Command) -> Result<(), Explanation> {
+        self.run(host, what, &command).map(drop)
+    }
+
+    fn report(&mut self, event: Event<'_>) {
+        let Event::Findings(findings) = event else { panic!("{event:?}") };
         let work = self.requests.len() + self.probes;
         self.reported.extend(findings.into_iter().map(|finding| (work, finding)));
     }
@@ -524,7 +541,7 @@ fn what_marathon_does_not_let_go_of_is_told() {
     let (checks, _) = outcome(Fake { sticky: true, ..Fake::new() });
     let removed = checks.iter().find(|check| check.name == "tasks-removed").unwrap();
     assert!(!removed.ok && removed.seen.contains("has not removed the group after 90 s"), "{}", removed.seen);
-    assert!(removed.seen.contains("curl -X DELETE"), "{}", removed.seen);
+    assert!(removed.remedy.as_ref().unwrap().contains("apps remove"), "{removed:?}");
 }
 
 #[test]

@@ -1,9 +1,12 @@
 //! `apps launch` accepts what Marathon accepts.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::harness::{Lab, Run};
 use crate::workload::ask_marathon;
+use testkit::eventually::{LIMIT, eventually, so};
 
 /// The fields of `AppUpdateReads` in Marathon 1.1.7, besides `id`, `cmd` and `instances`.
 const OPTIONAL: &str = "args user env cpus mem disk executor constraints storeUrls requirePorts backoffSeconds backoffFactor \
@@ -36,6 +39,7 @@ pub(crate) fn what_marathon_has_a_default_for_is_accepted(lab: &Lab) {
     an_edited_app_equals_its_file(lab);
     a_launch_says_what_it_changes(lab);
     the_output_of_tasks_is_shown(lab);
+    a_bad_version_is_undone_beside_the_healthy_tasks(lab);
 }
 
 fn lines(run: &Run, kind: &str) -> Vec<Value> {
@@ -67,6 +71,32 @@ fn a_launch_says_what_it_changes(lab: &Lab) {
     lab.apps("remove", &["/"]).exit(2);
     assert_eq!(lines(&lab.apps("remove", &["/apps"]).exit(0), "app").len(), 2);
     lab.apps("list", &["/apps"]).exit(1);
+}
+
+fn a_bad_version_is_undone_beside_the_healthy_tasks(lab: &Lab) {
+    let web = |check: &str| {
+        json!({"id": "/undone", "cmd": "exec sleep 360006", "cpus": 0.02, "mem": 32, "instances": 2,
+            "healthChecks": [{"protocol": "COMMAND", "command": {"value": check}, "intervalSeconds": 3, "timeoutSeconds": 2}]})
+    };
+    let tasks = || lab.tasks().into_iter().filter(|id| id.starts_with("undone.")).collect::<BTreeSet<_>>();
+    lab.launch_file(&web("true")).exit(0);
+    let mut seen = tasks();
+    let healthy = seen.clone();
+    for check in ["exit 1", "exit 2"] {
+        launch_with(lab, &web(check), &["--force", "--no-wait"]).exit(0);
+        let now = eventually("two new tasks among four", LIMIT, || {
+            let now = tasks();
+            so(now.len() == 4 && now.difference(&seen).count() == 2, now.clone()).map(|()| now)
+        });
+        assert!(now.is_superset(&healthy), "{healthy:?} {now:?}");
+        seen.extend(now);
+    }
+    let undone = launch_with(lab, &web("exit 2"), &["--rollback-on-failure", "--timeout", "1s"]).exit(1);
+    assert_eq!(lines(&undone, "app")[0]["outcome"], "rolled-back", "{undone}");
+    let compared = launch_with(lab, &web("true"), &["--dry-run"]).exit(0);
+    assert_eq!(lines(&compared, "app")[0]["outcome"], "unchanged", "{compared}");
+    lab.apps("remove", &["/undone"]).exit(0);
+    eventually("its tasks to exit", LIMIT, || so(tasks().is_empty(), tasks()));
 }
 
 fn the_output_of_tasks_is_shown(lab: &Lab) {

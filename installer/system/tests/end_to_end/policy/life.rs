@@ -50,11 +50,11 @@ pub(crate) fn import_to_removal(lab: &Lab) {
     by_hand(lab, MADE_BY_HAND);
     let [first, second] = [FIRST, SECOND].map(|tables| tables.parse().unwrap());
     let mut found = toml::Table::new();
-    with_probes(lab, &declare(lab, ""), &PROBES, &[80], |access, _, running| {
+    with_probes(lab, &declare(lab, ""), &PROBES, &[80], |hosts, _, running| {
         let [buyer, shop] = ["buyer", "shop"].map(|name| running[name].clone().unwrap());
         let mut connects = || {
             has_connected(
-                &access.ask(&"agent-1".parse().unwrap(), &[connect(buyer, shop, 80)], Duration::ZERO)[0],
+                &hosts.answers(&"agent-1".parse().unwrap(), &[connect(buyer, shop, 80)], Duration::ZERO)[0],
             )
         };
         eventually("the first connection", LIMIT, || so(connects() == Some(true), "none"));

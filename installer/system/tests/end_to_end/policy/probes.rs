@@ -3,13 +3,13 @@
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
-use apps::api::Call;
-use apps::tasks::{Access, AccessError, Probes, Running, Setup, Task};
+use apps::tasks::{Probes, Running, Setup, Task};
+use apps::{Event, Hosts};
 use config::resolve::Cluster;
-use facts::finding::Finding;
 use facts::{Answer, HttpRequest, Nonce, Question};
 use model::HostName;
-use serde_json::Value;
+use model::diagnostic::Explanation;
+use transport::Command;
 
 use crate::harness::Lab;
 use testkit::eventually::LIMIT;
@@ -23,7 +23,7 @@ pub(super) fn with_probes(
     cluster: &Cluster,
     probes: &[Probe],
     ports: &[u16],
-    test: impl FnOnce(&mut dyn Access, &[Task], &Running<'_>),
+    test: impl FnOnce(&mut dyn Hosts, &[Task], &Running<'_>),
 ) {
     let task = |(name, agent, groups): &Probe| Task {
         name: (*name).to_owned(),
@@ -37,11 +37,11 @@ pub(super) fn with_probes(
     };
     let setup =
         Setup { cluster, hosts: cluster.hosts.iter().map(|host| &host.name).collect(), timeout: LIMIT };
-    probes.run(&setup, &mut BySsh { lab, begun: Instant::now() }, |access, running| {
+    probes.run(&setup, &mut BySsh { lab, begun: Instant::now() }, |hosts, running| {
         assert!(running.values().all(Result::is_ok), "{running:?}");
         // No `verify` holds the lock, so runs would take the probes for the leftovers of a killed one, and remove them.
         lab.on("master-1", "rm /var/lib/calico-mesos-install/unfinished/probes-master-1.json");
-        test(access, &probes.tasks, running);
+        test(hosts, &probes.tasks, running);
     });
 }
 
@@ -60,18 +60,13 @@ struct BySsh<'a> {
     begun: Instant,
 }
 
-impl Access for BySsh<'_> {
-    fn marathon(&mut self, call: &Call, pause: Duration) -> Result<Value, AccessError> {
-        let request = HttpRequest {
-            method: call.method,
-            body: call.body.clone(),
-            ..HttpRequest::get(self.lab.address(101), 8080, &call.path)
-        };
-        let answers = self.ask(&"master-1".parse().unwrap(), &[Question::Http(request)], pause);
-        Ok(call.read(answers[0].text().unwrap_or_default().as_bytes())?)
-    }
-
-    fn ask(&mut self, host: &HostName, questions: &[Question], pause: Duration) -> Vec<Answer> {
+impl Hosts for BySsh<'_> {
+    fn ask(
+        &mut self,
+        host: &HostName,
+        questions: &[Question],
+        pause: Duration,
+    ) -> Result<Vec<Answer>, Explanation> {
         let nonce = Nonce::new(1);
         let command = Question::command(questions, &nonce, pause);
         let script = format!(
@@ -79,10 +74,19 @@ impl Access for BySsh<'_> {
             command.to_shell(),
             String::from_utf8_lossy(command.input())
         );
-        Question::answers(&self.lab.on(host.as_str(), &script), &nonce, questions).unwrap()
+        Ok(Question::answers(&self.lab.on(host.as_str(), &script), &nonce, questions).unwrap())
     }
 
-    fn report(&mut self, findings: Vec<Finding>) {
+    fn run(&mut self, _: &HostName, what: &str, _: &Command) -> Result<Vec<u8>, Explanation> {
+        panic!("probes do not {what}")
+    }
+
+    fn run_once(&mut self, host: &HostName, what: &str, command: Command) -> Result<(), Explanation> {
+        self.run(host, what, &command).map(drop)
+    }
+
+    fn report(&mut self, event: Event<'_>) {
+        let Event::Findings(findings) = event else { panic!("{event:?}") };
         assert!(findings.iter().all(|finding| finding.ok), "{findings:?}");
     }
 

@@ -3,7 +3,8 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use apps::tasks::{Access, Attempt, Running, Task, try_all};
+use apps::Hosts;
+use apps::tasks::{Attempt, Running, Task, try_all};
 use facts::Question;
 use model::Digest;
 use policy::{Declared, Service, Verdict};
@@ -100,14 +101,14 @@ pub(crate) fn felix_agrees(lab: &Lab) {
     let cluster = declare(lab, &TABLES.join("\n"));
     lab.apply().exit(0);
     let mut results = Vec::new();
-    with_probes(lab, &cluster, &PROBES, &PORTS, |access, tasks, running| {
+    with_probes(lab, &cluster, &PROBES, &PORTS, |hosts, tasks, running| {
         for seed in 0..POLICIES {
             let mut dice = Dice(seed.to_string());
             let tables = TABLES.map(|header| dice.table(header)).concat();
             let declared = declare(lab, &tables).policy;
             lab.run("apply", &["--yes", "--limit", "agent-1"]).exit(0);
             let mut attempts = attempts(&declared, tasks, running);
-            try_all(access, &mut attempts);
+            try_all(hosts, &mut attempts);
             let described = |it: &Attempt<'_>| {
                 format!("{} → {} {}: {}", it.from.name, it.to.name, it.service, it.outcome(&declared))
             };
@@ -115,7 +116,7 @@ pub(crate) fn felix_agrees(lab: &Lab) {
                 attempts.iter().filter(|attempt| !attempt.agrees()).map(described).collect();
             // These wait for their own timeouts, so only some policies have them.
             if seed % 5 == 0 {
-                wrong.extend(wrong_with_hosts(access, &declared, tasks, running));
+                wrong.extend(wrong_with_hosts(hosts, &declared, tasks, running));
             }
             assert!(wrong.is_empty(), "seed {seed}:\n{tables}\n{}", wrong.join("\n"));
             results.extend(attempts.iter().map(Attempt::must_reach));
@@ -140,7 +141,7 @@ fn attempts<'a>(declared: &Declared, tasks: &'a [Task], running: &Running<'_>) -
 
 /// The connections between probes and agents, their own and the other, that contradict the policy.
 fn wrong_with_hosts(
-    access: &mut dyn Access,
+    hosts: &mut dyn Hosts,
     declared: &Declared,
     tasks: &[Task],
     running: &Running<'_>,
@@ -162,7 +163,7 @@ fn wrong_with_hosts(
                 ends.push((party.clone(), machine(target)));
             }
         }
-        for ((from, to), answer) in ends.iter().zip(access.ask(&agent.name, &questions, Duration::ZERO)) {
+        for ((from, to), answer) in ends.iter().zip(hosts.answers(&agent.name, &questions, Duration::ZERO)) {
             let reached = if from.is_task() {
                 has_connected(&answer).unwrap()
             } else {

@@ -1,0 +1,76 @@
+//! Clears away a failed deployment, so that the next one keeps the healthy tasks.
+//!
+//! A restart first kills all tasks above `instances` × `minimumHealthCapacity`, in the order of their IDs and whatever
+//! their health (TaskReplaceActor.scala of Marathon 1.1.5). So the failed tasks must be gone before it starts.
+
+use std::time::Duration;
+
+use super::session::Session;
+use crate::api::Call;
+use crate::hosts::PAUSE;
+use crate::view::{App, is_plain};
+use model::diagnostic::{Explanation, quantity};
+
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The request that follows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Next {
+    /// A definition, which sets the number of instances anew.
+    Update,
+    Restart,
+}
+
+/// Whether a deployment of `app` could kill healthy tasks in place of failed ones.
+pub(super) fn is_needed(app: &App, force: bool) -> bool {
+    // An app that is not deploying can have the tasks of a deployment that a killed run has cancelled.
+    let is_unfinished = match app.is_deploying() {
+        true => force,
+        false => app.outdated_tasks().next().is_some() || surplus(app) > 0,
+    };
+    // Tasks with volumes keep their IDs, so those that were replaced first are killed first again.
+    is_unfinished && !app.has_volumes() && app.serving_tasks().next().is_some()
+}
+
+/// Cancels the app's deployments, and kills the tasks that are not serving. An interrupt does not stop it, because the
+/// next request must follow.
+pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<(), Explanation> {
+    let serving = app.serving_tasks().count();
+    if next == Next::Restart && (serving as u64) < app.instances && app.restarts_below_capacity() {
+        return Err(Explanation::new(
+            "only some of the app's tasks are healthy, and with a `minimumHealthCapacity` below 1 a restart could kill those first",
+            "Launch a corrected definition with `apps launch --force`.",
+        ));
+    }
+    let (id, kept) = (&app.id, quantity(serving, "healthy task"));
+    session.progress(format!("cancelling the unfinished deployment of {id}, and keeping {kept}"));
+    for deployment in app.deployment_ids().filter(|id| is_plain(id)) {
+        match session.marathon.call(session.hosts, &Call::cancel(deployment)) {
+            Err(error) if !error.is_not_found() => return Err(error.into()),
+            _ => {}
+        }
+    }
+    let until = session.hosts.elapsed() + TIMEOUT;
+    while session.hosts.elapsed() < until {
+        let app = session.marathon.app(session.hosts, id, PAUSE)?;
+        let failed =
+            Vec::from_iter(app.live_tasks().filter(|task| !app.is_serving(task)).map(|task| &*task.id));
+        let call = match surplus(&app) {
+            _ if failed.is_empty() => return Ok(()),
+            0 if next == Next::Restart => return Ok(()),
+            // Marathon would replace a task that is only killed with another one of the failed version.
+            0 => Call::stop_tasks(&failed, true),
+            // This is repeated, since Marathon silently ignores it while the app is locked.
+            surplus => Call::kill(&failed[..surplus.min(failed.len())]),
+        };
+        session.marathon.call(session.hosts, &call)?;
+    }
+    Err(Explanation::new(
+        "the deployment was cancelled, but its failed tasks have not exited",
+        "Check their agents with `status`, and run the command again.",
+    ))
+}
+
+fn surplus(app: &App) -> usize {
+    app.live_tasks().count().saturating_sub(usize::try_from(app.instances).unwrap_or(usize::MAX))
+}

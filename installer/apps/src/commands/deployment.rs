@@ -1,0 +1,347 @@
+//! Sends apps to Marathon in the order of their dependencies, and waits for their tasks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::cancel::{self, Next};
+use super::outcome::{AppOutcome, Outcome};
+use super::safety;
+use super::session::Session;
+use crate::api::{AppState, Call, LOCK};
+use crate::event::Event;
+use crate::health::Condition;
+use crate::hosts::PAUSE;
+use crate::marathon::MarathonError;
+use crate::view::{App, View};
+use crate::{AppDefinition, Dependencies, Update, advice};
+use model::diagnostic::Explanation;
+
+/// How long the same tasks must stay up before their app counts as running. Tasks that crash often do so within
+/// seconds.
+const STEADY: Duration = Duration::from_secs(5);
+
+/// Maps each app whose tasks are all running to the IDs of those tasks and the time when all of them were first seen
+/// running.
+type RunningSince = BTreeMap<String, (Vec<String>, Duration)>;
+
+#[derive(Debug, Clone, Copy)]
+pub struct DeployOptions {
+    /// Whether an app's unfinished deployment is cancelled.
+    pub force: bool,
+    /// Whether to wait for the tasks to start.
+    pub waits: bool,
+    /// All apps share it.
+    pub timeout: Duration,
+}
+
+/// A change of an existing app that Marathon has accepted.
+pub(super) struct Replaced {
+    /// The app as Marathon reported it before.
+    pub(super) before: Value,
+    /// The version that Marathon gave the change.
+    pub(super) version: Option<String>,
+}
+
+/// The progress of one `apps launch` or `apps restart`.
+pub(super) struct Deployment {
+    options: DeployOptions,
+    until: Duration,
+    sightings: RunningSince,
+    /// The apps whose task failure a progress line has shown. Such a message can be a whole stack trace.
+    shown_failures: BTreeSet<String>,
+    pub(super) replaced: BTreeMap<String, Replaced>,
+}
+
+impl Deployment {
+    pub(super) fn new(session: &Session<'_>, options: DeployOptions) -> Self {
+        Self {
+            options,
+            until: session.hosts.elapsed().saturating_add(options.timeout),
+            sightings: RunningSince::new(),
+            shown_failures: BTreeSet::new(),
+            replaced: BTreeMap::new(),
+        }
+    }
+
+    /// Launches each app once its dependencies are running. `apps` must be sorted by dependency, and the outcomes are
+    /// returned in the same order.
+    pub(super) fn launch(
+        &mut self,
+        session: &mut Session<'_>,
+        apps: &[AppDefinition],
+        dependencies: &Dependencies,
+        keeps_instances: bool,
+    ) -> Vec<Outcome> {
+        let ids: Vec<String> = apps.iter().map(AppDefinition::id).collect();
+        let mut outcomes: Vec<Option<Outcome>> = apps.iter().map(|_| None).collect();
+        let mut pause = Duration::ZERO;
+        loop {
+            for (place, (app, id)) in apps.iter().zip(&ids).enumerate() {
+                if outcomes[place].is_some() {
+                    continue;
+                }
+                let is_needed = dependencies.needed_by(id);
+                let needed = || {
+                    ids.iter()
+                        .zip(&outcomes)
+                        .filter(|(id, _)| is_needed(id))
+                        .map(|(_, outcome)| outcome.as_ref())
+                };
+                let outcome = if let Some(other) = needed().flatten().find(|other| !other.is_ok()) {
+                    without_dependency(id, &other.id)
+                } else if needed().any(|other| other.is_none_or(|other| self.is_awaited(other))) {
+                    continue;
+                } else if session.hosts.is_cancelled() {
+                    Outcome::failed(id, "interrupted before the app was launched")
+                } else {
+                    self.send(session, app, keeps_instances)
+                        .unwrap_or_else(|error| Outcome::of_error(id, &error))
+                };
+                outcomes[place] = Some(outcome);
+            }
+            if !self.poll_all(session, outcomes.iter_mut().flatten(), pause) {
+                return outcomes.into_iter().flatten().collect();
+            }
+            pause = PAUSE;
+        }
+    }
+
+    pub(super) fn restart(&mut self, session: &mut Session<'_>, ids: &BTreeSet<String>) -> Vec<Outcome> {
+        let send = |id: &String| {
+            self.send_restart(session, id).unwrap_or_else(|error| Outcome::of_error(id, &error))
+        };
+        let mut outcomes: Vec<Outcome> = ids.iter().map(send).collect();
+        let mut pause = Duration::ZERO;
+        while self.poll_all(session, outcomes.iter_mut(), pause) {
+            pause = PAUSE;
+        }
+        outcomes
+    }
+
+    fn is_awaited(&self, outcome: &Outcome) -> bool {
+        self.options.waits && outcome.kind == AppOutcome::Accepted
+    }
+
+    fn send_restart(&self, session: &mut Session<'_>, id: &str) -> Result<Outcome, MarathonError> {
+        let Some(current) = session.marathon.definition(session.hosts, id)? else {
+            return Ok(Outcome::not_found(id));
+        };
+        if let Err(why) = safety::check_restart(session, &current) {
+            return Ok(Outcome::failed(id, why));
+        }
+        if session.hosts.is_cancelled() {
+            return Ok(Outcome::failed(id, "interrupted before the app was restarted"));
+        }
+        let app = App::read(&current).unwrap_or_default();
+        let clears = cancel::is_needed(&app, self.options.force);
+        if clears && let Err(why) = cancel::clear(session, &app, Next::Restart) {
+            return Ok(Outcome::failed(id, why));
+        }
+        self.request(session, app.is_deploying(), &[Call::restart(id, self.options.force || clears)])?;
+        Ok(accepted(session, id))
+    }
+
+    /// Creates an app, or updates it to match its definition.
+    fn send(
+        &mut self,
+        session: &mut Session<'_>,
+        app: &AppDefinition,
+        keeps_instances: bool,
+    ) -> Result<Outcome, MarathonError> {
+        let id = &app.id();
+        if let Some(current) = session.marathon.definition(session.hosts, id)? {
+            return self.update(
+                session,
+                &Update { wanted: &kept(app, &current, keeps_instances), current: &current },
+            );
+        }
+        session.hosts.report(Event::Changes { app: id, heading: "creating the app", lines: &[] });
+        if let Some(note) = advice::volume_owner(app) {
+            session.hosts.report(Event::Note(note));
+        }
+        self.request(session, false, &[Call::put(id, app.json(), self.options.force)])?;
+        Ok(accepted(session, id))
+    }
+
+    fn update(&mut self, session: &mut Session<'_>, update: &Update<'_>) -> Result<Outcome, MarathonError> {
+        let (id, app) = (&update.wanted.id(), App::read(update.current).unwrap_or_default());
+        if let Err(why) = safety::check_update(session, update) {
+            return Ok(Outcome::failed(id, why));
+        }
+        let changes = update.changes(session.cluster);
+        if !changes.is_empty() {
+            session.hosts.report(Event::Changes { app: id, heading: "updating the app", lines: &changes });
+        }
+        let clears = !changes.is_empty()
+            && update.instances() != Some(0)
+            && cancel::is_needed(&app, self.options.force);
+        if clears && let Err(why) = cancel::clear(session, &app, Next::Update) {
+            return Ok(Outcome::failed(id, why));
+        }
+        let Some(calls) = calls(session, update, self.options.force || clears)? else {
+            let why = "the app's Marathon group changed while the update was being prepared";
+            return Ok(Outcome::failed(id, Explanation::new(why, "run the command again")));
+        };
+        let response = self.request(session, app.is_deploying(), &calls)?;
+        let version = response["version"].as_str().map(ToOwned::to_owned);
+        self.replaced.insert(id.clone(), Replaced { before: update.current.clone(), version });
+        Ok(Outcome { changes, ..accepted(session, id) })
+    }
+
+    /// Sends the requests for one app in order, and returns the last response.
+    ///
+    /// If the app was already being deployed, the first request is not retried. Each later one must wait for the
+    /// deployment that the previous request started.
+    fn request(
+        &self,
+        session: &mut Session<'_>,
+        is_deploying: bool,
+        calls: &[Call],
+    ) -> Result<Value, MarathonError> {
+        let mut until = session.hosts.elapsed() + if is_deploying { Duration::ZERO } else { LOCK };
+        let mut response = Value::Null;
+        for call in calls {
+            response = session.marathon.change(session.hosts, call, until)?;
+            until = self.until.max(session.hosts.elapsed() + LOCK);
+        }
+        Ok(response)
+    }
+
+    /// Waits for `pause`, polls the apps that are still starting, and updates their outcomes. Returns whether any app
+    /// had to be polled.
+    fn poll_all<'o>(
+        &mut self,
+        session: &mut Session<'_>,
+        outcomes: impl Iterator<Item = &'o mut Outcome>,
+        mut pause: Duration,
+    ) -> bool {
+        let starting: Vec<&mut Outcome> = outcomes.filter(|it| self.is_awaited(it)).collect();
+        let (has_any, reminds) = (!starting.is_empty(), session.is_reminder_due());
+        let mut view = None;
+        for outcome in starting {
+            let now = self.poll_app(session, &outcome.id, std::mem::take(&mut pause));
+            *outcome = Outcome { changes: std::mem::take(&mut outcome.changes), ..now };
+            let mut cause =
+                || cause(view.get_or_insert_with(|| session.view().unwrap_or_default()), &outcome.id);
+            match (outcome.kind, &outcome.state) {
+                (AppOutcome::Waiting, _) => {
+                    outcome.text = Explanation::new(
+                        format!("{}{}", outcome.text, cause()),
+                        "Marathon continues the deployment; `apps list` shows its progress",
+                    );
+                }
+                (AppOutcome::Accepted, Some(state)) if reminds => {
+                    let is_new = state.failure.is_some() && self.shown_failures.insert(state.id.clone());
+                    let tasks = if is_new { state.sentence() } else { state.counts() };
+                    let line = format!("waiting for {} ({tasks}{})", outcome.id, cause());
+                    session.progress(line);
+                }
+                _ => {}
+            }
+        }
+        has_any
+    }
+
+    /// Returns the new outcome of an app that is starting. It remains `Accepted` until the same tasks have run for
+    /// `STEADY`, until the deadline, or until an interrupt.
+    fn poll_app(&mut self, session: &mut Session<'_>, id: &str, pause: Duration) -> Outcome {
+        let state = match session.marathon.app(session.hosts, id, pause) {
+            Ok(app) => AppState::from(&app).located(session.cluster),
+            Err(error) if error.is_not_found() => return Outcome::not_found(id),
+            Err(error) => {
+                let why = Explanation::from(error)
+                    .prefixed("Marathon accepted the request, but its result is unknown: ");
+                return Outcome::new(
+                    AppOutcome::Unknown,
+                    id,
+                    why.with_help("`apps list` shows the progress"),
+                );
+            }
+        };
+        let unfinished = |why: &str| (AppOutcome::Waiting, format!("{why}: {}", state.sentence()));
+        let now = session.hosts.elapsed();
+        let is_late = now >= self.until;
+        let has_just_made_it = is_late && state.is_done() && state.failure.is_none();
+        let (kind, text) = if is_steady(&state, now, &mut self.sightings) || has_just_made_it {
+            (AppOutcome::Running, state.sentence())
+        } else if session.hosts.is_cancelled() {
+            unfinished("interrupted")
+        } else if is_late {
+            unfinished("timed out")
+        } else {
+            (AppOutcome::Accepted, state.sentence())
+        };
+        Outcome { state: Some(state), ..Outcome::new(kind, id, text) }
+    }
+}
+
+/// The requests that carry out an update; `None` if its app has left its group.
+fn calls(
+    session: &mut Session<'_>,
+    update: &Update<'_>,
+    force: bool,
+) -> Result<Option<Vec<Call>>, MarathonError> {
+    let mut calls = update.scale_down(force);
+    if !calls.is_empty() && !update.restarts() {
+        return Ok(Some(calls));
+    }
+    // A forced request would cancel the scale-down.
+    let force = force && calls.is_empty();
+    let change = match update.alone(force) {
+        None => {
+            let group = session.marathon.call(session.hosts, &Call::apps_below(&update.wanted.group()))?;
+            update.in_group(&group, force)
+        }
+        call => call,
+    };
+    let Some(change) = change else { return Ok(None) };
+    calls.push(change);
+    if update.leaves_outdated_tasks() {
+        calls.push(Call::restart(&update.wanted.id(), false));
+    }
+    Ok(Some(calls))
+}
+
+/// Returns the app definition to send to Marathon. If `keeps_instances` is set, the instance count is copied from
+/// `current`, the app that is already deployed.
+pub(super) fn kept(app: &AppDefinition, current: &Value, keeps_instances: bool) -> AppDefinition {
+    match current["instances"].as_u64().filter(|_| keeps_instances) {
+        Some(instances) => app.clone().with_instances(instances),
+        None => app.clone(),
+    }
+}
+
+fn accepted(session: &Session<'_>, id: &str) -> Outcome {
+    Outcome::new(AppOutcome::Accepted, id, format!("{} accepted the request", session.marathon_name()))
+}
+
+fn without_dependency(id: &str, dependency: &str) -> Outcome {
+    let why = format!("not launched, because its dependency {dependency} did not deploy successfully");
+    Outcome::failed(id, Explanation::new(why, "run the command again once the dependency is running"))
+}
+
+/// Why an app's tasks do not start, as an addition to their state. That already includes any task failure.
+fn cause(view: &View, id: &str) -> String {
+    match view.app(id).map(|app| view.condition(app)) {
+        Some((condition, Some(cause))) if condition != Condition::Failing => format!("; {cause}"),
+        _ => String::new(),
+    }
+}
+
+/// Whether all tasks of an app are running, and the same tasks have been running for at least `STEADY`. Updates the
+/// app's entry in `sightings`.
+fn is_steady(state: &AppState, now: Duration, sightings: &mut RunningSince) -> bool {
+    let earlier = sightings.remove(&state.id);
+    if !state.is_done() {
+        return false;
+    }
+    // Compare start times as well as IDs, because a task with volumes keeps its ID when it is launched again.
+    let mut tasks: Vec<String> =
+        state.tasks.iter().map(|task| format!("{} {:?}", task.id, task.since)).collect();
+    tasks.sort();
+    let since = earlier.filter(|(seen, _)| *seen == tasks).map_or(now, |(_, since)| since);
+    sightings.insert(state.id.clone(), (tasks, since));
+    state.instances == 0 || now >= since + STEADY
+}

@@ -1,0 +1,23 @@
+//! The work of the `apps` commands. Each takes a [`Session`], sends events, and returns an [`Outcome`] for each app.
+
+mod cancel;
+mod deployment;
+mod launch;
+mod logs;
+mod outcome;
+mod recover;
+mod remove;
+mod rollback;
+mod safety;
+mod session;
+#[cfg(test)]
+mod tests;
+mod transfer;
+
+pub use deployment::DeployOptions;
+pub use launch::{LaunchOptions, launch, restart};
+pub use logs::{LogsOptions, logs};
+pub use outcome::{AppOutcome, CommandError, Outcome};
+pub use recover::{RecoverOptions, recover};
+pub use remove::remove;
+pub use session::Session;

@@ -1,0 +1,60 @@
+//! Rejects deployments that would separate a task from its data.
+
+use serde_json::Value;
+
+use super::session::Session;
+use crate::event::Event;
+use crate::update::Update;
+use crate::view::App;
+use crate::volumes::blocks_rolling_restart;
+use model::diagnostic::Explanation;
+
+pub(super) fn check_update(session: &mut Session<'_>, update: &Update<'_>) -> Result<(), Explanation> {
+    let app = App::read(update.current).unwrap_or_default();
+    check(session, &app, update.obstacle())?;
+    if !app.has_volumes() || update.difference().is_empty() {
+        return Ok(());
+    }
+    let master = session.view()?.master;
+    match master.and_then(|master| update.excluded_volume(&master.agents)) {
+        Some(conflict) => Err(Explanation::new(
+            format!("a task could never start again: {conflict}"),
+            "A volume does not follow its task. Keep that agent within the constraints, or retire it.",
+        )
+        .with_page("docs/volumes.md#retire-a-host")),
+        None => Ok(()),
+    }
+}
+
+pub(super) fn check_restart(session: &mut Session<'_>, current: &Value) -> Result<(), Explanation> {
+    check(session, &App::read(current).unwrap_or_default(), blocks_rolling_restart(current))
+}
+
+fn check(session: &mut Session<'_>, app: &App, obstacle: Option<Explanation>) -> Result<(), Explanation> {
+    if app.volume_sizes().next().is_some() {
+        check_recovery(session, app)?;
+    }
+    let Some(obstacle) = obstacle else { return Ok(()) };
+    // During an unfinished drain, the volumes of the stopped tasks only seem to be orphaned.
+    match session.view().is_ok_and(|view| view.app(&app.id).is_some_and(|app| app.is_drained)) {
+        true => Err(Explanation::new(
+            "the app is still scaled down, because draining an agent did not finish",
+            "run `apply` first",
+        )),
+        false => Err(obstacle),
+    }
+}
+
+fn check_recovery(session: &mut Session<'_>, app: &App) -> Result<(), Explanation> {
+    let Some(recovery) = session.unfinished_recovery(&app.id)? else { return Ok(()) };
+    let unfinished = Explanation::new(
+        format!("the recovery of {} is unfinished, so its task would run without its data", app.id),
+        format!("Run `apps recover INVENTORY {}` again.", app.id),
+    );
+    // The recovery may be waiting for a task that only another definition lets Marathon place.
+    if recovery.targets.is_empty() && app.missing() > 0 {
+        session.hosts.report(Event::Warning(unfinished.to_string()));
+        return Ok(());
+    }
+    Err(unfinished)
+}

@@ -1,0 +1,135 @@
+//! What every command works with.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::outcome::CommandError;
+use crate::api::Info;
+use crate::event::Event;
+use crate::hosts::Hosts;
+use crate::marathon::{Marathon, MarathonError};
+use crate::records::{self, RECOVERIES};
+use crate::recovery::{self, Recovery};
+use crate::view::{View, apps_question};
+use config::desired::DesiredHost;
+use config::resolve::{Cluster, ClusterHost};
+use facts::Question;
+use facts::proof::{Asked, Proof};
+use model::HostName;
+use model::diagnostic::{Explanation, commas};
+
+/// When a long wait is first reported, and how often after that.
+const FIRST_REMINDER: Duration = Duration::from_secs(10);
+const REMINDERS: Duration = Duration::from_secs(20);
+
+/// A cluster with a Marathon instance that responds.
+pub struct Session<'a> {
+    pub cluster: &'a Cluster,
+    pub info: Info,
+    pub(super) hosts: &'a mut dyn Hosts,
+    pub(super) marathon: Marathon,
+    pub(super) reachable: Vec<(&'a ClusterHost, &'a DesiredHost)>,
+    next_reminder: Duration,
+}
+
+impl<'a> Session<'a> {
+    /// `selected` has at least the hosts with Marathon and the masters that the operator has selected.
+    pub fn open(
+        cluster: &'a Cluster,
+        selected: &'a [Arc<DesiredHost>],
+        unreachable: &BTreeSet<HostName>,
+        hosts: &'a mut dyn Hosts,
+    ) -> Result<Self, CommandError> {
+        let selected =
+            selected.iter().filter_map(|desired| Some((cluster.host(desired.host.as_str())?, &**desired)));
+        let instances = Marathon::on(selected.clone().map(|(host, _)| host));
+        let (marathon, info) = instances.find(hosts).map_err(CommandError::Unavailable)?;
+        let reachable = selected.filter(|(host, _)| !unreachable.contains(&host.name)).collect();
+        let next_reminder = hosts.elapsed() + FIRST_REMINDER;
+        Ok(Self { cluster, info, hosts, marathon, reachable, next_reminder })
+    }
+
+    pub fn view(&mut self) -> Result<View, Explanation> {
+        let packages = BTreeMap::new();
+        let mut proof = Proof { cluster: self.cluster, hosts: Vec::new() };
+        for &(host, desired) in &self.reachable {
+            let questions = View::questions(self.cluster, host, desired);
+            if !questions.is_empty() {
+                let answers = self.hosts.answers(&host.name, &questions, Duration::ZERO);
+                let answers = questions.into_iter().zip(answers).collect();
+                proof.hosts.push(Asked { host, desired, packages: &packages, answers });
+            }
+        }
+        let is_too_long = |asked: &Asked<'_>| {
+            apps_question(asked.host).is_some_and(|question| asked.answer(&question).is_truncated())
+        };
+        View::of(&proof).ok_or_else(|| match proof.hosts.iter().any(is_too_long) {
+            true => Explanation::from(MarathonError::TooLong).prefixed("cannot list the applications: "),
+            false => Explanation::new(
+                format!("cannot get the list of applications from {}", self.marathon_name()),
+                "run `status` to check the services",
+            ),
+        })
+    }
+
+    pub(super) fn marathon_name(&self) -> String {
+        format!("Marathon on {}", commas(self.marathon.hosts()))
+    }
+
+    /// Appends to `message` why the app is not running normally, as `apps list` would show it.
+    pub(super) fn with_cause(&mut self, id: &str, message: &str) -> String {
+        // That a recovery is unfinished does not explain why it is waiting.
+        let view = View { recovering: BTreeSet::new(), ..self.view().unwrap_or_default() };
+        match view.app(id).and_then(|app| view.condition(app).1) {
+            Some(cause) => format!("{message}: {cause}"),
+            None => message.to_owned(),
+        }
+    }
+
+    /// The inventory's name for a host that Marathon has listed.
+    pub(super) fn host(&self, name: &str) -> Result<&'a HostName, Explanation> {
+        self.cluster.host(name).map(|host| &host.name).ok_or_else(|| {
+            Explanation::new(format!("{name} is not in the inventory"), "Add the host with `roles = []`.")
+        })
+    }
+
+    /// The record of an app's unfinished recovery. Its copies differ if a run was killed while updating them, so the
+    /// one with the most progress counts.
+    pub(super) fn unfinished_recovery(&mut self, id: &str) -> Result<Option<Recovery>, Explanation> {
+        let texts = self.with_recovery_records("read", &RECOVERIES.load(&recovery::file(id)))?;
+        let copies = texts.iter().map(|text| Recovery::parse(id, text.as_bytes()));
+        let copies = copies.collect::<Result<Vec<_>, _>>()?;
+        Ok(copies.into_iter().flatten().rev().max_by_key(|record| record.targets.len()))
+    }
+
+    /// Runs a query of the store on each reachable host with Marathon.
+    pub(super) fn with_recovery_records(
+        &mut self,
+        verb: &str,
+        question: &Question,
+    ) -> Result<Vec<String>, Explanation> {
+        let holders = self.reachable.iter().filter(|(host, _)| host.has("marathon"));
+        let outputs = holders.map(|(host, _)| records::execute(self.hosts, &host.name, question.clone()));
+        outputs
+            .collect::<Result<_, _>>()
+            .map_err(|why| why.prefixed(format!("cannot {verb} the recovery record on ")))
+    }
+
+    pub(super) fn progress(&mut self, text: String) {
+        self.hosts.report(Event::Progress(text));
+    }
+
+    pub(super) fn is_reminder_due(&mut self) -> bool {
+        let now = self.hosts.elapsed();
+        let is_due = now >= self.next_reminder;
+        if is_due {
+            self.next_reminder = now + REMINDERS;
+        }
+        is_due
+    }
+
+    pub(super) fn stop_if_cancelled(&self) -> Result<(), Explanation> {
+        if self.hosts.is_cancelled() { Err("interrupted".into()) } else { Ok(()) }
+    }
+}

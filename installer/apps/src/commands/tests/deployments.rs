@@ -1,0 +1,115 @@
+use super::*;
+
+const ROLLBACK: LaunchOptions = LaunchOptions { rolls_back: true, ..PLAIN };
+
+/// Two instances, whose replacement by `bad` does not finish.
+fn after_a_bad_version(bad: &Value) -> Model {
+    let mut model = Model::running(&app("good", 2, 1.0));
+    assert_outcome(&model.launch(bad, PLAIN), AppOutcome::Waiting, "timed out");
+    model
+}
+
+#[test]
+fn a_launch_that_is_stopped_at_any_step_says_what_it_knows_and_can_be_repeated() {
+    let new = app("new", 2, 1.0);
+    at_every_step(|fault| {
+        let mut model = Model::running(&app("good", 2, 1.0));
+        model.fake.planned = Some(fault);
+        let outcome = model.launch(&new, PLAIN);
+        let has_happened = model.fake.next_run();
+        assert!(outcome.kind != AppOutcome::Failed || *model.definition() != new, "{fault:?}: {outcome:?}");
+        assert!(!outcome.is_ok() || model.commands() == ["new"; 2], "{fault:?}");
+
+        assert_eq!(model.launch(&new, PLAIN).kind, AppOutcome::Running, "{fault:?}");
+        assert_eq!((model.commands(), model.versions.len()), (vec!["new"; 2], 2), "{fault:?}");
+        has_happened
+    });
+}
+
+#[test]
+fn force_keeps_the_healthy_tasks_wherever_it_is_stopped() {
+    for (instances, minimum, healthy) in [(2, 1.0, 2), (4, 1.0, 2), (2, 0.5, 1)] {
+        let fixed = app("fixed", 2, minimum);
+        at_every_step(|fault| {
+            let mut model = after_a_bad_version(&app("bad", instances, minimum));
+            model.fake.planned = Some(fault);
+            model.launch(&fixed, FORCE);
+            let has_happened = model.fake.next_run();
+
+            assert_eq!(model.launch(&fixed, FORCE).kind, AppOutcome::Running, "{fault:?}");
+            assert_eq!(
+                (model.commands(), model.fewest_healthy),
+                (vec!["fixed"; 2], healthy),
+                "{instances} {fault:?}"
+            );
+            has_happened
+        });
+    }
+}
+
+#[test]
+fn without_force_a_deployment_is_left_alone() {
+    let mut model = after_a_bad_version(&app("bad", 2, 1.0));
+    assert_outcome(&model.launch(&app("fixed", 2, 1.0), PLAIN), AppOutcome::Failed, "--force");
+    assert_eq!(model.commands(), ["good", "good", "bad", "bad"]);
+}
+
+#[test]
+fn a_forced_restart_keeps_the_healthy_tasks_or_is_rejected() {
+    for (minimum, kind, healthy) in [(1.0, AppOutcome::Waiting, 2), (0.5, AppOutcome::Failed, 1)] {
+        let mut model = after_a_bad_version(&app("bad", 2, minimum));
+        assert_eq!((model.restart(FORCE.deploy).kind, model.fewest_healthy), (kind, healthy));
+    }
+}
+
+#[test]
+fn the_old_tasks_of_a_cancelled_deployment_do_not_pass_for_the_new_version() {
+    let bad = app("bad", 2, 1.0);
+    let killed = (0..20).map(|step| {
+        let mut model = after_a_bad_version(&bad);
+        model.fake.planned = Some((Fault::Kill, step));
+        model.launch(&app("fixed", 2, 1.0), FORCE);
+        model.fake.next_run();
+        model
+    });
+    let mut model = killed.into_iter().find(|model| model.commands() == ["good"; 2]).unwrap();
+    assert!(model.condition().starts_with("stuck: a cancelled deployment"));
+    assert_eq!((model.launch(&bad, PLAIN).kind, model.fewest_healthy), (AppOutcome::Waiting, 2));
+}
+
+#[test]
+fn a_rollback_returns_to_the_version_that_served_wherever_it_is_stopped() {
+    let (good, bad) = (app("good", 2, 1.0), app("bad", 3, 1.0));
+    at_every_step(|fault| {
+        let mut model = Model::running(&good);
+        model.fake.planned = Some(fault);
+        let mut outcome = model.launch(&bad, ROLLBACK);
+        assert!(!outcome.is_ok(), "{fault:?}");
+        let has_happened = model.fake.next_run();
+        if has_happened {
+            outcome = model.launch(&bad, LaunchOptions { rolls_back: true, ..FORCE });
+        }
+        assert_eq!(outcome.kind, AppOutcome::RolledBack, "{fault:?}: {outcome:?}");
+        assert_eq!(
+            (model.definition(), model.commands(), model.fewest_healthy),
+            (&good, vec!["good"; 2], 2),
+            "{fault:?}"
+        );
+        has_happened
+    });
+}
+
+#[test]
+fn only_a_failed_change_is_rolled_back() {
+    let created = Model::default().launch(&app("bad", 1, 1.0), ROLLBACK);
+    assert_outcome(&created, AppOutcome::Waiting, "no previous definition");
+    let mut model = Model::running(&app("good", 1, 1.0));
+    assert!(model.launch(&app("new", 1, 1.0), ROLLBACK).is_ok());
+    assert_eq!(model.commands(), ["new"]);
+}
+
+#[test]
+fn progress_shows_a_task_failure_once() {
+    let messages = after_a_bad_version(&app("bad", 2, 1.0)).fake.messages;
+    assert_eq!(Vec::from_iter(messages.iter().map(|line| line.contains("Traceback"))), [true, false]);
+}

@@ -1,0 +1,27 @@
+# shellcheck shell=bash disable=SC2154 # the caller sets $records
+# The records of unfinished work on a host, in the directory $records.
+
+list_records() {
+    for record in "$records"/*.json; do
+        [ ! -f "$record" ] || cat -- "$record" || return
+    done
+}
+
+load_record() { [ ! -e "$records/$1" ] || { head -c 1000000 -- "$records/$1" && echo; }; }
+
+sync_directory() { dd if=/dev/null conv=fsync status=none 1<"$1"; }
+
+# store_record NAME TEXT: the record is complete, and survives a power loss, before the change is made.
+store_record() (
+    umask 077
+    mkdir -p -- "$records" && printf '%s\n' "$2" | dd of="$records/.$1" conv=fsync status=none &&
+        mv -fT -- "$records/.$1" "$records/$1" || exit
+    sync_directory "$records" && sync_directory "${records%/*}"
+)
+
+remove_record() { [ ! -e "$records/$1" ] || { rm -f -- "$records/$1" && sync_directory "$records"; }; }
+
+# remove_if_started NAME UNIT: a unit that is disabled was stopped for good.
+remove_if_started() {
+    if systemctl is-active -q -- "$2" || ! systemctl is-enabled -q -- "$2"; then remove_record "$1"; fi
+}

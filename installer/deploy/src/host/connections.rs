@@ -1,0 +1,137 @@
+//! The connections through which application handling reaches the hosts of a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use apps::{Drains, Event, Hosts, Procedure, Stop};
+use facts::{Answer, Question};
+use model::HostName;
+use model::diagnostic::{Explain as _, Explanation};
+use planner::plan::Invocation;
+use transport::Command;
+
+use super::{Cancel, Connect, Host, HostError, Progress};
+
+/// Uses the connections that it is lent, which may hold locks. It connects to any other host on first use, and again
+/// after a failure.
+pub struct Connections<'a> {
+    lent: BTreeMap<HostName, Result<&'a mut dyn Host, Explanation>>,
+    connect: Option<&'a dyn Connect>,
+    opened: BTreeMap<HostName, Box<dyn Host + 'a>>,
+    /// The hosts that may be connected to; `None` for all.
+    selected: Option<BTreeSet<HostName>>,
+    cancel: Cancel,
+    report: Option<&'a mut dyn FnMut(Event<'_>)>,
+    begun: Instant,
+}
+
+impl<'a> Connections<'a> {
+    pub(crate) fn new(connect: Option<&'a dyn Connect>, cancel: &Cancel) -> Self {
+        Self {
+            lent: BTreeMap::new(),
+            connect,
+            opened: BTreeMap::new(),
+            selected: None,
+            cancel: cancel.clone(),
+            report: None,
+            begun: Instant::now(),
+        }
+    }
+
+    /// Uses an existing connection for a host. With an error, the host is not tried again.
+    pub(crate) fn lend(mut self, name: &HostName, host: Result<&'a mut dyn Host, Explanation>) -> Self {
+        self.lent.insert(name.clone(), host);
+        self
+    }
+
+    /// Connects to no other hosts than these. Needed wherever the names come from a host's response.
+    pub(crate) fn only(self, selected: impl IntoIterator<Item = HostName>) -> Self {
+        Self { selected: Some(selected.into_iter().collect()), ..self }
+    }
+
+    pub(crate) fn reporting(self, report: &'a mut dyn FnMut(Event<'_>)) -> Self {
+        Self { report: Some(report), ..self }
+    }
+
+    fn on<T>(
+        &mut self,
+        name: &HostName,
+        work: impl FnOnce(&mut dyn Host) -> Result<T, HostError>,
+    ) -> Result<T, Explanation> {
+        let result = match self.lent.get_mut(name) {
+            Some(Ok(host)) => work(&mut **host).map_err(|error| error.explanation()),
+            Some(Err(why)) => Err(why.clone()),
+            None => self.open(name).and_then(|mut host| {
+                let result = work(host.as_mut())?;
+                self.opened.insert(name.clone(), host);
+                Ok(result)
+            }),
+        };
+        result.map_err(|why| why.prefixed(format!("{name}: ")))
+    }
+
+    fn open(&mut self, name: &HostName) -> Result<Box<dyn Host + 'a>, Explanation> {
+        if let Some(host) = self.opened.remove(name) {
+            return Ok(host);
+        }
+        let is_selected = self.selected.as_ref().is_none_or(|selected| selected.contains(name));
+        match self.connect {
+            Some(connect) if is_selected => Ok(connect.connect(name)?),
+            _ => Err("the host is not among the selected hosts".into()),
+        }
+    }
+}
+
+impl Hosts for Connections<'_> {
+    fn ask(
+        &mut self,
+        host: &HostName,
+        questions: &[Question],
+        pause: Duration,
+    ) -> Result<Vec<Answer>, Explanation> {
+        self.on(host, |host| host.ask(questions, pause))
+    }
+
+    fn run(&mut self, host: &HostName, what: &str, command: &Command) -> Result<Vec<u8>, Explanation> {
+        self.on(host, |host| host.execute(what, command))
+    }
+
+    fn run_once(&mut self, host: &HostName, what: &str, command: Command) -> Result<(), Explanation> {
+        self.on(host, |host| host.invoke(&Invocation::new(what, command)))
+    }
+
+    fn report(&mut self, event: Event<'_>) {
+        if let Some(report) = &mut self.report {
+            report(event);
+        }
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.begun.elapsed()
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.cancel.is_cancelled()
+    }
+}
+
+/// Executes a procedure as a step of `host`.
+pub(super) fn run_procedure(
+    procedure: &dyn Procedure,
+    host: &mut dyn Host,
+    others: Option<&dyn Connect>,
+    drains: &Drains,
+    cancel: &Cancel,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Result<(), HostError> {
+    let mut report = |event: Event<'_>| {
+        if let Event::Waits { what, reason } = event {
+            progress(Progress::Waits(what, reason));
+        }
+    };
+    let mut hosts = Connections::new(others, cancel).lend(procedure.host(), Ok(host)).reporting(&mut report);
+    procedure.run(&mut hosts, drains).map_err(|stop| match stop {
+        Stop::Interrupted => HostError::Interrupted,
+        Stop::Host(why) | Stop::Because(why) => HostError::Stopped(why),
+    })
+}
