@@ -61,6 +61,7 @@ pub(super) fn patches(data: &Data, package: &PackageName, recipe: &Recipe) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     fn recipe(version: &str, prefers: &[&str]) -> Recipe {
         let source = "{ download = { url = \"https://a.example/s.tar\" } }";
@@ -71,7 +72,8 @@ mod tests {
     fn names(text: &str, recipe: &Recipe) -> Result<Vec<String>, String> {
         let mut data = Data::built_in();
         data.insert("specs/patches/x/a.patch", text);
-        let found = patches(&data, &"x".parse().unwrap(), recipe).map_err(|error| error.to_string())?;
+        let found =
+            patches(&data, &"x".parse().unwrap(), recipe).map_err(|error| error.explanation().to_string())?;
         Ok(found.into_iter().map(|patch| patch.name).collect())
     }
 

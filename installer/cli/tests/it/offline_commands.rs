@@ -30,6 +30,19 @@ fn stderr(output: &Output) -> String {
 }
 
 #[test]
+fn help_follows_the_cause_and_has_its_own_key() {
+    let directory = tempfile::tempdir().unwrap();
+    fs_err::write(directory.path().join("inventory.toml"), run(directory.path(), &["init"]).stdout).unwrap();
+    let output = run(directory.path(), &["validate", "inventory.toml", "--roles", "nosuch", "--json"]);
+    let help = "specify an existing, readable directory";
+    let cause = "No such file or directory (os error 2)";
+    let message = format!("cannot read the data files in nosuch\n  because: {cause}\n{help}");
+    assert_eq!(stderr(&output), format!("error: {message}\n"));
+    let line: serde_json::Value = serde_json::from_str(stdout(&output).lines().next().unwrap()).unwrap();
+    assert_eq!(line, serde_json::json!({"type": "error", "message": message, "help": help, "exit": 2}));
+}
+
+#[test]
 fn net_modules_with_a_provided_mesos_gets_a_warning() {
     let directory = tempfile::tempdir().unwrap();
     for (containerizer, provided, warns) in [

@@ -12,6 +12,7 @@ use deploy::run::RunError;
 use facts::FactsQuery;
 use facts::history::Units;
 use model::HostPath;
+use model::diagnostic::Explain as _;
 use planner::plan::{HostPlan, drift, plan};
 use planner::rollout::{Graph, Node, PlannedHost, graph};
 use proptest::prelude::*;
@@ -406,12 +407,16 @@ fn a_host_that_another_run_holds_is_skipped_and_the_others_are_changed() {
     assert!(
         done.of("b").error.as_deref().unwrap().contains("another run holds the host's lock: another run")
     );
+    let help = done.of("b").help.as_deref().unwrap();
+    assert!(help.starts_with("Wait for that run") && done.of("b").error.as_ref().unwrap().ends_with(help));
     assert!(["a", "c"].iter().all(|name| done.of(name).outcome == Outcome::Changed), "{done:?}");
     assert!(bench.hosts.host("b").done.is_empty());
 
     bench.hosts.all().for_each(|mut host| host.locked_by = Some("another run".to_owned()));
     let held = bench.try_apply(&three(&[]), &packages).unwrap_err();
     assert!(matches!(held, RunError::Locked(_)), "{held}");
+    assert!(!held.to_string().contains(help));
+    assert_eq!(held.explanation().all_help().unwrap(), help);
 }
 
 #[test]

@@ -201,6 +201,7 @@ impl PresentedKey<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use model::diagnostic::Explain as _;
 
     fn endpoint(port: u16) -> Endpoint {
         Endpoint {
@@ -220,7 +221,7 @@ mod tests {
     #[test]
     fn what_an_unknown_key_asks_for() {
         let shown = PresentedKey { endpoint: &endpoint(2222), through: None, key: KEY, problem: None };
-        insta::assert_snapshot!(shown.unknown(), @r"
+        insta::assert_snapshot!(shown.unknown().explanation(), @r"
         the host key of agent-1 (10.0.0.5 port 2222) is unknown: ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg
         compare the fingerprint with the output of `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the host itself; if they match, run
           ssh-keyscan -t ed25519 -p 2222 10.0.0.5 >> '/home/op/my hosts'
@@ -228,7 +229,13 @@ mod tests {
         ");
         let jump = Endpoint { label: "jump host gate".into(), address: "gate".into(), ..endpoint(22) };
         let shown = PresentedKey { through: Some(&jump), ..shown };
-        assert!(shown.unknown().to_string().contains("  ssh -J root@gate:22 -p 2222 root@10.0.0.5 true\n"));
+        assert!(
+            shown
+                .unknown()
+                .explanation()
+                .to_string()
+                .contains("  ssh -J root@gate:22 -p 2222 root@10.0.0.5 true\n")
+        );
     }
 
     #[test]
@@ -236,12 +243,12 @@ mod tests {
         let end = endpoint(2222);
         let place = EntryPlace { file: "/home/op/my hosts".into(), line: 3 };
         let shown = PresentedKey { endpoint: &end, through: None, key: KEY, problem: None };
-        insta::assert_snapshot!(shown.changed(&place, true), @r"
+        insta::assert_snapshot!(shown.changed(&place, true).explanation(), @r"
         the host key of agent-1 (10.0.0.5 port 2222) has changed: the server presented ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg, but /home/op/my hosts:3 lists a different key; this may be a man-in-the-middle attack
         confirm with the host's administrator that the key was replaced; only then remove the old key with
           ssh-keygen -R '[10.0.0.5]:2222' -f '/home/op/my hosts'
         ");
-        insta::assert_snapshot!(shown.revoked(&place), @r"
+        insta::assert_snapshot!(shown.revoked(&place).explanation(), @r"
         the host key of agent-1 (10.0.0.5 port 2222) is revoked: /home/op/my hosts:3 marks the key ssh-ed25519 SHA256:PHdwgqARw8vUDCY6c4CtgQ6vf/kb1z7lSzi7lRO2xcg as no longer trusted
         remove the old key from the host, then generate a new one with `ssh-keygen -A`
         ");
