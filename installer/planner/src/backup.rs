@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use jiff::Timestamp;
-use model::diagnostic::{Spanned, commas, few};
+use model::diagnostic::{Explain as _, Spanned, commas, few};
 use model::{Digest, HostName};
 
 use self::copies::DataCopy;
@@ -288,7 +288,8 @@ impl Candidate<'_> {
     /// installed for another cluster or under another name.
     fn own_facts(&self, cluster: &Cluster) -> Result<&Facts, String> {
         let facts = self.facts.clone()?;
-        plan::check_ownership(self.desired, facts, &cluster.name).map_err(|foreign| foreign.to_string())?;
+        plan::check_ownership(self.desired, facts, &cluster.name)
+            .map_err(|foreign| foreign.explanation().to_string())?;
         Ok(facts)
     }
 
