@@ -38,6 +38,14 @@ pub struct Listener {
     pub process: Option<Process>,
 }
 
+impl Listener {
+    /// Whether this socket keeps another program from binding its port at `address`.
+    pub fn occupies(&self, address: IpAddr) -> bool {
+        let Ok(own) = self.address.parse().map(|own: IpAddr| own.to_canonical()) else { return true };
+        own == address || own.is_unspecified() || address.is_unspecified()
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Process {
     pub id: u32,

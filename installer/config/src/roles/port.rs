@@ -17,6 +17,9 @@ pub struct RolePort {
     /// Its protocol.
     #[serde(default)]
     pub protocol: Protocol,
+    /// Whether the service binds only `host.listen`, so that other programs may use this port on other addresses.
+    #[serde(default)]
+    pub listen_only: bool,
     /// The purpose, in a few words.
     #[schemars(extend("examples" = ["clients"]))]
     pub description: String,

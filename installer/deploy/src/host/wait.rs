@@ -112,9 +112,13 @@ fn port_occupant(host: &mut dyn Host, unit: &ManagedUnit) -> Option<String> {
     let ports: Vec<PortRange> = unit.health.iter().filter_map(|check| PortRange::one(check.port)).collect();
     let query = FactsQuery { ports, units: vec![unit.name.clone()], ..FactsQuery::default() };
     let facts = host.facts(&query).ok()?;
-    let listeners = &facts.environment.listeners;
     let is_running = facts.is_running(&unit.name);
-    let others = listeners.iter().filter_map(|listener| Some((listener.port, listener.process.as_ref()?)));
+    // A running unit is not hindered by a listener on another address, such as a DNS cache on loopback.
+    let listeners =
+        facts.environment.listeners.iter().filter(|listener| {
+            !is_running || unit.health.iter().any(|check| listener.occupies(check.address))
+        });
+    let others = listeners.filter_map(|listener| Some((listener.port, listener.process.as_ref()?)));
     // While the unit runs, only a listener in another service or in a login session counts as a conflict. Other
     // listeners may belong to the unit: it may use the port through a container, and tasks can be in the cgroup of the
     // unit that started them.

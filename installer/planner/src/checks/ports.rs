@@ -22,7 +22,10 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
         let Some(unit) = unit.filter(|unit| !healthy(unit)) else { continue };
         let udp = port.protocol == Protocol::Udp;
         let foreign = |listener: &&Listener| {
-            listener.udp == udp && ports.has(listener.port) && !is_ours(subject, unit, listener)
+            listener.udp == udp
+                && ports.has(listener.port)
+                && (!port.listen_only || listener.occupies(subject.host.listen))
+                && !is_ours(subject, unit, listener)
         };
         let listener = subject.facts.environment.listeners.iter().find(foreign);
         found.extend(listener.map(|listener| held(subject, unit, ports, listener)));

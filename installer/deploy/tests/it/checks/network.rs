@@ -32,6 +32,25 @@ fn a_port_is_only_taken_where_it_is_not_ours() {
 }
 
 #[test]
+fn a_dns_cache_on_another_address_does_not_conflict_with_mesos_dns() {
+    let everywhere = super::INVENTORY.replace("release =", "listen = \"0.0.0.0\", release =");
+    for (inventory, address, port, conflicts) in [
+        (super::INVENTORY, "127.0.0.53", 53, false),
+        (super::INVENTORY, "::1", 53, false),
+        (super::INVENTORY, "::ffff:10.0.0.1", 53, true),
+        (super::INVENTORY, "0.0.0.0", 53, true),
+        (everywhere.as_str(), "127.0.0.53", 53, true),
+        // Other services may also listen on loopback.
+        (super::INVENTORY, "127.0.0.1", 2379, true),
+    ] {
+        let mut bench = Bench::with(inventory);
+        let cache = Listener { address: address.to_owned(), ..listener(port, Some("cache.service")) };
+        bench.facts("m1").environment.listeners = vec![cache];
+        assert_eq!(bench.findings().contains("exclude ports m1"), conflicts, "{address} {port}");
+    }
+}
+
+#[test]
 fn the_network_of_the_host_is_looked_at() {
     let mut bench = Bench::new();
     let network = |interface: &str, address: &str| Network {
