@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::attempt::{Attempt, try_all};
 use super::launch::Probes;
 use super::task::{Task, pairs};
-use super::{PORT, Running, Setup, containerizer, failed, names, report, skip};
+use super::{PORT, Running, Setup, containerizer, failed, missing_name, names, report, skip};
 use crate::hosts::Hosts;
 use facts::finding::{Edge, Finding};
 use policy::Kind::{Netgroup, Network};
@@ -96,7 +96,8 @@ impl Test<'_> {
             }
         });
         report(hosts, reached.chain(unsupported_address_checks()).collect());
-        let named = names::checks(self.setup, hosts, self.tasks, running);
+        let mut named = names::checks(self.setup, hosts, self.tasks, running);
+        named.extend(missing_name::checks(self.setup, hosts, self.tasks, running));
         report(hosts, named);
     }
 

@@ -6,6 +6,7 @@
 mod attempt;
 mod defaults;
 mod launch;
+mod missing_name;
 mod names;
 mod policy;
 mod selection;
@@ -105,6 +106,10 @@ pub const CHECKS: &[NamedCheck] = &[
         name: "dns-task",
         about: "`--tasks`: a task's DNS name resolves to its address; on agents with the role `task-dns`, \
              this is also tested from inside tasks",
+    },
+    NamedCheck {
+        name: "dns-missing",
+        about: "`--tasks`: warns if a task's lookup of a missing name hangs, on agents with the role `task-dns`",
     },
     NamedCheck {
         name: "tasks-removed",

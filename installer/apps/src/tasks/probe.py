@@ -1,7 +1,7 @@
 """A probe: answers on the TCP and UDP ports in PROBE_PORTS, and tries those of other probes. For Python 3.6 and later.
 
 `GET /reach?ADDRESS:PORT,ADDRESS:PORT/udp` on the TCP port PROBE_CONTROL returns `{"reaches": {TARGET: BOOL}}`, and
-`GET /resolve?NAME` returns `{"addresses": [ADDRESS]}`.
+`GET /resolve?NAME` returns `{"addresses": [ADDRESS], "seconds": NUMBER}`.
 """
 
 import contextlib
@@ -56,11 +56,13 @@ def reach(targets: List[str]) -> Dict[str, bool]:
     return reached
 
 
-def resolve(name: str) -> List[str]:
+def resolve(name: str) -> Dict[str, object]:
+    began = time.monotonic()
     try:
-        return socket.gethostbyname_ex(name)[2]
+        addresses = socket.gethostbyname_ex(name)[2]
     except OSError:
-        return []
+        addresses = []
+    return {"addresses": addresses, "seconds": time.monotonic() - began}
 
 
 def answer_request(connection: socket.socket) -> None:
@@ -70,7 +72,7 @@ def answer_request(connection: socket.socket) -> None:
         while request.readline(65536).strip():
             pass
         targets = [target for target in query.split(",") if target]
-        result = {"addresses": resolve(query)} if path == "/resolve" else {"reaches": reach(targets)}
+        result = resolve(query) if path == "/resolve" else {"reaches": reach(targets)}
         connection.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(result).encode())
 
 

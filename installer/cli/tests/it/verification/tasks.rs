@@ -130,6 +130,15 @@ impl Fake {
         let at = |address: IpAddr| apps.iter().find(|(id, _)| self.address(id) == address).unwrap().1;
         let from = at(address);
         assert_eq!(from["constraints"][0][2], host.as_str(), "only its own host is let in");
+        if path.ends_with(".example.") {
+            let seconds = match from["id"].as_str().unwrap() {
+                "/verify-tasks/one-b" => return Answer::Nothing,
+                "/verify-tasks/two-b" => 5.0,
+                _ => 1.1,
+            };
+            let body = json!({"addresses": [], "seconds": seconds});
+            return Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{body}").into_bytes());
+        }
         if let Some(name) = path.strip_prefix("/resolve?") {
             assert_eq!(name, "one-a-verify-tasks.marathon.mesos");
             let found = (host.as_str() == self.configured).then(|| self.address("/verify-tasks/one-a"));
@@ -498,6 +507,10 @@ fn with_the_role_task_dns_each_task_must_resolve_the_name() {
     "#;
     let (cluster, _) = testkit::fixtures::resolve(inventory, &Data::built_in());
     let checks = run(&setup(&cluster), &mut Fake { configured: "a1", ..Fake::new() });
+    let (missing, checks): (Vec<_>, Vec<_>) =
+        checks.into_iter().partition(|check| check.name == "dns-missing");
+    assert_eq!(Vec::from_iter(missing.iter().map(|check| check.level)), [Level::Passed, Level::Warned]);
+    assert_eq!(missing[1].seen, "the lookup of a missing name takes 4 s or more in one-b, two-b");
     let failed = ["one-b", "two-b", "both", "alone"].map(|task| {
         let name = "one-a-verify-tasks.marathon.mesos";
         format!("dns-task: {name}: the resolver of the task {task}: cannot resolve the name")
