@@ -26,12 +26,7 @@ pub(super) fn checks(
     agents.filter_map(|agent| check(hosts, &agent.name, tasks, running)).collect()
 }
 
-fn check(
-    hosts: &mut dyn Hosts,
-    agent: &HostName,
-    tasks: &[Task],
-    running: &Running<'_>,
-) -> Option<Finding> {
+fn check(hosts: &mut dyn Hosts, agent: &HostName, tasks: &[Task], running: &Running<'_>) -> Option<Finding> {
     let (names, lookups): (Vec<&str>, Vec<Question>) = tasks
         .iter()
         .filter(|task| task.agent.as_ref() == Some(agent))
@@ -44,7 +39,7 @@ fn check(
     if lookups.is_empty() || hosts.is_cancelled() {
         return None;
     }
-    let mut answers = hosts.ask(agent, &lookups, Duration::ZERO).into_iter();
+    let mut answers = hosts.answers(agent, &lookups, Duration::ZERO).into_iter();
     let hanging: Vec<&str> = names.into_iter().filter(|_| hangs(answers.next())).collect();
     if hanging.is_empty() {
         return Some(Finding::proof(CHECK, Some(agent), true, "the lookup of a missing name does not hang"));

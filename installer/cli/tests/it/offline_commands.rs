@@ -108,6 +108,9 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
       [[hosts]] roles = ["agent", "task-dns", "task-logs"]
       [vars] docker_log_max_size = "10m"
       [vars] marathon_options = { mesos_role = "marathon" }
+      [vars] mesos_dns_refresh = "1s"
+      [vars] mesos_dns_timeout = "1s"
+      [vars] mesos_dns_ttl = "1s"
       [vars] mesos_master_flags = { max_slave_ping_timeouts = 24 }
     "#);
 }

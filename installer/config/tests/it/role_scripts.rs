@@ -14,6 +14,7 @@ mod locale;
 mod marathon;
 mod programs;
 mod proxies;
+mod resolvers;
 mod watchdog;
 
 use std::fs::Permissions;

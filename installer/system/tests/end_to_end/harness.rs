@@ -42,12 +42,15 @@ pub(crate) struct Lab {
 /// The roles of an agent in `init`'s inventory.
 pub(crate) const DEFAULT_AGENT: [&str; 3] = ["agent", "task-dns", "task-logs"];
 
+fn init_inventory() -> toml::Table {
+    text(&Command::new(TOOL).arg("init").output().unwrap().stdout).parse().unwrap()
+}
+
 impl Lab {
     /// Boots masters and agents, and gives them the inventory that `init` prints: with secrets, TLS and both containerizers.
     pub(crate) fn with_defaults(name: &str, masters: usize, agents: usize) -> Self {
         let mut lab = Self::up(name, masters, agents);
-        let printed = Command::new(TOOL).arg("init").output().unwrap();
-        let mut own = std::mem::replace(&mut lab.inventory, text(&printed.stdout).parse().unwrap());
+        let mut own = std::mem::replace(&mut lab.inventory, init_inventory());
         let hosts = own["hosts"].as_array_mut().unwrap().iter_mut();
         for host in hosts.filter(|host| host["roles"][0].as_str() == Some("agent")) {
             host["roles"] = lab.inventory["hosts"][1]["roles"].clone();
@@ -89,8 +92,12 @@ impl Lab {
         self.set("packages", "repo", dist.as_str());
         self.set("ssh", "identity_file", self.dir().join("id_ed25519").as_str());
         self.set("ssh", "known_hosts", self.dir().join("known_hosts").as_str());
-        // Mesos-DNS learns of another leader only then, and `verify` waits for it.
-        self.set("vars", "mesos_dns_refresh", "1s");
+        // `verify` waits for Mesos-DNS, so all tests have the settings that `init` gives it.
+        let printed = init_inventory();
+        let vars = printed["vars"].as_table().unwrap();
+        for (name, value) in vars.iter().filter(|(name, _)| name.starts_with("mesos_dns_")) {
+            self.set("vars", name, value.clone());
+        }
         // Several clusters share the processors and the disk, and a member that waits for them is no reason for an election.
         self.set("vars", "etcd_heartbeat_interval", 300);
         self.set("vars", "etcd_election_timeout", 3000);

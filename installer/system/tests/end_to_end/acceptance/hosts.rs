@@ -8,9 +8,6 @@ const FURTHER_MASTERS: [&str; 2] = ["master-2", "master-3"];
 pub(super) fn first_apply(lab: &mut Lab) {
     lab.remove_hosts(&FURTHER_MASTERS);
     lab.set_roles("agent-1", &[&DEFAULT_AGENT[..], &["marathon-lb"]].concat());
-    // Tasks ask Mesos-DNS, which is outside of the pool, and must ask no server outside of the lab.
-    lab.set("vars", "ip_pool_nat_outgoing", true);
-    lab.set("vars", "mesos_dns_external", false);
     // Either agent can just take all tasks, whatever machine the lab is on.
     lab.set("vars", "mesos_agent_resources", toml::toml! { cpus = 3 mem = 8192 });
     assert_eq!(lab.apply().exit(0).totals(), [3, 0, 0, 0, 0]);

@@ -7,6 +7,7 @@ use crate::harness::Lab;
 pub(crate) fn holds(lab: &Lab) {
     it_refuses_requests_that_accept_only_json(lab);
     its_api_listens_where_httplistener_says(lab);
+    it_exits_on_a_resolver_with_a_zone_or_a_duplicate(lab);
     it_answers_before_it_knows_any_name(lab);
 }
 
@@ -21,6 +22,15 @@ fn it_refuses_requests_that_accept_only_json(lab: &Lab) {
 fn its_api_listens_where_httplistener_says(lab: &Lab) {
     let listening = lab.on("master-1", "ss -Hltn sport = :8123");
     assert!(listening.contains(&format!("{}:8123", lab.address(101))), "{listening}");
+}
+
+fn it_exits_on_a_resolver_with_a_zone_or_a_duplicate(lab: &Lab) {
+    for resolvers in [r#""fe80::1%lo""#, r#""127.0.0.2", "127.0.0.2""#] {
+        let config = format!(r#"{{"masters": ["127.0.0.1:1"], "resolvers": [{resolvers}]}}"#);
+        let said =
+            lab.on("master-1", &format!("echo '{config}' | mesos-dns -config=/dev/stdin 2>&1; [ $? = 1 ]"));
+        assert!(said.contains("resolver"), "{said}");
+    }
 }
 
 /// So a version in its answer is not enough for the health check.

@@ -2,16 +2,17 @@
 
 use crate::harness::Lab;
 
-/// A site's name server on the master's port 53 would collide with Mesos-DNS, so it gets an address of its own. It responds to every
-/// query for an IPv4 address with 192.0.2.7.
+/// A site's name server on the master's port 53 would collide with Mesos-DNS, so it gets an address of its own. It knows only
+/// `wiki`, as 192.0.2.7. Like a recursive server, it denies other names without authority.
 const SITE_SERVER: &str = r#"import socket, sys
 server = socket.socket(type=socket.SOCK_DGRAM)
 server.bind((sys.argv[1], 53))
 while True:
     query, client = server.recvfrom(512)
     question = query[12 : query.index(0, 12) + 5]
-    answer = bytes.fromhex("c00c 0001 0001 0000003c 0004 c0000207") if question[-3] == 1 else b""
-    server.sendto(query[:2] + bytes([0x81, 0x80, 0, 1, 0, bool(answer), 0, 0, 0, 0]) + question + answer, client)
+    exists = question.startswith(b"\4wiki")
+    answer = bytes.fromhex("c00c 0001 0001 0000003c 0004 c0000207") if exists and question[-3] == 1 else b""
+    server.sendto(query[:2] + bytes([0x81, 0x80 if exists else 0x83, 0, 1, 0, bool(answer), 0, 0, 0, 0]) + question + answer, client)
 "#;
 
 const SITE_NAME: &str = "getent ahostsv4 wiki.example.org | grep -F 192.0.2.7";
@@ -33,12 +34,23 @@ pub(super) fn tasks_resolve_the_clusters_and_the_sites_names(lab: &Lab) {
     );
     let both = format!("[ \"$(cut -d ' ' -f 2 /etc/resolv.conf | xargs)\" = '{agent} {site}' ]");
     lab.eventually_on("agent-1", "Mesos-DNS before the site's name server", &both);
+    lab.eventually_on(
+        "agent-1",
+        "the new upstream server",
+        &format!("grep -F {site} /run/mesos-dns/config.json"),
+    );
+    lab.eventually_on("agent-1", "the name of the leader", "getent hosts leader.mesos");
+    // The watchdog restarts it while `apply` waits.
+    lab.on("agent-1", "systemctl kill --signal STOP mesos-dns");
+    lab.apply().exit(0);
 
     let verified = lab.run("verify", &["--tasks"]).exit(0);
     for task in ["one-a", "red-a"] {
         let seen = format!("according to the resolver of the task {task}");
         assert!(verified.events.iter().any(|event| event.to_string().contains(&seen)), "{verified}");
     }
+    let missing = verified.events.iter().find(|event| event["name"] == "dns-missing").unwrap();
+    assert_eq!(missing["level"], "passed", "{missing}");
     let app = serde_json::json!({"id": "/named", "cpus": 0.1, "mem": 32, "ipAddress": {"groups": ["named"]},
         "cmd": format!("until {SITE_NAME}; do sleep 1; done >/tmp/site-name; exec sleep 3600")});
     lab.launch_file(&app).exit(0);
@@ -48,5 +60,6 @@ pub(super) fn tasks_resolve_the_clusters_and_the_sites_names(lab: &Lab) {
     lab.on("agent-1", &format!("systemctl stop mesos-dns && {SITE_NAME} && systemctl start mesos-dns"));
     lab.on("agent-1", ": >/etc/resolv.conf");
     lab.on("master-1", &format!("systemctl stop site-dns && ip address del {site}/32 dev {device}"));
+    lab.eventually_on("agent-1", "no upstream server", "grep -F '[]' /run/mesos-dns/config.json");
     lab.eventually_on("agent-1", "the name of the leader", "getent hosts leader.mesos");
 }
