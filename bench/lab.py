@@ -35,6 +35,14 @@ def free_subnets(count):
     return random.sample(free, count)
 
 
+def packages(tool, folder, first):
+    """The repository of release `lab`, which is built unless it is given."""
+    if not first:
+        first = folder / "dist"
+        subprocess.run([tool, "build", "--release", "lab", "--out", first], check=True, capture_output=True)
+    return first
+
+
 class Lab:
     """A lab with its inventory, on which the tool runs."""
 

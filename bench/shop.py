@@ -12,7 +12,8 @@ import tomllib
 from typing import Any
 
 from hardware import Hardware, unmount_disks
-from lab import ROOT, Lab, Violation
+from lab import ROOT, Violation
+from like_init import ETCD_TUNING, LikeInit
 
 EXAMPLE = ROOT / "docs/examples/shop"
 # By application: how the command line of its process begins, and its port.
@@ -32,10 +33,7 @@ SETTINGS: dict[str, Any] = {
     # Sandboxes are deleted within the campaign, and an agent is removed after 75 s.
     "mesos_agent_flags": {"gc_delay": "30secs"},
     "mesos_master_flags": {"max_slave_ping_timeouts": 5},
-    # The members of etcd share few CPUs, and must not take that for a failure.
-    "etcd_election_timeout": 3000,
-    "etcd_heartbeat_interval": 300,
-    "mesos_dns_external": False,
+    **ETCD_TUNING,
 }
 
 
@@ -49,24 +47,14 @@ class Task:
     address: str
 
 
-def toml(value: Any) -> str:
-    """A value in TOML, whose strings and numbers are JSON's."""
-    if isinstance(value, dict):
-        return "{" + ", ".join(f"{json.dumps(key)} = {toml(inner)}" for key, inner in value.items()) + "}"
-    return "[" + ", ".join(map(toml, value)) + "]" if isinstance(value, list) else json.dumps(value)
-
-
-class Shop(Lab):
+class Shop(LikeInit):
     """Three masters and three agents, of which the last is a spare one."""
 
     def __init__(self, tool: pathlib.Path, folder: pathlib.Path, subnet: str, packages: pathlib.Path) -> None:
-        [release] = [path.name for path in packages.iterdir() if not path.name.startswith(".")]
         unmount_disks(folder)
-        super().__init__(tool, folder, subnet, 3, 3, "--like-init", "--release", release)
-        self.inventory = tomllib.loads((folder / "lab/inventory.toml").read_text()) | tomllib.loads((EXAMPLE / "policy.toml").read_text())
+        super().__init__(tool, folder, subnet, packages, 3, 3)
+        self.inventory |= tomllib.loads((EXAMPLE / "policy.toml").read_text())
         self.spare = self.inventory["hosts"].pop()
-        self.inventory["packages"]["repo"] = str(packages.resolve())
-        self.inventory["ssh"] |= {"identity_file": "lab/id_ed25519", "known_hosts": "lab/known_hosts"}
         self.inventory["vars"] |= SETTINGS
         self.hardware = Hardware(self)
         self.apps = {app["id"].removeprefix("/shop/"): app for app in json.loads((EXAMPLE / "apps.json").read_text())}
@@ -78,13 +66,6 @@ class Shop(Lab):
         self.lab("power-off")
         unmount_disks(self.folder)
         self.lab("down")
-
-    def begin(self, command: str, *arguments: str) -> subprocess.Popen[str]:
-        (self.folder / "inventory.toml").write_text("".join(f"{key} = {toml(value)}\n" for key, value in self.inventory.items()))
-        return super().begin(command, *arguments)
-
-    def hosts(self, role: str = "") -> list[str]:
-        return [host["name"] for host in self.inventory["hosts"] if host["name"].startswith(role)]
 
     def load_image(self, agent: str) -> None:
         image = subprocess.run([EXAMPLE / "busybox-image"], capture_output=True, check=True).stdout

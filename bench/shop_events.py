@@ -16,7 +16,8 @@ import time
 from collections.abc import Callable
 
 from lab import LIMIT, Violation, failures, set_result
-from shop import DATABASES, SETTINGS, Customer, Shop, toml
+from like_init import describe
+from shop import DATABASES, SETTINGS, Customer, Shop
 
 # The time for the shop to be whole again by itself. The ten minutes that Mesos and Marathon wait by default must not fit into it.
 RECOVERY = 300
@@ -24,8 +25,6 @@ RECOVERY = 300
 SHORT, LONG = 10, 100
 UNITS = {"master": ["zookeeper", "etcd", "mesos-master", "marathon"], "agent": ["mesos-slave", "docker", "calico", "etcd-relay"]}
 ERASE = "systemctl stop marathon mesos-master etcd zookeeper && rm -rf /var/lib/etcd/* /var/lib/zookeeper /var/lib/mesos"
-# All hosts share this machine's CPUs, and a restarted agent kills the tasks that do not respond within two seconds.
-AGENT_CPU_SHARES = 8192
 # By command: about the seconds that it takes, within which it is killed.
 DURATIONS = {"apply": 25, "reboot": 25, "apps launch": 12, "apps recover": 15, "backup": 4, "restore": 40}
 
@@ -264,8 +263,7 @@ def settle(events: Events, is_fault: bool) -> None:
 def take(events: Events, event: Event, seed: int) -> str:
     """Takes an event and makes the checks. Returns what has happened."""
     shop, events.notes, events.abandoned = events.shop, [], set()
-    for agent in shop.hosts("agent"):
-        shop.on(agent, f"echo {AGENT_CPU_SHARES} >/sys/fs/cgroup/cpu/cpu.shares")
+    shop.favour_agents()
     customer = Customer(shop)
     try:
         done = event(events)
@@ -312,14 +310,12 @@ def campaign(shop: Shop, seeds: range, only: list[str], results: pathlib.Path | 
             print(f"{take(events, event, seed)} | {time.time() - start:.0f} |", flush=True)
     except Violation as violation:
         print(f"VIOLATION: {violation}")
-        for host in shop.hosts():
-            (shop.folder / f"{host}.journal").write_text(shop.on(host, "journalctl -n 20000")[1])
+        shop.save_journals()
         return 1
     finally:
         shop.close()
     if results:
         release, minutes = shop.inventory["cluster"]["release"], f"{(time.time() - begun) / 60:.0f}"
-        settings = ", ".join(f"`{name} = {toml(value)}`" for name, value in SETTINGS.items())
         result = {"release": release, "events without a violation": len(seeds), "minutes": minutes}
-        set_result(results, "Events on the shop", result | {"unlike `init`": f"{settings}; agents have {AGENT_CPU_SHARES} CPU shares"})
+        set_result(results, "Events on the shop", result | {"unlike `init`": describe(SETTINGS)})
     return 0

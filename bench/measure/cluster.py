@@ -191,5 +191,5 @@ class Cluster:
 
 def quick_start(bed: Bed) -> dict[str, float]:
     """The seconds of the first `apply` and of `verify --tasks`, as `scripts/quickstart` runs them."""
-    with bed.booted(1, 2, "--var", "mesos_dns_refresh=2s"):
+    with bed.booted(1, 2, "--like-init"):
         return {"apply": seconds(call, *bed.command("apply", "--yes")), "verify": seconds(call, *bed.command("verify", "--tasks"))}

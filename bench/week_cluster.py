@@ -1,0 +1,140 @@
+"""The cluster of `bench/week`: its applications, and what its clients and masters report."""
+
+import dataclasses
+import json
+import subprocess
+import threading
+import time
+from typing import Any
+
+from lab import ROOT, Violation, failures
+from like_init import LikeInit
+
+RECORDS = "/var/tmp/week"
+# The seconds after which a client counts a request as failed.
+DEADLINE = 5
+CLIENTS = 4
+# The image is empty, and gets Python from its host.
+IMAGE = "localhost/week:1"
+MOUNTS = [f"{path}:{path}:ro" for path in ("/bin", "/etc/alternatives", "/lib", "/lib64", "/usr")] + [f"{RECORDS}:{RECORDS}"]
+POLICY = {
+    "netgroups": {"services": {"inbound": ["allow tcp to ports 8000"]}, "clients": {}},
+    "networks": {"docker-clients": {}},
+}
+App = dict[str, Any]
+
+
+def python_app(name: str, program: str, **env: str) -> App:
+    env["PROGRAM"] = (ROOT / "bench/tasks" / program).read_text()
+    return {"id": f"/{name}", "cmd": 'exec python3 -I -S -c "$PROGRAM"', "env": env, "instances": 2, "cpus": 0.2, "mem": 128}
+
+
+def web(version: str, instances: int = 2, linger: int = 2) -> App:
+    check = {"protocol": "COMMAND", "command": {"value": "curl -sf -m 4 http://127.0.0.1:8000/"}}
+    return python_app("web", "web.py", VERSION=version, LINGER=str(linger)) | {
+        "instances": instances,
+        "ipAddress": {"groups": ["services"], "discovery": {"ports": [{"number": 8000, "name": "http", "protocol": "tcp"}]}},
+        "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "web.site.test"},
+        "healthChecks": [check | {"intervalSeconds": 5, "timeoutSeconds": 4, "gracePeriodSeconds": 30}],
+    }
+
+
+def database() -> App:
+    """It serves the time at which its volume was first used, so a lost volume changes its response."""
+    app = python_app("db", "web.py", LINGER="0")
+    return app | {
+        "cmd": f"[ -s data/created ] || date +%s >data/created; export VERSION=$(cat data/created); {app['cmd']}",
+        "instances": 1,
+        "ipAddress": {"groups": ["services"]},
+        "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]},
+    }
+
+
+def clients(balancer: str) -> list[App]:
+    client = python_app("client", "client.py", RECORDS=RECORDS, DEADLINE=str(DEADLINE), BALANCER=balancer)
+    client["constraints"] = [["hostname", "UNIQUE"]]
+    parameters = [{"key": "net", "value": "docker-clients"}, *({"key": "volume", "value": mount} for mount in MOUNTS)]
+    container = {"type": "DOCKER", "docker": {"image": IMAGE, "parameters": parameters}}
+    return [client | {"ipAddress": {"groups": ["clients"]}}, client | {"id": "/docker-client", "container": container}]
+
+
+@dataclasses.dataclass(frozen=True, order=True)
+class Request:
+    sent: float
+    client: str
+    target: str
+    ok: bool
+    # The response or the error.
+    text: str
+    seconds: float
+
+
+class Cluster(LikeInit):
+    def prepare_agents(self) -> None:
+        for agent in self.hosts("agent"):
+            self.on(agent, f"mkdir -p -m 1777 {RECORDS}; docker inspect {IMAGE} || tar -cT /dev/null | docker import - {IMAGE}")
+
+    def launch(self, apps: list[App], *options: str, expected: int = 0) -> None:
+        file = self.folder / "apps.json"
+        file.write_text(json.dumps(apps))
+        status, said = self.run("apps launch", "--file", str(file), *options)
+        if status != expected:
+            raise Violation(f"`{' '.join(['apps launch', *options])}` exited with {status} instead of {expected}: {failures(said)}")
+
+    def requests(self, since: float) -> list[Request]:
+        """Includes the records on former agents. A line that is being written has no closing bracket yet."""
+        script = f"awk -F '[[,]' '$2 >= {since} && /]$/' {RECORDS}/*"
+        lines = (line for host in self.address if host.startswith("agent") for line in self.on(host, script)[1].splitlines())
+        return sorted(Request(*json.loads(line)) for line in lines)
+
+    def await_served(self, version: str, targets: list[str]) -> None:
+        """Waits until all clients reach the targets without a failure, and get this version of the web service."""
+        end = time.time() + 120
+        while True:
+            since = time.time()
+            time.sleep(3)
+            requests = [request for request in self.requests(since) if request.target in targets]
+            wrong = [request for request in requests if not request.ok or request.target == "web" and request.text != version]
+            served = {(request.client, request.target) for request in requests}
+            if not wrong and len(served) == CLIENTS * len(targets):
+                return
+            if time.time() > end:
+                raise Violation(f"version {version} is not served to all {CLIENTS} clients: {wrong[:3] or sorted(served)}")
+
+    def state(self) -> dict[str, Any]:
+        """The state of the leading master; empty if there is none."""
+        for master in self.hosts("master"):
+            curl = ["curl", "-sf", "--noproxy", "*", "-m", "5", f"http://{self.address[master]}:5050/state"]
+            done = subprocess.run(["nsenter", f"--net=/run/netns/{self.id}-{master}", *curl], capture_output=True)
+            if done.returncode == 0 and "elected_time" in (state := json.loads(done.stdout)):
+                return state
+        return {}
+
+    def agents_of(self, app: str) -> list[str]:
+        state = self.state()
+        names = {agent["id"]: agent["hostname"] for agent in state.get("slaves", [])}
+        tasks = (task for framework in state.get("frameworks", []) for task in framework["tasks"])
+        return [names[task["slave_id"]] for task in tasks if task["name"] == app]
+
+
+class Registrations(threading.Thread):
+    """Records the times at which the leading master is new or absent, or is missing an agent or Marathon."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(daemon=True)
+        self.cluster = cluster
+        self.stopped = threading.Event()
+        self.without_agent: list[float] = []
+        self.without_marathon: list[float] = []
+
+    def run(self) -> None:
+        election = self.cluster.state().get("elected_time")
+        while not self.stopped.wait(0.5):
+            asked, state = time.time(), self.cluster.state()
+            if state and state["elected_time"] != election:
+                election = state["elected_time"]
+                self.without_agent.append(election)
+            if len(state.get("slaves", [])) < len(self.cluster.hosts("agent")):
+                self.without_agent.append(asked)
+            if not state.get("frameworks"):
+                self.without_marathon.append(asked)

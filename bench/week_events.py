@@ -1,0 +1,138 @@
+"""The events of `bench/week`: an operator's routine work."""
+
+import json
+import re
+import signal
+import subprocess
+import time
+
+from lab import Violation
+from week_cluster import POLICY, Cluster, clients, database, web
+
+# The seconds for which a state is kept, so that clients meet it.
+DWELL = 10
+
+
+class Week:
+    """Starts with one master. The lab's other hosts are spare ones."""
+
+    def __init__(self, cluster: Cluster, dns_servers: list[subprocess.Popen[bytes]], deployments: int) -> None:
+        self.cluster, self.dns_servers, self.deployments = cluster, dns_servers, deployments
+        self.spare = {host["name"]: host for host in cluster.inventory["hosts"]}
+        cluster.inventory |= POLICY | {"hosts": []}
+        self.version = "1"
+        # The agents whose drain a plan has announced during the current event.
+        self.drained: set[str] = set()
+
+    def install(self, agents: int, has_balancer: bool) -> None:
+        balancer = ""
+        self._add("master-1", *(f"agent-{number + 1}" for number in range(agents)))
+        if has_balancer:
+            name, host = list(self.spare.items())[-1]
+            host["roles"], balancer = ["marathon-lb", "calico-node"], host["address"]
+            self._add(name)
+        self._change("apply")
+        self.cluster.prepare_agents()
+        self.cluster.launch([database(), web(self.version), *clients(balancer)])
+        self.cluster.await_served(self.version, ["web", "database", *(["balancer"] if balancer else [])])
+
+    def _add(self, *hosts: str) -> None:
+        self.cluster.inventory["hosts"] += map(self.spare.pop, hosts)
+
+    def _change(self, command: str, *options: str) -> None:
+        events = [json.loads(line) for line in self.cluster.must(command, "--yes", *options).splitlines() if line.startswith("{")]
+        if not events[-1]["changes"]:
+            raise Violation(f"`{command}` changed nothing")
+        plans = (event for event in events if event["type"] == "plan")
+        self.drained |= {plan["host"] for plan in plans if any(step["action"] == "drain" for step in plan["steps"])}
+
+    def _deploy(self, linger: int = 2) -> None:
+        self.version = str(int(self.version) + 1)
+        self.cluster.launch([web(self.version, linger=linger)])
+
+    def _deploy_and_go_back(self, broken: str) -> None:
+        self.cluster.launch([web(broken)], "--timeout", f"{2 * DWELL}s", expected=1)
+        self.cluster.launch([web(self.version)], "--force")
+        self.cluster.launch([web(broken)], "--timeout", f"{4 * DWELL}s", "--rollback-on-failure", expected=1)
+
+    def strict(self) -> None:
+        self.cluster.must("status", "--strict")
+        self.cluster.must("verify", "--strict")
+
+    def deploy(self) -> None:
+        for _ in range(self.deployments):
+            self._deploy()
+
+    def deploy_without_delay(self) -> None:
+        """The second deployment replaces tasks that exit at once."""
+        self._deploy(linger=0)
+        self._deploy()
+
+    def restart(self) -> None:
+        self.cluster.must("apps restart", "/web")
+
+    def scale(self) -> None:
+        for instances in (4, 2):
+            self.cluster.launch([web(self.version, instances)])
+
+    def back_up(self) -> None:
+        file = self.cluster.folder / "week.backup"
+        file.unlink(missing_ok=True)
+        self.cluster.must("backup", "--out", str(file))
+
+    def crash(self) -> None:
+        self._deploy_and_go_back("crashes")
+
+    def never_listen(self) -> None:
+        self._deploy_and_go_back("never-listens")
+
+    def missing_name(self) -> None:
+        """The clients look one up every second."""
+        time.sleep(DWELL)
+
+    def silent_dns(self) -> None:
+        self.dns_servers[0].send_signal(signal.SIGSTOP)
+        time.sleep(DWELL)
+        self.dns_servers[0].send_signal(signal.SIGCONT)
+
+    def add_agent(self) -> None:
+        self._add("agent-3")
+        self._change("apply")
+        self.cluster.prepare_agents()
+
+    def reboot_agents(self) -> None:
+        self._change("reboot", "--limit", "@agent")
+
+    def agent_flag(self) -> None:
+        self.cluster.inventory["vars"].setdefault("mesos_agent_flags", {})["gc_delay"] = "6days"
+        self._change("apply")
+
+    def renew_certificates(self) -> None:
+        self.cluster.inventory["tls"] |= {"validity": "800d", "renew_before": "370d"}
+        self._change("apply")
+
+    def remove_agent(self) -> None:
+        """Removes the agent with the most web tasks, other than the database's."""
+        cluster = self.cluster
+        name = max(sorted({*cluster.hosts("agent")} - {*cluster.agents_of("db")}), key=cluster.agents_of("web").count)
+        [host] = [host for host in cluster.inventory["hosts"] if host["name"] == name]
+        host["roles"] = []
+        self._change("apply")
+        cluster.inventory["hosts"].remove(host)
+        self._change("apply")
+
+    def reboot_master(self) -> None:
+        self._change("reboot", "--limit", "master-1")
+
+    def master_flag(self) -> None:
+        self.cluster.inventory["vars"]["mesos_master_flags"]["offer_timeout"] = "10mins"
+        self._change("apply")
+
+    def three_masters(self) -> None:
+        self._add("master-2", "master-3")
+        self._change("apply")
+
+    def new_secret(self) -> None:
+        file = self.cluster.folder / self.cluster.inventory["access"]["secrets"]
+        file.write_text(re.sub(r"(?m)^mesos_agent_secret\b.*\n", "", file.read_text(), count=1))
+        self._change("apply")
