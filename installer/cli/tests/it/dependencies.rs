@@ -84,9 +84,7 @@ fn the_portable_program_contains_every_library_in_c() {
 
 #[test]
 fn every_dependency_has_a_documented_reason() {
-    let map =
-        fs_err::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/contributing/design.md"))
-            .unwrap();
+    let map = fs_err::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md")).unwrap();
     let metadata = metadata();
     let declared = metadata.workspace_packages().into_iter().flat_map(|package| &package.dependencies);
     let declared = declared.filter(|dependency| dependency.path.is_none());
