@@ -36,7 +36,6 @@ impl AppDefinition {
         self.id().rsplit_once('/').map_or("", |(group, _)| group).to_owned()
     }
 
-    /// The app definition as JSON.
     pub fn json(&self) -> &Value {
         &self.0
     }

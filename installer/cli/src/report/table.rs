@@ -112,7 +112,6 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
 /// The status of one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostStatus {
-    /// The host's services.
     pub services: Vec<Service>,
     /// The number of changes that the host needs to match the inventory, or the reason why that number is unknown.
     pub drift: Result<usize, Explanation>,

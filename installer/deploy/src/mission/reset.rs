@@ -27,8 +27,7 @@ pub struct Reset {
 
 impl Reset {
     /// Returns the directories in `self.purge` that apply to this host: the data directories of its current roles, and
-    /// of roles that it had earlier. The earlier roles' directories are known only from the host's receipt, which lists
-    /// what the tool installed.
+    /// of roles that it had earlier. The earlier roles' directories are known only from the host's receipt.
     fn requested(&self, desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
         let was_used =
             |directory| facts.receipt.as_ref().is_some_and(|receipt| receipt.data.contains_key(directory));

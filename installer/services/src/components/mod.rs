@@ -66,8 +66,8 @@ pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {
 
 /// Returns the display name of a role's service if that service is etcd, ZooKeeper or Mesos, and `None` otherwise.
 ///
-/// The tool assumes limits on how the members of a replicated service can change. These three services are known to
-/// have those limits. Other replicated services may be less restricted.
+/// The tool assumes limits on how the members of an ensemble can change. These three services are known to have those
+/// limits. Other ensembles may be less restricted.
 pub fn with_known_limits(role: &RoleName) -> Option<&'static str> {
     let known = [("etcd", "etcd"), ("zookeeper", "ZooKeeper"), ("mesos-master", "Mesos")];
     known.into_iter().find(|(name, _)| *name == role.as_str()).map(|(_, service)| service)

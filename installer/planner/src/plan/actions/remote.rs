@@ -64,13 +64,11 @@ pub enum Remote<'a> {
 /// A package to transfer to a host.
 #[derive(Debug, Clone, Copy)]
 pub struct Transfer<'a> {
-    /// The package.
     pub package: &'a Nevra,
     /// The local file.
     pub source: &'a PackageFile,
     /// The file's length in bytes.
     pub size: u64,
-    /// The file's digest.
     pub digest: Digest,
     /// The mirror hosts from which the package may be downloaded instead, as `ADDRESS:PORT`.
     pub mirrors: &'a [String],
@@ -81,7 +79,6 @@ pub struct Transfer<'a> {
 pub struct Invocation {
     /// A description of the operation, for use in messages.
     pub what: String,
-    /// The command.
     pub command: Command,
     /// The unit that the command starts, if any. If the command fails, the error includes the unit's journal.
     pub starts: Option<UnitName>,
