@@ -2,6 +2,7 @@
 //!
 //! Pure data, independent of the host's connection and current state.
 
+pub mod firewall;
 mod mirrors;
 mod pattern;
 mod system;
@@ -124,6 +125,11 @@ impl DesiredHost {
             check.probe = Probe::Https { path, contains, directory };
         }
         check
+    }
+
+    /// The unit that loads the nftables table.
+    pub fn firewall_unit(&self) -> Option<&UnitName> {
+        self.units.iter().find(|unit| unit.role.as_str() == firewall::ROLE).map(|unit| &unit.name)
     }
 
     /// The unit that runs Mesos tasks on this host, even if that unit is about to be removed.

@@ -11,7 +11,7 @@ use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::mixed_builds::MixedBuildsArgs;
 use crate::support::volumes::VolumeArgs;
-use crate::support::{journals, saved_plan};
+use crate::support::{journals, saved_plan, tunnel};
 use deploy::run::{HostRun, Run};
 use model::diagnostic::{few, quantity};
 
@@ -54,7 +54,10 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     })?;
     if is_first && exit == Exit::Done && !common.json {
         let addresses = show_addresses(&prepared.cluster, prepared.desired.iter().map(AsRef::as_ref));
-        show_verbatim(&format!("\n{addresses}Next: {}\n", args.next_command(common)));
+        let hosts =
+            prepared.desired.iter().filter_map(|desired| prepared.cluster.host(desired.host.as_str()));
+        let tunnels = tunnel::show_tunnels(&prepared.cluster, hosts, tunnel::is_reachable);
+        show_verbatim(&format!("\n{addresses}{tunnels}Next: {}\n", args.next_command(common)));
     }
     Ok(exit)
 }

@@ -23,6 +23,7 @@ pub(crate) mod saved_plan;
 pub(crate) mod selection;
 pub(crate) mod source_args;
 mod ssh;
+pub(crate) mod tunnel;
 pub(crate) mod volumes;
 
 pub use exit::{Exit, Failure};

@@ -1,6 +1,6 @@
 //! `[access]`: access to the services of the cluster by network and by credentials.
 
-use std::net::Ipv4Addr;
+use std::collections::BTreeMap;
 
 use camino::Utf8PathBuf;
 use ipnet::Ipv4Net;
@@ -9,28 +9,60 @@ use serde::Deserialize;
 
 use super::PathBase;
 use super::path::{LocalPath, resolve};
+use crate::client::{Client, parse_network};
+use model::VarName;
 use model::diagnostic::{Document, InvalidValue, Place, Spanned};
 
 /// Access to the services of the cluster: networks and credentials.
 #[derive(Debug, Clone, Default)]
 pub struct Access {
-    /// Networks that may connect to the cluster's ports, in addition to the cluster's own hosts.
-    pub from: Vec<Ipv4Net>,
+    pub firewall: Firewall,
     /// The secrets file. If this is `None`, services require no credentials.
     pub secrets: Option<Utf8PathBuf>,
     /// The location of the `secrets` key in the inventory.
     pub(crate) secrets_place: Option<Place>,
 }
 
+/// The packet filter, and the clients that the inventory admits.
+#[derive(Debug, Clone, Default)]
+pub struct Firewall {
+    pub kind: FirewallKind,
+    /// The networks of `from`.
+    pub operators: Vec<Ipv4Net>,
+    /// Additional clients, by the variable of the port.
+    pub clients: BTreeMap<Spanned<VarName>, Vec<Spanned<Client>>>,
+}
+
+/// What protects the cluster's ports.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(extend("default" = "host"))]
+pub enum FirewallKind {
+    /// The host's firewalld. `plan` and `verify` warn if it is not running.
+    #[default]
+    Host,
+    /// An nftables table that the tool installs. It admits only the clients of each port.
+    Nftables,
+    /// A firewall that you manage.
+    External,
+}
+
 /// Access to the services of the cluster: networks and credentials.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AccessTable {
-    /// Networks that may connect to the cluster's ports, in addition to the cluster's own hosts. This applies only
-    /// where firewalld is running.
+    /// What protects the cluster's ports. With any value, the tool opens them in firewalld if it is running.
+    #[serde(default)]
+    firewall: FirewallKind,
+    /// The operators' networks. With `firewall = "nftables"` they reach the web interfaces, the agents and DNS. firewalld
+    /// alone admits them to all ports.
     #[serde(default)]
     #[schemars(extend("examples" = [["10.0.0.0/8"]]))]
     from: Vec<Network>,
+    /// Additional clients of single ports, by the port's variable: networks, roles, or `tasks`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "marathon_port": ["10.0.5.0/24", "tasks"] }]))]
+    clients: BTreeMap<Spanned<VarName>, Vec<Spanned<Client>>>,
     /// The file with the roles' secret variables, relative to the inventory. `plan` and `apply` add missing secrets to
     /// the file. Without this key, services require no credentials.
     #[schemars(extend("examples" = ["secrets.toml"]))]
@@ -40,8 +72,9 @@ pub(super) struct AccessTable {
 impl AccessTable {
     /// Converts the `[access]` table to an `Access`, and resolves the path of the secrets file.
     pub(super) fn check(self, base: &PathBase, document: &mut Document) -> Access {
+        let operators = self.from.into_iter().map(|network| network.0).collect();
         Access {
-            from: self.from.into_iter().map(|network| network.0).collect(),
+            firewall: Firewall { kind: self.firewall, operators, clients: self.clients },
             secrets_place: self.secrets.as_ref().map(|path| path.place.clone()),
             secrets: self.secrets.map(|path| resolve(path, base, document).value),
         }
@@ -58,21 +91,7 @@ impl TryFrom<String> for Network {
     type Error = InvalidValue;
 
     fn try_from(text: String) -> Result<Self, InvalidValue> {
-        let address = text.parse::<Ipv4Addr>().map(Ipv4Net::from);
-        let network = address.or_else(|_| text.parse::<Ipv4Net>()).map_err(|_| {
-            InvalidValue::new(
-                format!("`{text}` is not a valid IPv4 network"),
-                "write a network such as \"10.0.0.0/8\", or a single address",
-            )
-        })?;
-        if network.trunc() != network {
-            let help = format!("write \"{}\"", network.trunc());
-            return Err(InvalidValue::new(
-                format!("`{text}` is not a network address: it has host bits set"),
-                help,
-            ));
-        }
-        Ok(Self(network))
+        parse_network(&text).map(Self)
     }
 }
 

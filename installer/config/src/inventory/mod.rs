@@ -30,7 +30,7 @@ mod ssh;
 mod taken;
 mod tls;
 
-pub use access::Access;
+pub use access::{Access, Firewall, FirewallKind};
 pub use external::{External, Written};
 pub use jump::JumpHost;
 pub(crate) use load::others_with_secrets;

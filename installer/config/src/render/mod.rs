@@ -4,6 +4,7 @@
 //! stable.
 
 mod context;
+mod firewall;
 mod former_names;
 mod host;
 mod mirrors;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::desired::{Caller, MODULES_FILE, ManagedFile, Opening, SYSCTL_FILE, SystemSetting};
 use crate::resolve::{Cluster, ClusterHost};
-use crate::roles::{Audience, Role, SysctlValue};
+use crate::roles::{Role, SysctlValue};
 use model::{HostPath, RoleName, VarName};
 
 /// The system settings of a host, without duplicates. Kernel modules come first, because loading one can add sysctl
@@ -31,21 +31,18 @@ pub(super) fn settings(cluster: &Cluster, host: &ClusterHost, roles: &[&Role]) -
         };
         value.into_iter().for_each(|value| add(SystemSetting::Sysctl { key: sysctl.key.to_string(), value }));
     }
-    let is_inner = |role: &&Role| {
-        !role.protocols.is_empty() || role.ports.iter().any(|port| port.audience == Audience::Cluster)
-    };
+    let is_inner =
+        |role: &&Role| !role.protocols.is_empty() || role.ports.iter().any(|port| !cluster.is_public(port));
     if roles.iter().any(is_inner) {
         add(SystemSetting::Access { networks: cluster.access.clone() });
     }
     for port in roles.iter().flat_map(|role| &role.ports) {
         let Some(ports) = host.ports(&port.port) else { continue };
-        let audience = match port.audience {
-            Audience::Cluster => Caller::Cluster,
-            Audience::Everyone => Caller::Everyone,
-        };
+        let audience = if cluster.is_public(port) { Caller::Everyone } else { Caller::Cluster };
         let network = |name: &VarName| host.vars.get(name)?.as_str()?.parse().ok().map(Caller::Network);
         let further = port.networks.iter().filter_map(|name| network(name));
-        for from in std::iter::once(audience).chain(further) {
+        let clients = cluster.client_networks(host, port).into_iter().map(Caller::Network);
+        for from in std::iter::once(audience).chain(further).chain(clients) {
             add(SystemSetting::Open {
                 what: Opening::Port { ports, protocol: port.protocol.to_string() },
                 from,

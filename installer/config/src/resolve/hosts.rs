@@ -6,10 +6,11 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 
 use super::{
-    Cluster, ClusterHost, Exports, WrittenVars, check, conflicts, ensemble, exports, external, mirrors,
-    policy, vars,
+    Cluster, ClusterHost, Exports, WrittenVars, check, conflicts, ensemble, exports, external, firewall,
+    mirrors, policy, vars,
 };
-use crate::inventory::{Host, Inventory, Tls};
+use crate::desired::firewall::{PACKAGE, ROLE};
+use crate::inventory::{FirewallKind, Host, Inventory, Tls};
 use crate::roles::{Catalogue, Role, applies};
 use model::diagnostic::{Diagnostics, Spanned};
 use model::{ContainerizerName, RoleName};
@@ -61,6 +62,7 @@ impl Resolved {
             mirrors: None,
             rollout: inventory.rollout,
             access: access(inventory).into(),
+            firewall: inventory.access.firewall.clone(),
             tls: inventory.tls.is_on(),
             issues_certificates: matches!(inventory.tls, Tls::Generate(_)),
             revoked: None,
@@ -95,13 +97,18 @@ impl Resolved {
             copies: Vec::new(),
             notes: Diagnostics::new(),
             former_roles: BTreeMap::new(),
+            leaving_roles: BTreeMap::new(),
         };
+        if cluster.has_nftables() {
+            cluster.provided.extend(PACKAGE.parse().ok());
+        }
         if inventory.tls.has_host_rights() {
             cluster.roles.clone().iter().for_each(|service| cluster.grant_rights(service));
         }
         cluster.notes = check::placement(&cluster, inventory, &mut diagnostics).sorted();
         check::packages(&cluster, inventory, &mut diagnostics);
         external::check(&cluster, inventory, &mut diagnostics);
+        firewall::check(&cluster, &mut diagnostics);
         cluster.mirrors = mirrors::find(&cluster, inventory, &mut diagnostics);
         diagnostics.extend(exports::check(&cluster.roles));
         diagnostics.extend(conflicts::unknown_names(&cluster.roles));
@@ -152,7 +159,7 @@ fn access(inventory: &Inventory) -> Vec<Ipv4Net> {
         std::net::IpAddr::V4(address) if !address.is_unspecified() => Some(Ipv4Net::from(address)),
         _ => None,
     });
-    let all: Vec<Ipv4Net> = hosts.chain(inventory.access.from.iter().copied()).collect();
+    let all: Vec<Ipv4Net> = hosts.chain(inventory.access.firewall.operators.iter().copied()).collect();
     let halves = |network: Ipv4Net| {
         let least = network.prefix_len().max(1);
         network.subnets(least).into_iter().flatten()
@@ -163,6 +170,10 @@ fn access(inventory: &Inventory) -> Vec<Ipv4Net> {
 /// All roles of a host in dependency order: those assigned in the inventory, and those that they include.
 fn expand(host: &Host, inventory: &Inventory, roles: &Catalogue) -> Vec<Spanned<RoleName>> {
     let mut all: Vec<Spanned<RoleName>> = Vec::new();
+    // The firewall is the first role, so that it starts before the services and stops after them.
+    if inventory.access.firewall.kind == FirewallKind::Nftables && !host.roles.is_empty() {
+        all.extend(roles.get(ROLE).map(|role| Spanned::new(role.name.clone(), host.place.clone())));
+    }
     for asked in &host.roles {
         for role in roles.with_included(&asked.value, &host.containerizers) {
             // External services are not installed.

@@ -9,6 +9,7 @@ mod credentials;
 mod ensemble;
 mod exports;
 mod external;
+mod firewall;
 mod former;
 mod hosts;
 mod mirrors;
@@ -26,6 +27,7 @@ pub(crate) use ensemble::shape as shape_of_ensembles;
 pub use ensemble::{Ensemble, Ensembles, ListedMember, Member, majority};
 pub use exports::Exports;
 pub(crate) use exports::shape as shape_of_exports;
+pub use firewall::{FilteredPort, LeavingRoles};
 pub use former::FormerRoles;
 pub use hosts::Resolved;
 pub use registries::LoginContext;
@@ -44,7 +46,9 @@ use secrecy::SecretString;
 
 use crate::desired::Mirrors;
 use crate::drafts::Drafts;
-use crate::inventory::{Candidate, Inventory, Registry, Rollout, Selector, SelectorError, Ssh, Vars};
+use crate::inventory::{
+    Candidate, Firewall, Inventory, Registry, Rollout, Selector, SelectorError, Ssh, Vars,
+};
 use crate::owners::Shared;
 use crate::receipt::Origin;
 use crate::roles::{Catalogue, PathRef, Role, RolePort, VarKind};
@@ -76,6 +80,7 @@ pub struct Cluster {
     /// The networks that may connect to the cluster's ports, without overlaps: the addresses of the cluster's hosts,
     /// and the networks listed in `[access]`.
     pub access: Arc<[Ipv4Net]>,
+    pub firewall: Firewall,
     pub tls: bool,
     pub issues_certificates: bool,
     /// The certificate revocation list (CRL). It is `None` unless the tool is the issuer of the certificates and has
@@ -135,6 +140,8 @@ pub struct Cluster {
     /// The roles that hosts had at their last run. Empty until the run has read the hosts' receipts, which record those
     /// roles.
     pub former_roles: FormerRoles,
+    /// Empty until the run has gathered the facts.
+    pub leaving_roles: LeavingRoles,
 }
 
 #[derive(Debug, Clone)]
@@ -180,7 +187,9 @@ impl Cluster {
     pub fn top_roles(&self, host: &ClusterHost) -> Vec<RoleName> {
         let included: BTreeSet<&RoleName> =
             self.roles_of(host).flat_map(|role| &role.includes).map(|include| &include.role.value).collect();
-        host.roles.iter().map(|role| &role.value).filter(|role| !included.contains(role)).cloned().collect()
+        let is_top =
+            |role: &&RoleName| !included.contains(role) && role.as_str() != crate::desired::firewall::ROLE;
+        host.roles.iter().map(|role| &role.value).filter(is_top).cloned().collect()
     }
 
     /// The log files and log directories of a host's services.

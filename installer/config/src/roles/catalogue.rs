@@ -273,7 +273,7 @@ impl Catalogue {
         let asked = role.units.iter().flat_map(|unit| unit.health.iter().filter_map(RoleHealth::port));
         let asked = asked.map(|port| (port, [VarKind::Port].as_slice()));
         let opened =
-            role.ports.iter().map(|port| (&port.port, [VarKind::Port, VarKind::PortRange].as_slice()));
+            role.all_ports().map(|port| (&port.port, [VarKind::Port, VarKind::PortRange].as_slice()));
         for (port, kinds) in asked.chain(opened) {
             if let PortRef::Var(name) = &port.value {
                 diagnostics.extend(misused(name, &port.place, kinds));

@@ -54,6 +54,10 @@ pub struct Definition {
     /// Ports that the role's services listen on. No two services on a host may use the same port.
     #[serde(default)]
     pub ports: Vec<RolePort>,
+    /// Ports that the role's programs listen on although the cluster does not need them. The nftables firewall protects
+    /// them; they are neither checked nor opened in firewalld.
+    #[serde(default)]
+    pub incidental_ports: Vec<RolePort>,
     /// Roles whose services this role connects to without depending on them. List the role itself if its members
     /// connect to each other; `reachability` then tests two members only while one of them is not running.
     #[serde(default)]
@@ -187,6 +191,14 @@ pub fn applies(
 }
 
 impl Definition {
+    pub fn all_ports(&self) -> impl Iterator<Item = &RolePort> {
+        self.ports.iter().chain(&self.incidental_ports)
+    }
+
+    pub fn runs_tasks(&self) -> bool {
+        self.units.iter().any(|unit| unit.tasks.is_some())
+    }
+
     /// The roles that this role includes or needs.
     pub fn included_or_needed(&self) -> impl Iterator<Item = &Spanned<RoleName>> {
         self.includes.iter().map(|include| &include.role).chain(self.needs.iter().map(|need| &need.role))

@@ -176,6 +176,11 @@ impl Role {
         self.packages.iter().chain(&self.optional_packages)
     }
 
+    /// Whether the role lists itself in `calls`, as `calico-node` does for its BGP sessions.
+    pub fn is_mesh(&self) -> bool {
+        self.calls.iter().any(|called| called.value == self.name)
+    }
+
     /// The package names of this role that the inventory may list in `[packages] provided`: the role's own packages,
     /// and their alternatives from other vendors.
     pub fn providable(&self) -> impl Iterator<Item = &PackageName> {

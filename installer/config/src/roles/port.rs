@@ -5,6 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::client::Client;
 use model::diagnostic::{InvalidValue, NumberOrText, Spanned, TimeSpan};
 use model::{HostPath, PortRange, VarName};
 
@@ -28,10 +29,14 @@ pub struct RolePort {
     #[serde(default)]
     #[schemars(extend("examples" = ["Dashboard"]))]
     pub web: Option<String>,
+    /// Who may connect. With `[access] firewall = "nftables"`, all others are rejected. Without this key, that firewall
+    /// does not filter the port.
+    #[schemars(extend("examples" = [["dependents", "operators"]]))]
+    pub clients: Option<Vec<Spanned<Client>>>,
     /// The clients that firewalld accepts, if it is running.
     #[serde(default)]
     pub audience: Audience,
-    /// Variables of type cidr that hold additional networks to accept, such as the network of the task addresses.
+    /// Variables of type cidr that hold additional networks for firewalld to accept, such as that of the tasks.
     #[serde(default)]
     #[schemars(extend("examples" = [["ip_pool"]]))]
     pub networks: Vec<Spanned<VarName>>,

@@ -7,6 +7,7 @@
     reason = "a test stops at the first surprise"
 )]
 
+mod firewall;
 mod images;
 mod inventory_diagnostics;
 mod render_trees;

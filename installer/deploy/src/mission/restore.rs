@@ -1,6 +1,7 @@
 //! The goal of the `restore` command: make the hosts match the inventory, and take their data from a backup.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use apps::volumes::{Owners, Threat};
@@ -50,19 +51,29 @@ impl Restore<'_> {
     }
 
     /// Finds former members of replicated services, such as ZooKeeper, that are still running. A former member is one
-    /// that the backup lists but that is not part of this run. It counts as running if a current member can connect to
-    /// its port.
+    /// that the backup lists but that is not part of this run. It counts as running if a current member or an agent can
+    /// connect to its port.
     fn running_former_members(&self, run: &mut Run<'_>) -> Vec<Finding> {
         let planned = run.hosts.iter().filter(|host| host.steps().is_some());
         let former = self.restoration.former_members(&planned.map(HostRun::name).collect());
-        let mut members = run.hosts.iter_mut().filter(|host| self.restoration.is_member(host.resolved));
-        let Some(host) = members.find(|host| host.connection.is_ok()) else { return Vec::new() };
-        let connect =
-            former.keys().map(|at| Question::Connect { address: at.ip().to_string(), port: at.port() });
-        let answers = host.answers_to(&connect.collect::<Vec<_>>());
-        let running =
-            former.into_iter().zip(answers).filter(|(_, answer)| matches!(answer, Answer::Bytes(_)));
-        running.map(|((address, role), _)| Restoration::still_runs(address, role)).collect()
+        let connect = |at: &SocketAddr| Question::Connect { address: at.ip().to_string(), port: at.port() };
+        let connect: Vec<_> = former.keys().map(connect).collect();
+        let member = run
+            .hosts
+            .iter()
+            .position(|host| self.restoration.is_member(host.resolved) && host.connection.is_ok());
+        // The firewall of a former member rejects new hosts, but admits the agents.
+        let agent = run.hosts.iter().position(|host| {
+            let unit = host.desired().unit_with_tasks();
+            host.facts().zip(unit).is_some_and(|(facts, unit)| facts.is_ours(&unit.name))
+        });
+        let mut running: BTreeMap<&SocketAddr, &&model::RoleName> = BTreeMap::new();
+        for host in member.into_iter().chain(agent.filter(|_| !former.is_empty())) {
+            let answers = former.iter().zip(run.hosts[host].answers_to(&connect));
+            running
+                .extend(answers.filter(|(_, answer)| matches!(answer, Answer::Bytes(_))).map(|(it, _)| it));
+        }
+        running.into_iter().map(|(address, role)| Restoration::still_runs(*address, role)).collect()
     }
 }
 

@@ -56,7 +56,7 @@ impl Run<'_> {
         }
         let (cluster, run) = (self.options.cluster, self.options.name);
         let (members, events) = (digest_of_members(cluster), self.options.events.clone());
-        let is_last_round = self.round.waiting().is_empty();
+        let is_last_round = self.round.waiting().is_empty() && self.leaving_roles.is_empty();
         let confirm = Confirm { mission, cluster, members, run, events, is_last_round, started };
         self.on_all(|host| confirm.host(host)).map(drop)
     }

@@ -181,11 +181,13 @@ impl Run<'_> {
         };
         let former_roles: FormerRoles = self.hosts.iter().filter_map(former).collect();
         let policy_host = self.choose_policy_host();
+        let leaving_roles = self.find_leaving_roles();
         let is_rendered = round.ensembles == self.round.ensembles
+            && leaving_roles == self.leaving_roles
             && former_roles == self.former_roles
             && policy_host == self.policy_host;
         (self.round, self.former_roles) = (round, former_roles);
-        self.policy_host = policy_host;
+        (self.policy_host, self.leaving_roles) = (policy_host, leaving_roles);
         !is_rendered
     }
 
@@ -194,6 +196,8 @@ impl Run<'_> {
         let with_former =
             (!self.former_roles.is_empty()).then(|| cluster.with_former_roles(self.former_roles.clone()));
         let cluster = with_former.as_ref().unwrap_or(cluster);
+        let with_leaving = self.with_leaving_roles(cluster);
+        let cluster = with_leaving.as_ref().unwrap_or(cluster);
         let with_policy =
             self.policy_host.clone().map(|host| cluster.with_policy_host(host.name, host.inherited));
         let cluster = with_policy.as_ref().unwrap_or(cluster);
@@ -219,6 +223,7 @@ impl Run<'_> {
     /// state.
     pub(super) fn gather_for_mission(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         if let Members::Replaced(ensembles) = mission.members() {
+            self.has_later_plans = false;
             self.render_with(ensemble::decide(self.options.cluster, &self.all_facts()).replacing(ensembles))?;
         }
         let others = |host: &&HostRun<'_>| host.changed_target(mission).is_some();

@@ -322,6 +322,7 @@ impl<'a> HostRun<'a> {
                         plan = plan::with_drain(plan, cluster, &target.desired, facts);
                     }
                     plan = plan::with_guard(plan, cluster.rollout.confirm_within.into(), &target.desired);
+                    plan = plan::with_admission(plan, &target.desired, facts);
                     plan = plan::with_peers(plan, &target.desired, peers);
                     Ok(plan::with_revocation(plan, cluster, facts))
                 })

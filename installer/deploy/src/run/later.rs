@@ -29,7 +29,8 @@ impl Run<'_> {
     /// # Errors
     /// The hosts' desired state cannot be rendered with the members of a later plan.
     pub(crate) fn later_plans(&self) -> Result<Vec<Finding>, RunError> {
-        let (cluster, mut found) = (self.options.cluster, Vec::new());
+        let with_leaving = self.with_leaving_roles(self.options.cluster);
+        let (cluster, mut found) = (with_leaving.as_ref().unwrap_or(self.options.cluster), Vec::new());
         let mut now: BTreeMap<HostName, Arc<DesiredHost>> =
             self.hosts.iter().map(|host| (host.name().clone(), Arc::clone(&host.inventory))).collect();
         let mut deferred: BTreeMap<_, _> =
@@ -53,6 +54,7 @@ impl Run<'_> {
             );
             found.push(Finding::new("membership", None, Level::Warned, seen).with_remedy(remedy));
         }
+        found.extend(self.later_firewall_plan());
         Ok(found)
     }
 }

@@ -11,6 +11,7 @@ mod gather;
 mod host_run;
 mod incomplete;
 mod later;
+mod leaving;
 mod locks;
 mod mission;
 mod order;
@@ -36,7 +37,7 @@ use crate::event::{Event, Events, HostReport, Outcome, Phase};
 use crate::execute::execute;
 use crate::host::{Cancel, Connect};
 use config::desired::DesiredHost;
-use config::resolve::{Cluster, Ensembles, FormerRoles};
+use config::resolve::{Cluster, Ensembles, FormerRoles, LeavingRoles};
 use facts::finding::Finding;
 use model::diagnostic::{Diagnostics, Explanation};
 use planner::ensemble::{Peers, Round};
@@ -84,6 +85,9 @@ pub struct Run<'a> {
     /// The roles that hosts still have installed, but no longer have in the inventory. They are included when the
     /// hosts' desired state is rendered.
     former_roles: FormerRoles,
+    leaving_roles: LeavingRoles,
+    /// Whether a later plan can drop `leaving_roles` from the firewalls. A restore has only one plan.
+    has_later_plans: bool,
     /// The host chosen to apply the network policy, if it differs from the cluster's default.
     policy_host: Option<policy::PolicyHost>,
     /// How many more plans the run may execute to add or remove members of ensembles.
@@ -110,6 +114,8 @@ impl<'a> Run<'a> {
             hosts,
             round,
             former_roles: FormerRoles::new(),
+            leaving_roles: LeavingRoles::new(),
+            has_later_plans: true,
             policy_host: None,
             rounds_left: 0,
             verified,
@@ -160,7 +166,9 @@ impl<'a> Run<'a> {
                     // cannot make the run plan forever. Allow two plans for each host that is waiting to join such a
                     // service, because the existing members may have to restart before the host joins.
                     self.rounds_left = match mission.members() {
-                        Members::Changed => 2 * self.round.waiting().len(),
+                        Members::Changed => {
+                            2 * self.round.waiting().len() + usize::from(!self.leaving_roles.is_empty())
+                        }
                         Members::Kept | Members::Replaced(_) => 0,
                     };
                 }
@@ -208,10 +216,11 @@ impl<'a> Run<'a> {
         self.simulate(mission)
     }
 
-    /// Prepares another plan if more members can now join or leave an ensemble. Returns whether the run continues with
-    /// that plan.
+    /// Prepares another plan if more members can now join or leave an ensemble, or if the
+    /// firewall can drop hosts that have left. Returns whether the run continues with that plan.
     fn has_next(&mut self, mission: &dyn Mission) -> Result<bool, RunError> {
-        let members_wait = !self.round.waiting().is_empty()
+        let has_left = self.leaving_roles != self.find_leaving_roles();
+        let members_wait = (has_left || !self.round.waiting().is_empty())
             && mission.members() != Members::Kept
             && !self.options.cancel.is_cancelled();
         if !members_wait || self.hosts.iter().any(HostRun::is_incomplete) {

@@ -75,6 +75,7 @@ impl Run<'_> {
             let Some((check, _)) = settling.iter().find(|(_, within)| may_wait && begun.elapsed() < *within)
             else {
                 findings.extend(found.into_iter().chain(self.standing()).chain(self.unfinished_for_verify()));
+                findings.extend(planner::checks::run_exposure(&self.input()));
                 // Report a failure only once the check has failed twice in a row, because the first failure may be just
                 // a slow response.
                 let failed = findings.iter().filter(|it| it.fails() && it.name != "reachable");

@@ -3,6 +3,7 @@
 mod certificates;
 mod docker_store;
 mod ensembles;
+mod firewall;
 mod leaving;
 mod mounts;
 mod network;
@@ -102,7 +103,7 @@ impl Bench {
             desired,
             facts,
             answers: BTreeMap::new(),
-            skip: [REMAINING].into(),
+            skip: [REMAINING, "exposure"].into(),
         }
     }
 

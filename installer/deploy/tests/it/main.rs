@@ -11,6 +11,7 @@ mod bench;
 mod checks;
 mod component;
 mod draining;
+mod firewall;
 mod guard;
 mod hold;
 mod idempotence;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{EarlierState, RecordError, Units, migrate};
+use config::desired::firewall::{ADDRESSES_FILE, Addresses};
 use config::desired::{
     DesiredHost, DesiredPackage, HealthCheck, ManagedBlock, ManagedFile, ManagedUnit, Probe, Rolling,
     SystemSetting,
@@ -319,6 +320,11 @@ impl Record {
             .collect();
         let mut files = self.files;
         for (path, file) in &mut files {
+            if path.as_str() == ADDRESSES_FILE
+                && inventory.files.get(path).is_none_or(|now| now.content != file.content)
+            {
+                file.content = admitted(&file.content, cluster).into();
+            }
             let Some(now) = inventory.files.get(path) else { continue };
             file.secret |= now.secret;
             file.waits_for_restart |= now.waits_for_restart;
@@ -366,6 +372,16 @@ impl Record {
             policy,
         })
     }
+}
+
+/// The firewall's addresses after a rollback: the inventory's hosts, in their current and their recorded roles. Hosts
+/// that joined later keep running, and a host that was deleted from the inventory stays locked out.
+fn admitted(recorded: &str, cluster: &Cluster) -> String {
+    let (recorded, mut addresses) = (Addresses::parse(recorded), cluster.firewall_addresses());
+    for address in cluster.hosts.iter().flat_map(|host| host.addresses()) {
+        addresses.add(address, recorded.roles(address));
+    }
+    addresses.to_string()
 }
 
 /// Returns an error for the first ensemble whose recorded members (`then`) differ from its current members (`now`).

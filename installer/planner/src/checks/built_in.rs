@@ -1,7 +1,7 @@
 //! The table of the built-in checks, which apply to every host regardless of its roles.
 
 use super::{
-    Check, Input, Problem, downgrade, flags, host, identity, images, left_out, membership, mounts,
+    Check, Input, Problem, downgrade, firewall, flags, host, identity, images, left_out, membership, mounts,
     other_clusters, peers, policy, ports, remaining, restore, secrets, security, tls, transaction, update,
 };
 use facts::finding::{Finding, Level};
@@ -348,6 +348,24 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "close the ports, and add the networks of your clients to `[access]`",
         level: Level::Warned,
         judge: Judge::Facts(security::open_ports),
+    },
+    BuiltIn {
+        name: "exposure",
+        about: "a firewall closes the cluster's ports to strangers",
+        looks_at: "`firewall` in `[access]`, the `clients` of each port, and whether firewalld is running",
+        why: "ZooKeeper and Mesos cannot authenticate all clients, so whoever reaches them controls the cluster",
+        remedy: "set `firewall` in `[access]` to \"nftables\", or to \"external\" if you protect the ports yourself",
+        level: Level::Warned,
+        judge: Judge::Facts(security::exposure),
+    },
+    BuiltIn {
+        name: "admission",
+        about: "the nftables firewall does not separate the hosts of the run from those that `--limit` leaves out",
+        looks_at: "the addresses that each host admits, and connections to the hosts that are left out",
+        why: "a new host could not join, and a leaving one would be cut off while its tasks run",
+        remedy: "add the listed hosts to `--limit`",
+        level: Level::Failed,
+        judge: Judge::Answers(firewall::left_out),
     },
     BuiltIn {
         name: "names",

@@ -11,6 +11,7 @@
 mod built_in;
 mod data_space;
 mod downgrade;
+mod firewall;
 mod flags;
 mod host;
 mod identity;
@@ -238,6 +239,11 @@ pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
     // the free space with what a plan would install, and there is no plan here.
     findings.extend(data_space::nearly_full(input).into_iter().map(|problem| problem.finding("disk-space")));
     findings
+}
+
+/// Runs the `exposure` check, for `verify`.
+pub fn run_exposure(input: &Input<'_>) -> Vec<Finding> {
+    run_some(input, |_| false, &["exposure"])
 }
 
 /// Runs a subset of the checks: those listed in `named`, and those for which a role declares a requirement that

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::{Input, Problem, Subject, membership, transaction};
+use super::{Input, Problem, Subject, firewall, membership, transaction};
 use crate::plan::{Action, Step};
 use config::desired::{Opening, SystemSetting};
 use config::resolve::{Cluster, ClusterHost, Ensemble};
@@ -28,6 +28,8 @@ pub struct Surroundings<'a> {
     stopped: BTreeSet<(&'a RoleName, usize)>,
     /// The queries that test whether removed ensemble members are still running, by the host that performs them.
     removed: BTreeMap<HostName, Vec<Question>>,
+    /// Some of the hosts without facts, whose firewalls the run cannot update.
+    absent: Vec<&'a ClusterHost>,
 }
 
 impl<'a> Surroundings<'a> {
@@ -38,17 +40,23 @@ impl<'a> Surroundings<'a> {
         for (place, host) in cluster.hosts.iter().enumerate() {
             host.roles.iter().for_each(|role| with_role.entry(&role.value).or_default().push(place));
             let Some(facts) = facts.get(&host.name) else { continue };
-            let roles = cluster.roles_of(host).filter(|role| is_mesh(role) && !is_running(host, role, facts));
+            let roles =
+                cluster.roles_of(host).filter(|role| role.is_mesh() && !is_running(host, role, facts));
             stopped.extend(roles.map(|role| (&role.name, place)));
         }
-        Self { cluster, with_role, stopped, removed: membership::questions(cluster, facts) }
+        let mut absent: Vec<_> =
+            cluster.hosts.iter().filter(|host| !facts.contains_key(&host.name)).collect();
+        // Ensemble members come first, since all hosts use them.
+        absent.sort_by_key(|host| host.numbers.is_empty());
+        absent.truncate(PEERS);
+        Self { cluster, with_role, stopped, absent, removed: membership::questions(cluster, facts) }
     }
 
     /// Whether two members of a mesh may have a session, in which case they must not probe each other. BIRD treats a
     /// new connection from a peer as a restart of that peer, so it resets the session and withdraws the peer's routes
     /// (`bgp_incoming_connection` in proto/bgp/bgp.c).
     fn may_have_session(&self, role: &Role, places: [usize; 2]) -> bool {
-        is_mesh(role) && places.iter().all(|place| !self.stopped.contains(&(&role.name, *place)))
+        role.is_mesh() && places.iter().all(|place| !self.stopped.contains(&(&role.name, *place)))
     }
 
     /// The queries to run on a host: name lookups, connections and a dry run of its package transaction.
@@ -74,6 +82,7 @@ impl<'a> Surroundings<'a> {
                 ports.extend(members.map(|member| (member.address.clone(), member.port)));
             }
         }
+        ports.extend(self.absent.iter().flat_map(|other| firewall::probes(self.cluster, subject, other)));
         let next = (own + 1..hosts.len()).chain(0..own).take(PEERS);
         let names = next.map(|place| Question::Resolve(hosts[place].name.to_string()));
         let packages = transaction::question(subject);
@@ -81,11 +90,6 @@ impl<'a> Surroundings<'a> {
         let removed = self.removed.get(&subject.host.name).into_iter().flatten().cloned();
         names.chain(ports).chain(packages).chain(removed).collect()
     }
-}
-
-/// Whether the role lists itself in `calls`, as `calico-node` does for its BGP sessions.
-fn is_mesh(role: &Role) -> bool {
-    role.calls.iter().any(|called| called.value == role.name)
 }
 
 /// Whether the role's service runs on the host, in one of the role's units or started by other means.
@@ -315,12 +319,12 @@ fn external_role_at<'a>(input: &'a Input<'_>, address: &str, port: u16) -> Optio
     external.find(|(_, ensemble)| serves(ensemble)).map(|(role, _)| role)
 }
 
-/// Whether the target host's plan opens this TCP port in firewalld. If so, it does not matter that the port is blocked
-/// now.
+/// Whether the target host's plan opens this TCP port in firewalld, or changes the nftables firewall. If so, it does not
+/// matter that the port is blocked now.
 fn will_open(target: &Subject<'_>, port: u16) -> bool {
     let opens = |step: &Step| {
         let Action::SetSystem(set) = &step.action else { return false };
         matches!(&set.setting, SystemSetting::Open { what: Opening::Port { ports, protocol }, .. } if protocol == "tcp" && ports.has(port))
     };
-    target.plan.is_ok_and(|plan| plan.steps.iter().any(opens))
+    firewall::is_changed(target) || target.plan.is_ok_and(|plan| plan.steps.iter().any(opens))
 }

@@ -1,10 +1,14 @@
-//! Checks of SELinux and firewalld.
+//! Checks of SELinux, firewalld, and ports that no firewall protects.
+
+use std::collections::BTreeSet;
 
 use super::{Input, Problem, Subject};
 use crate::plan::Action;
 use config::desired::{Caller, Opening, SystemSetting};
+use config::inventory::FirewallKind;
+use facts::finding::Level;
 use facts::{Effect, UnitFacts};
-use model::diagnostic::commas;
+use model::diagnostic::{commas, few};
 
 pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {
     let concerned = |subject: &&Subject<'_>| {
@@ -86,4 +90,48 @@ pub(super) fn open_ports(input: &Input<'_>) -> Vec<Problem> {
         })
     };
     input.hosts.iter().filter_map(problem).collect()
+}
+
+/// Warns, once for the cluster, about ports that strangers can reach.
+pub(super) fn exposure(input: &Input<'_>) -> Vec<Problem> {
+    let cluster = input.cluster;
+    let help = match cluster.firewall.kind {
+        FirewallKind::External => return Vec::new(),
+        FirewallKind::Nftables => "List the `clients` of these ports in their role files.",
+        FirewallKind::Host => {
+            "Set `firewall = \"nftables\"` in `[access]`, and list the operators' networks in `from`. If \
+             another firewall protects the ports, set `firewall = \"external\"`."
+        }
+    };
+    let (mut hosts, mut open) = (BTreeSet::new(), BTreeSet::new());
+    let (mut networks, mut open_to_networks) = (BTreeSet::new(), BTreeSet::new());
+    for subject in &input.hosts {
+        for (_, role, port) in cluster.ports_of(subject.host) {
+            if cluster.is_public(port) || cluster.has_nftables() && port.clients.is_some() {
+                continue;
+            }
+            if subject.facts.system.firewall.is_none() {
+                hosts.insert(&subject.host.name);
+                open.insert(&role.name);
+            } else if !port.networks.is_empty() {
+                networks.extend(
+                    port.networks.iter().filter_map(|name| subject.host.vars.get(&name.value)?.as_str()),
+                );
+                open_to_networks.insert(&role.name);
+            }
+        }
+    }
+    let mut seen = Vec::new();
+    if !open.is_empty() {
+        seen.push(format!("no known firewall protects the ports of {} on {}", commas(open), few(hosts)));
+    }
+    if !networks.is_empty() {
+        let (networks, roles) = (commas(networks), commas(open_to_networks));
+        seen.push(format!(
+            "firewalld admits any machine with an address in {networks} to {roles}, not only tasks"
+        ));
+    }
+    let problem =
+        Problem { host: None, level: Level::Warned, seen: seen.join("; "), remedy: help.to_owned() };
+    if seen.is_empty() { Vec::new() } else { vec![problem] }
 }

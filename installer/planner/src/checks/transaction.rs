@@ -55,6 +55,14 @@ pub(super) fn provided(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (subject, trial) in trials(input) {
         for name in &trial.unknown {
+            if name.as_str() == config::desired::firewall::PACKAGE && input.cluster.has_nftables() {
+                problems.push(subject.exclude(
+                    format!("the firewall needs {name}, which is neither installed nor available from the host's repositories"),
+                    "Add a repository that contains it. Or protect the ports yourself, and set `firewall = \
+                     \"external\"` in `[access]`.",
+                ));
+                continue;
+            }
             problems.push(subject.exclude(
                 format!("`[packages] provided` lists {name}, which is neither installed nor available from \
                      the host's repositories"),

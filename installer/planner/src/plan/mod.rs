@@ -4,6 +4,7 @@
 //! A dry run shows the same plan that `apply` executes. A second plan after the execution must be empty.
 
 mod actions;
+mod admission;
 mod cleanup;
 mod diff;
 mod drift;
@@ -36,6 +37,7 @@ pub use actions::{
     WriteBlock, WriteFile, cached_name,
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
+pub use admission::with_admission;
 pub use diff::unified_diff;
 pub use drift::drift;
 pub use error::PlanError;

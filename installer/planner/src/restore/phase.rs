@@ -52,7 +52,18 @@ impl Phase {
 impl Restoration<'_> {
     /// Orders the plans of all hosts. Within a phase, the rules of `apply` are used.
     pub fn order(&self, hosts: &[PlannedHost<'_>], limits: Rollout) -> Graph {
-        let phase_of = |host: &PlannedHost<'_>, step: &Step| self.phase(host.desired, step);
+        let is_leaving = |host: &PlannedHost<'_>| {
+            let mut steps = host.plan.iter().flat_map(|plan| &plan.steps);
+            steps.any(|step| {
+                matches!(step.action, Action::Stop(_)) && self.phase(host.desired, step) == Phase::Install
+            })
+        };
+        // The firewalls load their new addresses after leaving hosts have stopped, and before restored services start.
+        let reload = if hosts.iter().any(is_leaving) { Phase::Send } else { Phase::Install };
+        let phase_of = |host: &PlannedHost<'_>, step: &Step| match step.reloads_firewall(host.desired) {
+            true => reload,
+            false => self.phase(host.desired, step),
+        };
         rollout::in_phases(
             hosts,
             phase_of,

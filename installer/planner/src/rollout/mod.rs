@@ -20,11 +20,26 @@ pub use phases::in_phases;
 pub use reboots::reboots;
 pub use teardown::teardown;
 
+use crate::plan::Step;
 use config::inventory::Rollout;
 
 /// Orders the plans of all hosts that could be planned. `hosts` must also include the hosts without a plan, because
 /// they count when the size of a majority is computed.
 pub fn graph(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
+    let admits = |host: &PlannedHost<'_>| {
+        host.plan.is_some_and(|plan| plan.steps.iter().any(|step| step.reloads_firewall(host.desired)))
+    };
+    if !hosts.iter().any(admits) {
+        return services(hosts, rollout);
+    }
+    // All running firewalls admit the new hosts before anything else happens on any host.
+    let is_later = |host: &PlannedHost<'_>, step: &Step| {
+        !(step.reloads_firewall(host.desired) || step.writes_firewall_addresses() && admits(host))
+    };
+    in_phases(hosts, is_later, |hosts| services(hosts, rollout), |_| Opens::Over)
+}
+
+fn services(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     let mut work = nodes::Work::new(hosts);
     work.mirrors_first();
     work.dependencies_first();

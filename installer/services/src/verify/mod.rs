@@ -5,6 +5,7 @@
 //! [`crate::components`].
 
 mod external;
+mod firewall;
 mod read;
 mod rules;
 
@@ -36,7 +37,12 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
         .flat_map(|role| &role.verify)
         .map(|rule| (rule.name.as_str(), rule.about.value.as_str()));
     let of_components = components::ALL.iter().flat_map(|component| component.proofs());
-    let fixed = OF_HOSTS.iter().chain(of_components).chain(health::CHECKS).chain(apps::tasks::CHECKS);
+    let fixed = OF_HOSTS
+        .iter()
+        .chain([&firewall::CHECK])
+        .chain(of_components)
+        .chain(health::CHECKS)
+        .chain(apps::tasks::CHECKS);
     let mut all: Vec<(&str, &str)> = Vec::new();
     for (name, about) in of_roles.chain(fixed.map(|check| (check.name, check.about))) {
         if all.iter().all(|(known, _)| *known != name) {
@@ -50,7 +56,11 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let of_components = components::of(cluster).flat_map(|component| component.questions(cluster, host));
     let mut questions = rules::questions(cluster, host, desired);
-    let others = [external::questions(cluster, host, desired), health::questions(cluster, host, desired)];
+    let others = [
+        external::questions(cluster, host, desired),
+        firewall::questions(cluster, host),
+        health::questions(cluster, host, desired),
+    ];
     for question in of_components.chain(others.into_iter().flatten()) {
         if !questions.contains(&question) {
             questions.push(question);
@@ -76,6 +86,7 @@ pub fn settling<'f>(cluster: &Cluster, findings: &'f [Finding]) -> Vec<(&'f Find
 pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let mut findings = rules::checks(proof);
     findings.extend(external::checks(proof));
+    findings.extend(firewall::checks(proof));
     findings.extend(components::of(proof.cluster).flat_map(|component| component.prove(proof)));
     findings.extend(health::checks(proof));
     findings

@@ -8,7 +8,7 @@ use crate::harness::Lab;
 use crate::network::PRELUDE;
 
 /// Debian's firewalld and NetworkManager with those dependencies that lab hosts lack, except polkit, which only desktops need.
-const PACKAGES: [&str; 21] = [
+pub(crate) const PACKAGES: [&str; 21] = [
     "firewalld",
     "gir1.2-glib-2.0",
     "gir1.2-nm-1.0",

@@ -12,6 +12,7 @@
 )]
 
 mod acceptance;
+mod access;
 mod asking;
 mod balancer;
 mod checks;

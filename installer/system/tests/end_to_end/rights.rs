@@ -15,6 +15,10 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     };
     lab.set_hosts(with(&["master-1", "agent-1", "agent-2"]));
     lab.set("networks", "web", toml::toml! { inbound = ["allow tcp to ports 80"] });
+    // etcd itself must reject the certificates, without help from the firewall.
+    let agent = [lab.address(105)];
+    let clients = ["etcd_client_port", "etcd_peer_port"].map(|port| (port.to_owned(), agent.to_vec().into()));
+    lab.set("access", "clients", toml::Table::from_iter(clients));
     lab.apply().exit(0);
 
     for (request, expected) in [

@@ -1,5 +1,7 @@
 """The master: takes part in the election, and records the registered agents with their tasks."""
 
+import base64
+import json
 import logging
 import os
 import socket
@@ -10,6 +12,8 @@ import uuid
 from standin import VERSION, program, web, zookeeper
 from standin.flags import MASTER, Flags
 from standin.tasks import read_json
+
+AUTHENTICATED = ("/create-volumes", "/destroy-volumes", "/quota", "/reserve", "/teardown", "/unreserve")
 
 
 class Master:
@@ -47,10 +51,23 @@ class Master:
             # The real master's replicated log needs a quorum once, to be recovered.
             self.recovered = self.recovered or contenders >= int(self.flags["quorum"])
 
+    def authorize(self, path: str, header: "str | None") -> None:
+        """Applies --firewall_rules and --authenticate_http."""
+        path, rules = path.removeprefix("/master"), self.flags["firewall_rules"] or "{}"
+        rules = json.loads(rules) if rules.startswith("{") else read_json(rules)
+        if path in rules.get("disabled_endpoints", {}).get("paths", []):
+            raise web.Answer(403)
+        logins = (base64.b64encode(f"{it['principal']}:{it['secret']}".encode()).decode() for it in self.credentials)
+        is_known = any(header == f"Basic {login}" for login in logins)
+        if path in AUTHENTICATED and self.flags["authenticate_http"] == "true" and not is_known:
+            raise web.Answer(401)
+
     def answer(self, method, path, body):
         path = path.removeprefix("/master").removesuffix(".json")
         if path == "/health":
             return ""
+        if method == "GET" and path in ("/maintenance/schedule", "/maintenance/status", "/quota"):
+            return {}
         if path == "/api/v1/scheduler":
             raise web.Answer(403 if self.flags["authenticate"] == "true" else 405)
         if path in ("/stand-in/launch", "/stand-in/kill", "/stand-in/destroy"):
@@ -139,7 +156,9 @@ def work(flags):
     session = zookeeper.Session(flags["zk"], flags.seconds("zk_session_timeout"))
     os.makedirs(f"{flags['work_dir']}/replicated_log", exist_ok=True)  # a stopped master is a member by this folder
     master = Master(flags, program.Identity(flags, "master", 5050))
-    web.Server(master.identity.address).start(master.answer)
+    server = web.Server(master.identity.address)
+    server.authorize = master.authorize
+    server.start(master.answer)
 
     def see(leader, contenders):
         master.see(leader, contenders)

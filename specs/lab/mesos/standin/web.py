@@ -46,6 +46,10 @@ class Server(socketserver.ThreadingTCPServer):
     def __init__(self, address):
         super().__init__(address, Handler)
 
+    def authorize(self, _path: str, header: "str | None") -> None:
+        if self.wanted not in (None, header):
+            raise Answer(401)
+
     def start(self, answer):
         self.answer = answer
         threading.Thread(target=self.serve_forever, args=(None,), daemon=True).start()
@@ -75,8 +79,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path = urllib.parse.unquote(self.path.partition("?")[0])
         try:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-            if self.server.wanted not in (None, self.headers.get("Authorization")):
-                raise Answer(401)
+            self.server.authorize(path, self.headers.get("Authorization"))
             answered = self.answer(path, body)
         except Answer as other:
             answered = other

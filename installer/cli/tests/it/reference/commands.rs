@@ -160,10 +160,11 @@ pub(crate) fn checks(data: &Data) -> String {
         "\n## Ports\n\nThe check `ports` requires that no other program uses one of these ports on a host with the role. The check\n\
          `reachability` connects to the ports for clients, from every host whose roles connect to the role. It skips the BGP\n\
          port between hosts that already run calico-node, because a connection would reset their session; `verify` checks those sessions.\n\n\
-         | port | role | purpose |\n|---|---|---|\n",
+         The [firewall](../network.md#the-firewall) admits only the listed [clients](../writing-a-role.md#ports).\n\n\
+         | port | role | purpose | clients |\n|---|---|---|---|\n",
     );
     for role in roles.iter() {
-        for port in &role.ports {
+        for port in role.all_ports() {
             let number = match &port.port.value {
                 PortRef::Number(number) => number.to_string(),
                 PortRef::Range(range) => range.to_string(),
@@ -175,7 +176,10 @@ pub(crate) fn checks(data: &Data) -> String {
                 }
             };
             let text = cell(&port.description);
-            writeln!(page, "| {number}, {} | `{}` | {text} |", port.protocol, role.name).unwrap();
+            let clients = model::diagnostic::commas(
+                port.clients.iter().flatten().map(|client| format!("`{}`", client.value)),
+            );
+            writeln!(page, "| {number}, {} | `{}` | {text} | {clients} |", port.protocol, role.name).unwrap();
         }
     }
     page.push_str(

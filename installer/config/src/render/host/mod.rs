@@ -17,7 +17,7 @@ use self::kind::{Kinds, Own};
 use self::texts::{Texts, Use, Values};
 use super::context::{Item, OwnContext, TlsContext, visible_secrets};
 use super::templates::{Reads, RoleTemplate};
-use super::{Templates, former_names, mirrors, mounts, system};
+use super::{Templates, firewall, former_names, mirrors, mounts, system};
 use crate::desired::{
     DesiredHost, DesiredPackage, FlagDirectory, HostFact, ManagedBlock, ManagedFile, ManagedUnit, Text,
 };
@@ -91,6 +91,9 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
     }
     if let Some(mirrors) = &cluster.mirrors {
         mirrors::distribute(mirrors, &mut hosts);
+    }
+    if cluster.has_nftables() {
+        firewall::add_files(cluster, &mut hosts);
     }
     units::add_left(cluster, &mut hosts);
     for (host, desired) in cluster.hosts.iter().zip(&mut hosts) {

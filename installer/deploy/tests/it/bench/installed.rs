@@ -25,7 +25,10 @@ impl Bench {
         let known: Mutex<BTreeMap<String, Vec<Arc<DesiredHost>>>> = Mutex::default();
         bench.render = Box::new(move |cluster, round| {
             let render = || render_round(cluster, round, &templates).unwrap().into_iter().map(lean).collect();
-            let key = format!("{round:?} {:?} {:?}", cluster.policy.host, cluster.policy.inherited);
+            let key = format!(
+                "{round:?} {:?}",
+                (&cluster.policy.host, &cluster.policy.inherited, &cluster.leaving_roles)
+            );
             Ok(known.lock().unwrap().entry(key).or_insert_with(render).clone())
         });
         let desired = (bench.render)(&bench.cluster, &bench.cluster.ensembles).unwrap();
@@ -37,10 +40,13 @@ impl Bench {
     }
 }
 
-/// A host without packages, and with only the files of ZooKeeper and etcd. Hundreds of runs are faster without the rest.
+/// A host without packages, and with only the files of ZooKeeper, etcd and the firewall. Hundreds of runs are faster without the rest.
 fn lean(mut host: DesiredHost) -> Arc<DesiredHost> {
-    let is_kept =
-        |path: &HostPath| ["/zoo.cfg", "/myid", "/etcd.conf"].iter().any(|end| path.as_str().ends_with(end));
+    let is_kept = |path: &HostPath| {
+        ["/zoo.cfg", "/myid", "/etcd.conf", ".nft", "/firewall-addresses"]
+            .iter()
+            .any(|end| path.as_str().ends_with(end))
+    };
     host.files.retain(|path, _| is_kept(path));
     for unit in &mut host.units {
         unit.reads.retain(is_kept);

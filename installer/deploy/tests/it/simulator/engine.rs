@@ -88,7 +88,7 @@ impl Inventory {
             Ok(known
                 .lock()
                 .unwrap()
-                .entry(format!("{round:?} {:?}", cluster.former_roles))
+                .entry(format!("{round:?} {:?} {:?}", cluster.former_roles, cluster.leaving_roles))
                 .or_insert_with(render)
                 .clone())
         });

@@ -61,6 +61,7 @@ fn cluster(page: &Page) -> Lab {
             lab.set(table, key, value.clone());
         }
     }
+    lab.set("access", "from", vec![lab.address(1)]);
     lab.apply().exit(0);
     lab
 }

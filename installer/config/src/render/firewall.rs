@@ -1,0 +1,120 @@
+//! Renders the nftables table. Its rules refer to one address set for each role, so they do not grow with the cluster.
+//!
+//! `accept` only ends this table's chain: firewalld, Felix and Docker still see the packet.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::desired::firewall::{ADDRESSES_FILE, ROLE, RULES_FILE};
+use crate::desired::{DesiredHost, ManagedFile};
+use crate::resolve::{Cluster, ClusterHost, FilteredPort};
+use crate::roles::Protocol;
+use model::diagnostic::{Spanned, commas};
+
+/// Unlike a TCP reset, this lets the checks distinguish a filtered port from a stopped service.
+const REJECT: &str = "reject with icmpx type admin-prohibited";
+const ESTABLISHED: &str = "ct state established,related accept";
+
+/// Adds the rules and the addresses to all hosts with the firewall. Equal files are shared.
+pub(super) fn add_files(cluster: &Cluster, desired: &mut [DesiredHost]) {
+    let file = |path, text| ManagedFile::public(path, text, ROLE.parse().into_iter().collect());
+    let addresses = file(ADDRESSES_FILE, cluster.firewall_addresses().to_string());
+    let hosts: Vec<_> = cluster.hosts.iter().map(|host| with_leaving_roles(cluster, host)).collect();
+    let kinds = || hosts.chunk_by(|one, other| one.is_like(other) && !has_nat(one) && !has_nat(other));
+    let all = kinds().flat_map(|kind| cluster.filtered_ports(&kind[0]));
+    let all: BTreeMap<_, _> = all.map(|port| ((port.ports, port.protocol, &port.role.name), port)).collect();
+    let all: Vec<_> = all.into_values().collect();
+    let mut desired = desired.iter_mut();
+    for kind in kinds() {
+        let Some((path, rules)) = file(RULES_FILE, table(cluster, &kind[0], &all)) else { return };
+        for host in desired.by_ref().take(kind.len()) {
+            let Some(unit) = host.units.iter_mut().find(|unit| unit.role.as_str() == ROLE) else { continue };
+            unit.reads.push(path.clone());
+            host.files.insert(path.clone(), Arc::clone(&rules));
+            host.files.extend(addresses.clone());
+        }
+    }
+}
+
+fn with_leaving_roles<'a>(cluster: &Cluster, host: &'a ClusterHost) -> Cow<'a, ClusterHost> {
+    let mut whole = Cow::Borrowed(host);
+    for role in cluster.leaving_roles.get(&host.name).into_iter().flatten() {
+        whole.to_mut().roles.push(Spanned::new(role.clone(), host.place.clone()));
+    }
+    whole
+}
+
+/// Whether the host's connections to its own address may pass through a router, and not through loopback.
+fn has_nat(host: &ClusterHost) -> bool {
+    host.listen != host.address
+}
+
+/// The table of `host`. `all` has the filtered ports of the whole cluster.
+fn table(cluster: &Cluster, host: &ClusterHost, all: &[FilteredPort<'_>]) -> String {
+    let mut own = cluster.filtered_ports(host);
+    own.sort_by_key(|port| (port.ports, port.protocol));
+    let mut sets: BTreeSet<&str> = own.iter().flat_map(|port| &port.roles).copied().collect();
+    let closed = own.iter().filter(|port| !port.admits_local_tasks);
+    let mut chains =
+        chain("local_tasks", closed.map(|port| format!("{} {REJECT}", matching(port))).collect());
+    chains += &chain("input", input(host, &own));
+    if cluster.roles_of(host).any(|role| role.runs_tasks()) {
+        let closed = all.iter().filter(|port| !port.admits_remote_tasks);
+        sets.extend(closed.clone().map(|port| port.role.name.as_str()));
+        let root_only = all.iter().filter(|port| port.is_root_only_on(host));
+        let (mut forward, mut output) = (hook("forward"), hook("output"));
+        forward.extend(outbound(host, closed));
+        output.push("oifname != \"lo\" meta skuid != 0 goto local_users".to_owned());
+        chains += &chain("local_users", outbound(host, root_only));
+        chains += &chain("forward", forward);
+        chains += &chain("output", output);
+    }
+    let sets: Vec<_> =
+        sets.iter().map(|role| format!("    set role_{role} {{ type ipv4_addr; }}\n")).collect();
+    format!(
+        "# Written by calico-mesos-install: change the inventory, not this file.\n\
+         # The sets are filled from {ADDRESSES_FILE}.\n\
+         table inet calico-mesos-install {{\n{}{chains}}}\n",
+        sets.concat()
+    )
+}
+
+fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
+    let mut rules = hook("input");
+    rules.push("iifname \"lo\" accept".to_owned());
+    // Tasks leave the chain here, so a forged source address gains them nothing.
+    let interfaces = host.vars.get("firewall_task_interfaces").and_then(serde_json::Value::as_array);
+    rules.extend(interfaces.into_iter().flatten().map(|name| format!("iifname {name} goto local_tasks")));
+    rules.extend(has_nat(host).then(|| format!("ip saddr {} accept", host.address)));
+    for port in own {
+        let networks = (!port.networks.is_empty()).then(|| format!("{{ {} }}", commas(&port.networks)));
+        let sources = port.roles.iter().map(|role| format!("@role_{role}")).chain(networks);
+        rules.extend(sources.map(|source| format!("{} ip saddr {source} accept", matching(port))));
+        rules.push(format!("{} {REJECT}", matching(port)));
+    }
+    rules
+}
+
+/// Rejects connections to `ports` on the other hosts, which would take them for the agent's own.
+fn outbound<'a>(host: &ClusterHost, ports: impl Iterator<Item = &'a FilteredPort<'a>>) -> Vec<String> {
+    let rule = |port: &FilteredPort<'_>| {
+        let reject = if port.protocol == Protocol::Tcp { "reject with tcp reset" } else { REJECT };
+        format!("ip daddr @role_{} {} {reject}", port.role.name, matching(port))
+    };
+    let own = has_nat(host).then(|| format!("ip daddr {} accept", host.address));
+    own.into_iter().chain(ports.map(rule)).collect()
+}
+
+fn hook(name: &str) -> Vec<String> {
+    vec![format!("type filter hook {name} priority -10; policy accept;"), ESTABLISHED.to_owned()]
+}
+
+fn matching(port: &FilteredPort<'_>) -> String {
+    format!("{} dport {}", port.protocol, port.ports)
+}
+
+fn chain(name: &str, rules: Vec<String>) -> String {
+    let rules: Vec<_> = rules.into_iter().map(|rule| format!("        {rule}\n")).collect();
+    format!("\n    chain {name} {{\n{}    }}\n", rules.concat())
+}

@@ -1,0 +1,119 @@
+//! Tests the nftables firewall with connections between the cluster's hosts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use config::desired::firewall::ROLE;
+use config::resolve::{Cluster, ClusterHost};
+use facts::finding::{Finding, NamedCheck};
+use facts::proof::{Asked, Proof};
+use facts::{Answer, Question, Reached};
+use model::diagnostic::{few, quantity};
+
+pub(super) const CHECK: NamedCheck = NamedCheck {
+    name: "firewall",
+    about: "the nftables firewall admits the clients of each port, and rejects other hosts and the agents' users",
+};
+
+/// Every host tests the next one. This many also test the ensemble members, which all hosts together would overload.
+const MEMBER_TESTERS: usize = 10;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Caller {
+    Client,
+    Stranger,
+    /// A user other than root, on an agent whose root is a client.
+    User,
+}
+
+struct Probe<'a> {
+    target: &'a ClusterHost,
+    port: u16,
+    caller: Caller,
+}
+
+impl Probe<'_> {
+    fn question(&self) -> Question {
+        let (address, port) = (self.target.address.to_string(), self.port);
+        match self.caller {
+            Caller::Client | Caller::Stranger => Question::Connect { address, port },
+            Caller::User => Question::Script(format!(
+                "chroot --userspec=65534:65534 / bash -c \
+                 'if : 3<>/dev/tcp/{address}/{port}; then echo admitted; else echo rejected; fi' 2>/dev/null"
+            )),
+        }
+    }
+
+    /// `None` if the test could not run.
+    fn is_admitted(&self, answer: &Answer) -> Option<bool> {
+        if self.caller == Caller::User {
+            return answer.text().map(|text| text.trim() != "rejected");
+        }
+        match answer.reached(&self.target.address.to_string()) {
+            Reached::Answered => Some(true),
+            Reached::Not(_) => Some(false),
+            Reached::Unknown(_) => None,
+        }
+    }
+
+    fn problem(&self, asked: &Asked<'_>) -> Option<String> {
+        let what = match (self.caller, self.is_admitted(asked.answer(&self.question()))) {
+            (_, None) => "could not be tested",
+            (Caller::Client, Some(false)) => "is closed to this host",
+            (Caller::Stranger, Some(true)) => "is open to this host",
+            (Caller::User, Some(true)) => "is open to this host's users",
+            _ => return None,
+        };
+        Some(format!("{}:{} {what}", self.target.name, self.port))
+    }
+}
+
+fn probes<'a>(cluster: &'a Cluster, host: &ClusterHost) -> Vec<Probe<'a>> {
+    let Some(place) = cluster.places.get(&host.name).filter(|_| host.has(ROLE)) else { return Vec::new() };
+    let next = &cluster.hosts[(place + 1) % cluster.hosts.len()];
+    let members = cluster.ensembles.values().flat_map(|it| &it.members).filter(|_| *place < MEMBER_TESTERS);
+    let targets = members.filter_map(|member| cluster.host(member.name.as_str())).chain([next]);
+    let targets: BTreeMap<_, _> = targets.map(|target| (&target.name, target)).collect();
+    let is_agent = cluster.roles_of(host).any(|role| role.runs_tasks());
+    let mut probes = Vec::new();
+    for target in targets.into_values().filter(|target| target.name != host.name) {
+        for filtered in cluster.filtered_ports(target) {
+            let Some(port) = filtered.testable() else { continue };
+            let mut probe = |caller| probes.push(Probe { target, port, caller });
+            if !filtered.admits(host) {
+                probe(Caller::Stranger);
+            } else if filtered.is_used_by(host) {
+                probe(Caller::Client);
+                if is_agent && filtered.is_root_only_on(host) {
+                    probe(Caller::User);
+                }
+            }
+        }
+    }
+    probes
+}
+
+pub(super) fn questions(cluster: &Cluster, host: &ClusterHost) -> Vec<Question> {
+    probes(cluster, host).iter().map(Probe::question).collect()
+}
+
+pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
+    // A host outside the run may be down, which would look like a rejection.
+    let present: BTreeSet<_> = proof.hosts.iter().map(|asked| &asked.host.name).collect();
+    let of_host = |asked: &Asked<'_>| {
+        let mut probes = probes(proof.cluster, asked.host);
+        probes.retain(|probe| present.contains(&probe.target.name));
+        probes.first()?;
+        let finding = |ok, seen: String| Finding::proof(CHECK.name, Some(&asked.host.name), ok, seen);
+        let problems: Vec<String> = probes.iter().filter_map(|probe| probe.problem(asked)).collect();
+        if !problems.is_empty() {
+            return Some(finding(false, few(&problems)));
+        }
+        let admitted = probes.iter().filter(|probe| probe.caller == Caller::Client).count();
+        let rejected = probes.len() - admitted;
+        Some(finding(
+            true,
+            format!("{} admitted and {rejected} rejected, as declared", quantity(admitted, "connection")),
+        ))
+    };
+    proof.hosts.iter().filter_map(of_host).collect()
+}
