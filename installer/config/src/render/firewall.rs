@@ -55,9 +55,9 @@ fn table(cluster: &Cluster, host: &ClusterHost, all: &[FilteredPort<'_>]) -> Str
     let mut own = cluster.filtered_ports(host);
     own.sort_by_key(|port| (port.ports, port.protocol));
     let mut sets: BTreeSet<&str> = own.iter().flat_map(|port| &port.roles).copied().collect();
+    sets.extend(own.iter().filter(|port| port.binds_one_address).map(|port| port.role.name.as_str()));
     let closed = own.iter().filter(|port| !port.admits_local_tasks);
-    let mut chains =
-        chain("local_tasks", closed.map(|port| format!("{} {REJECT}", matching(port))).collect());
+    let mut chains = chain("local_tasks", closed.map(rejection).collect());
     chains += &chain("input", input(host, &own));
     if cluster.roles_of(host).any(|role| role.runs_tasks()) {
         let closed = all.iter().filter(|port| !port.admits_remote_tasks);
@@ -91,9 +91,17 @@ fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
         let networks = (!port.networks.is_empty()).then(|| format!("{{ {} }}", commas(&port.networks)));
         let sources = port.roles.iter().map(|role| format!("@role_{role}")).chain(networks);
         rules.extend(sources.map(|source| format!("{} ip saddr {source} accept", matching(port))));
-        rules.push(format!("{} {REJECT}", matching(port)));
+        rules.push(rejection(port));
     }
     rules
+}
+
+fn rejection(port: &FilteredPort<'_>) -> String {
+    match port.binds_one_address {
+        // The role's set stands for the host's own address, so that hosts can share the rules.
+        true => format!("ip daddr @role_{} {} {REJECT}", port.role.name, matching(port)),
+        false => format!("{} {REJECT}", matching(port)),
+    }
 }
 
 /// Rejects connections to `ports` on the other hosts, which would take them for the agent's own.

@@ -28,6 +28,8 @@ pub struct FilteredPort<'a> {
     pub networks: Vec<Ipv4Net>,
     pub admits_local_tasks: bool,
     pub admits_remote_tasks: bool,
+    /// Whether other programs may use the port on the host's other addresses.
+    pub binds_one_address: bool,
     is_incidental: bool,
 }
 
@@ -105,6 +107,7 @@ impl Cluster {
                     networks: Ipv4Net::aggregate(&networks),
                     admits_local_tasks: admits(Client::LocalTasks) || admits(Client::Tasks),
                     admits_remote_tasks: admits(Client::Tasks),
+                    binds_one_address: port.listen_only && !host.listen.is_unspecified(),
                     is_incidental: index >= role.ports.len(),
                 });
             }
