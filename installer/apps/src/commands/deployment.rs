@@ -184,7 +184,14 @@ impl Deployment {
             let why = "the app's Marathon group changed while the update was being prepared";
             return Ok(Outcome::failed(id, Explanation::new(why, "run the command again")));
         };
-        let response = self.request(session, app.is_deploying(), &calls)?;
+        let mut response = self.request(session, app.is_deploying(), &calls)?;
+        if update.leaves_outdated_tasks() {
+            match session.marathon.change(session.hosts, &Call::restart(id, false), self.until) {
+                // The update's own deployment has not finished, which the first poll reports as a timeout.
+                Err(error) if error.is_locked() && self.options.waits => {}
+                restarted => response = restarted?,
+            }
+        }
         let version = response["version"].as_str().map(ToOwned::to_owned);
         self.replaced.insert(id.clone(), Replaced { before: update.current.clone(), version });
         Ok(Outcome { changes, ..accepted(session, id) })
@@ -298,9 +305,6 @@ fn calls(
     };
     let Some(change) = change else { return Ok(None) };
     calls.push(change);
-    if update.leaves_outdated_tasks() {
-        calls.push(Call::restart(&update.wanted.id(), false));
-    }
     Ok(Some(calls))
 }
 
