@@ -123,7 +123,7 @@ fn apps_are_launched_after_the_apps_and_groups_that_they_depend_on() {
         ["/shop/db/main", "/free", "/shop/db/copy", "/shop/web/eu/a", "/shop/db2/report", "/last"]
     );
     let cycle = order(json!([app("a", &["/b"]), app("b", &["/a"]), app("c", &[])])).unwrap_err();
-    assert!(cycle.to_string().contains("dependency cycle: /a, /b\n"), "{cycle}");
+    assert!(cycle.to_string().ends_with("dependency cycle: /a, /b"), "{cycle}");
 }
 
 #[test]
