@@ -161,6 +161,7 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
         start::check_signature(&place, old.as_ref(), signer.as_ref())?;
         signer.iter().try_for_each(Signer::try_signing)?;
         start::warn(&builder, observe);
+        run.warn_of_found_packages(observe);
         run.build(observe)?;
         run.warn_of_reused_names(observe)?;
         run.publish()?;

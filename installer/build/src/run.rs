@@ -19,7 +19,7 @@ use super::sign::Signer;
 use super::{
     BuildError, BuildEvent, Reason, Request, Summary, finished_build, header, lint, schedule, space, tools,
 };
-use model::diagnostic::Explain as _;
+use model::diagnostic::{Explain as _, Explanation, commas};
 use model::{Nevra, PackageName};
 use repository::{Manifest, PackageSet, RepositoryError};
 
@@ -245,6 +245,26 @@ impl<'a> Run<'a> {
             lint: fs_err::read_to_string(lint_file(&set.directory, package)).ok(),
             environment: None,
         })
+    }
+
+    /// Lists the packages that the new signatures will cover although this run does not build them.
+    pub(super) fn warn_of_found_packages(&self, observe: &(dyn Fn(BuildEvent) + Sync)) {
+        let RunContext { place, release, signer, old, .. } = &self.setting;
+        let is_found = |package: &&PackageName| match self.todo.get(*package) {
+            Some(due) => self.finished(due.job).is_some(),
+            None => old.is_some_and(|set| set.manifest.builds.contains_key(*package)),
+        };
+        let found = commas(release.packages.keys().filter(is_found));
+        if signer.is_some() && !found.is_empty() {
+            let cause = format!(
+                "signing packages found in {}, and not built by this run: {found}",
+                place.directory_above()
+            );
+            let help = "Anyone who can write to that directory, or to its CI cache, controls what is signed. If it is \
+                 not private, build into an empty one.";
+            let message = Explanation::new(cause, help).to_string();
+            observe(BuildEvent::Warning { message });
+        }
     }
 
     /// Warns about each new RPM that would replace a published one with the same name but different contents.

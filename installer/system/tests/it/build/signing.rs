@@ -20,6 +20,7 @@ fn a_key_that_expires_soon_is_warned_of_and_republished_when_it_is_extended() {
     for options in [&["--check"][..], &[]] {
         let warnings = sign(&tool, &keys, key, options).ended(0).warnings();
         assert!(warnings.contains(&extend), "{options:?}: {warnings}");
+        assert!(!warnings.contains("not built by this run"), "{warnings}");
     }
     let expiring = published();
 
@@ -27,6 +28,7 @@ fn a_key_that_expires_soon_is_warned_of_and_republished_when_it_is_extended() {
     let extended = sign(&tool, &keys, key, &[]).ended(0);
     assert_eq!(extended.names("package-unchanged"), ["base", "top"]);
     assert!(!extended.warnings().contains(&extend), "{}", extended.stdout);
+    assert!(extended.warnings().contains("not built by this run: base, top"), "{}", extended.stdout);
     assert_ne!(published(), expiring);
     assert_eq!(published(), keys.gpg(&["--armor", "--export", key]).stdout);
     assert!(!sign(&tool, &keys, key, &[]).ended(0).stdout.contains("\"published\""));
