@@ -13,7 +13,7 @@ use secrecy::SecretString;
 use super::authority::{self, Authority, CA_NAME_SUFFIX, Pair};
 use super::certificate::{self, Subject};
 use super::pem::{key_to_pem, read_certificate, read_key, to_pem};
-use super::revoked::Copies;
+use super::revoked::{Copies, serial, serials};
 use super::{Access, TlsError, addresses, names};
 use crate::drafts::Draft;
 use crate::inventory::TlsGenerate;
@@ -49,7 +49,12 @@ pub(super) fn load(
         Some((role.name.clone(), name.to_string()))
     });
     let (member_names, copies, drafts) = (member_names.collect(), Copies::new(dir), Vec::new());
-    let mut directory = Directory { settings, now, member_names, copies, drafts, used: Vec::new() };
+    let list_file = dir.join("revoked.crl");
+    let kept_list = model::text::decode_armoured(fs_err::read(&list_file).unwrap_or_default());
+    // Clusters that share the directory list each other's certificates.
+    let is_shared = cluster.shared.iter().any(|shared| matches!(shared.kept, Kept::Certificates));
+    let revoked = serials(&kept_list).filter(|_| !is_shared).unwrap_or_default();
+    let mut directory = Directory { settings, now, member_names, copies, drafts, revoked, used: Vec::new() };
     // Collect the CAs in order of their names. The operator selects the issuing CA by reordering `[tls] authorities`,
     // and that must not change the CA bundle on the hosts.
     let mut all = BTreeMap::new();
@@ -75,7 +80,7 @@ pub(super) fn load(
         }
     }
     directory.copies.revoke(cluster, (authority, directory.key_path()), &directory.used, now)?;
-    records.extend(signed_list(&dir.join("revoked.crl"), cluster, access));
+    records.extend(signed_list(&list_file, &kept_list, cluster, access));
     if access != Access::Issue {
         return Ok(());
     }
@@ -140,10 +145,9 @@ fn prefix_of(authority: &str) -> String {
 
 /// Uses `file` as a cache of the signed certificate revocation list (CRL). A machine without the CA key cannot sign the
 /// CRL, so it reads the CRL from this file. Returns a pending write if the file is out of date.
-fn signed_list(file: &Utf8Path, cluster: &mut Cluster, access: Access) -> Option<Draft> {
-    let kept = model::text::decode_armoured(fs_err::read(file).unwrap_or_default());
-    if cluster.accepts_list(&kept) {
-        cluster.take_list(&kept);
+fn signed_list(file: &Utf8Path, kept: &[u8], cluster: &mut Cluster, access: Access) -> Option<Draft> {
+    if cluster.accepts_list(kept) {
+        cluster.take_list(kept);
     } else if access == Access::Offline && cluster.unsigned.is_some() {
         cluster.revoked = None;
     }
@@ -158,6 +162,8 @@ struct Directory<'a> {
     member_names: Vec<(RoleName, String)>,
     copies: Copies,
     drafts: Vec<Draft>,
+    /// The serial numbers that earlier runs have revoked.
+    revoked: BTreeSet<String>,
     /// The host certificates that are in use. This includes certificates that this run replaces, because services keep
     /// using those until they restart.
     used: Vec<X509>,
@@ -240,6 +246,8 @@ impl Directory<'_> {
         let others = others.into_iter().map(|(_, name)| name.clone()).collect();
         let others = Subject { names: others, addresses: Vec::new() };
         let found = match (read_key(&key)?, read_certificate(&pem)?) {
+            // A host that is added again may have been removed because its key leaked.
+            (_, Some(old)) if access == Access::Issue && self.revoked.contains(&serial(&old)?) => None,
             (Some(key), Some(certificate)) => Some(Pair { certificate, key }),
             _ => None,
         };

@@ -186,12 +186,16 @@ fn certificates_without_a_host_are_revoked() {
     assert!(!list.contains(&serial(&bench, "m")));
     assert_eq!(list, revoked(&bench, &bench.issue(later(22 * 24))), "equal lists have equal texts");
     assert_eq!(list, revoked(&bench, &bench.load(Access::Read, later(22 * 24)).unwrap().0));
-    // The certificate of a host that left the inventory is revoked until the host returns.
+    // The certificate of a host that left the inventory stays revoked when the host returns.
     let agent = serial(&bench, "a.example.com");
     bench.address = 0;
     assert!(revoked(&bench, &bench.issue(later(22 * 24))).contains(&agent));
     bench.address = 4;
-    assert!(!revoked(&bench, &bench.issue(later(22 * 24))).contains(&agent));
+    let key = fs_err::read(bench.path("tls/a.example.com.key")).unwrap();
+    // By now it is also due for a renewal, which would not revoke it.
+    let list = revoked(&bench, &bench.issue(later(45 * 24)));
+    assert!(list.contains(&agent) && !list.contains(&serial(&bench, "a.example.com")), "{list}");
+    assert!(fs_err::read(bench.path("tls/a.example.com.key")).unwrap() != key);
     // Expired certificates need no entry.
     assert!(!revoked(&bench, &bench.issue(later(60 * 24))).contains(&old));
 }

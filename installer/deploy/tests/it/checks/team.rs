@@ -153,3 +153,14 @@ fn what_issues_no_certificate_needs_no_key_of_the_authority() {
         "{refusals:?}"
     );
 }
+
+#[test]
+fn clusters_that_share_a_directory_keep_the_certificates_that_the_other_revokes() {
+    let operator = Operator::new();
+    let run = |name: &str| operator.run_of(0, inventory(name, BOTH).replace("m1", name)).saved();
+    run("production");
+    let certificate = fs_err::read(operator.file("tls/production.pem")).unwrap();
+    assert_eq!(run("staging").cluster.revoked_hosts.len(), 1);
+    run("production");
+    assert!(fs_err::read(operator.file("tls/production.pem")).unwrap() == certificate);
+}
