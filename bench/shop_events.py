@@ -107,7 +107,6 @@ class Events:
         self.run("apply", "--yes")
         hosts.pop()
         self.run("apply", "--yes")
-        self.shop.on("master-1", f"/usr/local/libexec/calico-mesos-install/forget-host {spare['name']}")
         return "back to two agents"
 
     def edit(self) -> str:

@@ -159,8 +159,8 @@ pub struct RoleSetting {
     /// applied once the unit is healthy. A rollback leaves such a setting unchanged.
     #[serde(default)]
     pub stored_by_unit: bool,
-    /// A role whose units must have started or restarted on all hosts before the setting is applied. If this key is
-    /// set, the setting is applied after the host's own units have started, instead of before this unit starts.
+    /// A role whose units must have started, restarted or stopped on all hosts before the setting is applied. If this
+    /// key is set, the setting is applied after the host's own units have started, instead of before this unit starts.
     pub after: Option<Spanned<RoleName>>,
     /// Whether the running service can undo the setting at any time, for example if the setting is a cleanup of
     /// leftovers that can reappear. If so, a wrong value at the end of a run is not a failure, and the next run

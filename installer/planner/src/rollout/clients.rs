@@ -25,18 +25,22 @@ impl Work<'_> {
             if settings.is_empty() || has_new_clients() {
                 continue;
             }
-            // Find the graph nodes that stop a client of the service. Waiting for them cannot deadlock, because they
-            // are the first nodes on their hosts and wait for nothing.
-            let stops_client = |id: &NodeId| {
-                let node = &self.graph.nodes[*id];
-                let mut lost =
-                    self.hosts[node.host].desired.left.iter().filter(|unit| !unit.quorum && is_client(unit));
-                lost.any(|unit| self.steps(node).any(|step| stops(step, &unit.name)))
-            };
-            let stopping: Vec<NodeId> = (0..self.graph.nodes.len()).filter(stops_client).collect();
+            let stopping = self.stopping(is_client);
             let gate = (!stopping.is_empty()).then(|| self.graph.gate(stopping, Opens::Done(STILL_USED)));
             self.graph.add_gates(&settings, gate);
         }
+    }
+
+    /// The nodes that stop such a unit on a host that has lost its role. Waiting for them cannot deadlock, because they
+    /// are the first nodes on their hosts and wait for nothing.
+    pub(super) fn stopping(&self, is_it: impl Fn(&ManagedUnit) -> bool) -> Vec<NodeId> {
+        let stops_one = |id: &NodeId| {
+            let node = &self.graph.nodes[*id];
+            let mut lost =
+                self.hosts[node.host].desired.left.iter().filter(|unit| !unit.quorum && is_it(unit));
+            lost.any(|unit| self.steps(node).any(|step| stops(step, &unit.name)))
+        };
+        (0..self.graph.nodes.len()).filter(stops_one).collect()
     }
 
     fn steps(&self, node: &Node) -> impl Iterator<Item = &Step> {

@@ -151,10 +151,11 @@ impl Work<'_> {
         self.graph.add_gates(&[id], gate);
     }
 
-    /// Makes each setting that names a role in its `after` key wait until that role's units are healthy on all hosts.
+    /// Makes each setting that names a role in its `after` key wait until that role's units are healthy on all hosts,
+    /// and have stopped on those that lose the role.
     pub(super) fn settings_after_roles(&mut self) {
         for (id, role) in std::mem::take(&mut self.waiting) {
-            let nodes = self.of_role(&role, SETTLING);
+            let nodes = [self.of_role(&role, SETTLING), self.stopping(|unit| unit.role == role)].concat();
             let gate = (!nodes.is_empty()).then(|| self.graph.gate(nodes, Opens::Done(NOT_SET)));
             self.graph.add_gates(&[id], gate);
         }

@@ -459,3 +459,23 @@ fn no_function_of_the_library_replaces_another() {
         }
     }
 }
+
+#[test]
+fn only_the_records_of_the_clusters_own_former_agents_are_to_be_deleted() {
+    const LISTED: &str = "agent-1 (172.24.160.102)";
+    let services = Services::new(Form::Recorded, Vec::new());
+    for (inputs, in_earlier_run, runs, expected) in [
+        ("RETIRED_HOSTS=agent-1", "", true, LISTED),
+        ("DELETED_HOSTS=agent-1", "", true, LISTED),
+        ("", "172.24.160.102 agent-1", false, LISTED),
+        ("", "172.24.160.102 agent-1", true, "none"),
+        ("", "172.24.160.102 agent-10", false, "none"),
+        ("CALICO_HOSTS='agent-1 172.24.160.102'", "172.24.160.102 agent-1", false, "none"),
+    ] {
+        let record = json!(format!("{in_earlier_run}\n"));
+        let host =
+            format!("still_runs() {{ {runs}; }}\nwritten_before() {{ echo '{record}' | grep -oE \"$1\"; }}");
+        let read = script("etcd/former-agents.read", &format!("{inputs}\n{host}"));
+        assert_eq!(services.ask(&read).unwrap(), expected, "{inputs} {in_earlier_run} {runs}");
+    }
+}

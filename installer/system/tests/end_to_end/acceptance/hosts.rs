@@ -34,7 +34,7 @@ pub(super) fn remove_masters(lab: &mut Lab) {
     assert_eq!(lab.zookeeper_state("master-1"), "standalone");
 }
 
-/// The three steps of docs/members.md, for the agent with more tasks.
+/// The steps of docs/members.md, for the agent with more tasks.
 pub(super) fn remove_agent(lab: &mut Lab) {
     let agent = ["agent-1", "agent-2"].into_iter().max_by_key(|agent| lab.tasks_on(agent).len()).unwrap();
     let tasks = lab.tasks().len();
@@ -43,9 +43,9 @@ pub(super) fn remove_agent(lab: &mut Lab) {
     assert_nothing_runs(lab, agent);
     lab.remove_hosts(&[agent]);
     lab.apply().exit(0);
-    lab.on("master-1", &format!("/usr/local/libexec/calico-mesos-install/forget-host {agent}"));
     lab.await_tasks(tasks);
-    lab.run("verify", &[]).exit(0);
+    let verified = lab.run("verify", &[]).exit(0).to_string();
+    assert!(!verified.contains("Calico still has records"), "{verified}");
 }
 
 pub(super) fn reset(lab: &mut Lab) {

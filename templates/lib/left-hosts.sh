@@ -1,0 +1,34 @@
+# shellcheck shell=bash disable=SC2154 # the library and the scripts' inputs set these variables
+# Hosts that have left Calico, as an etcd member sees them. $RETIRED_HOSTS are in the inventory, and are neither agents nor nodes.
+
+# still_runs ADDRESS [PORT]: whether the host has an agent on Mesos' default port, or is up and connected to this local port.
+# BIRD is not probed: a second connection from a peer's address resets its BGP session.
+still_runs() {
+    local error
+    # shellcheck disable=SC2016 # the inner shell expands it
+    error=$(LC_ALL=C timeout 4 bash -c ': <>"/dev/tcp/$0/5051"' "$1" 2>&1) && return
+    # The connections of a dead host stay listed for minutes.
+    [[ $error == *refused* && -n ${2-} && $(ss -tn state established "sport = :$2" dst "$1") == *"$1"* ]]
+}
+
+# former_hosts LINES: prints `NAME ADDRESS` for those of `left_records` that this cluster has had. Other nodes may share its etcd.
+former_hosts() {
+    local name address
+    # Each probe takes processes, so the next run gets the rest of a long list.
+    printf '%s\n' "$1" | head -n 100 | while read -r name address _; do
+        [ -n "$name" ] || continue
+        # The `left-hosts` check refuses to revoke the certificate of a running host, unless the operator means to lock it out.
+        if [[ " $RETIRED_HOSTS $DELETED_HOSTS " == *" $name "* ]]; then
+            echo "$name $address"
+        elif [ -n "$(written_before "$address ${name}[ \\\"]")" ]; then
+            still_runs "$address" "${MEMBER##*:}" || echo "$name $address" &
+        fi
+    done | sort
+}
+
+# is_retiring ENDPOINT USER ROLES: whether an etcd user that is no longer wanted must stay until its host has stopped its node.
+# The setting `former-agents` deletes it then.
+is_retiring() {
+    [[ " $RETIRED_HOSTS " == *" $2 "* && " $wanted " != *" $2 "* && $3 != *'"role":"root"'* ]] &&
+        ask_etcd "$1/v2/keys/calico/bgp/v1/host/$2" >/dev/null
+}
