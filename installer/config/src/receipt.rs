@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::desired::SystemSetting;
 use model::{
     Digest, Format, HostName, HostPath, Interned, KeyFingerprint, LaterFormat, Nevra, PackageName, RoleName,
-    RunName, SettingName, UnitName, Version,
+    RunName, SettingName, UnitName, VarName, Version,
 };
 use policy::Applied;
 
@@ -110,6 +110,9 @@ pub struct Receipt {
     /// The values of the settings that the tool stored inside services rather than in files, by setting name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub settings: BTreeMap<SettingName, String>,
+    /// The digests of the values that the secrets file has given each secret on this host, oldest first.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<VarName, Vec<Digest>>,
     /// The netgroups and networks that the tool applied from the inventory. Only the host that applies the network
     /// policy records them. The tool never removes a netgroup or network that is not recorded here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -154,6 +157,7 @@ impl Receipt {
             data: BTreeMap::new(),
             mounts: BTreeMap::new(),
             settings: BTreeMap::new(),
+            secrets: BTreeMap::new(),
             policy_groups: Applied::new(),
             blocks: Vec::new(),
             system: Vec::new(),
@@ -172,6 +176,19 @@ impl Receipt {
     /// false for a file that already had the desired content before the tool first ran.
     pub fn wrote(&self, path: &HostPath) -> bool {
         self.files.contains_key(path) && !self.found_files.contains(path)
+    }
+
+    /// Records the current value of a secret.
+    pub fn add_secret(&mut self, name: &VarName, value: &str) {
+        let (history, digest) = (self.secrets.entry(name.clone()).or_default(), Digest::of(value));
+        history.retain(|earlier| *earlier != digest);
+        history.push(digest);
+    }
+
+    /// Whether a secret had this value before a later run replaced it.
+    pub fn has_replaced(&self, name: &VarName, value: &str) -> bool {
+        let history = self.secrets.get(name).and_then(|history| history.split_last());
+        history.is_some_and(|(_, earlier)| earlier.contains(&Digest::of(value)))
     }
 
     /// Merges this receipt with `other`. A run moves the host from the state in one receipt to the state in the other,

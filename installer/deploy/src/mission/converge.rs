@@ -21,6 +21,7 @@ impl Mission for Converge<'_> {
         Switches {
             leaves_hosts_out: true,
             explains_updates: true,
+            can_be_strict: true,
             can_be_taken_back: true,
             finishes_interrupted_runs: true,
             ..Switches::default()

@@ -50,6 +50,12 @@ impl Restore<'_> {
         run.input().cluster.hosts.iter().filter_map(refusal).collect()
     }
 
+    fn full_disks(&self, host: &mut HostRun<'_>) -> Vec<Finding> {
+        let Some(demand) = self.restoration.demand(host.resolved) else { return Vec::new() };
+        let answers = host.answers_to(&[demand.question()]);
+        answers.iter().flat_map(|answer| demand.findings(host.name(), answer)).collect()
+    }
+
     /// Finds former members of replicated services, such as ZooKeeper, that are still running. A former member is one
     /// that the backup lists but that is not part of this run. It counts as running if a current member or an agent can
     /// connect to its port.
@@ -134,10 +140,13 @@ impl Mission for Restore<'_> {
             findings.extend(restoration.namesake(&run.all_facts()));
         }
         if !run.skips("membership") {
-            findings.extend(restoration.other_ensembles(&run.all_facts()));
+            findings.extend(restoration.membership(&run.all_facts()));
         }
         if !run.skips("left-members") {
             findings.extend(self.running_former_members(run));
+        }
+        if !run.skips("disk-space") {
+            findings.extend(run.on_all(|host| self.full_disks(host))?.into_iter().flatten());
         }
         for host in &mut run.hosts {
             if let Ok(connected) = &mut host.connection {

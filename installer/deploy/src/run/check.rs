@@ -10,7 +10,7 @@ use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use facts::finding::{Finding, Level};
 use facts::{FactsQuery, NewPackage, Question, problems};
-use planner::checks::{self, Input, Subject, Surroundings};
+use planner::checks::{self, Input, Subject, Surroundings, frameworks};
 use planner::plan::{HostPlan, PlanError};
 use repository::{PackageSet, VerifiedPackages};
 
@@ -83,8 +83,24 @@ impl Run<'_> {
             true => self.leave_out(findings, operator)?,
             false => self.all_or_nothing(findings, operator)?,
         }
-        let findings = [self.threatened_volumes(mission)?, self.refused_drains()?].concat();
+        let findings =
+            [self.threatened_volumes(mission)?, self.killed_tasks(mission)?, self.refused_drains()?].concat();
         self.all_or_nothing(findings, operator)
+    }
+
+    /// Lists the tasks of other frameworks that the plans kill. A skipped check still lists them, as warnings.
+    fn killed_tasks(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
+        let (cluster, switches) = (self.options.cluster, mission.switches());
+        if switches.ends_tasks || !self.hosts.iter().any(HostRun::is_busy) {
+            return Ok(Vec::new());
+        }
+        let is_strict = cluster.rollout.strict && switches.can_be_strict && !self.skips(frameworks::CHECK);
+        let findings = self.on_all(|host| {
+            let question = frameworks::question(cluster, &host.subject()?)?;
+            let answer = host.answers_to(&[question]).pop()?;
+            Some(frameworks::findings(cluster, &host.subject()?, &answer, is_strict))
+        })?;
+        Ok(findings.into_iter().flatten().flatten().collect())
     }
 
     /// Excludes from the run each host for which `findings` report more than a warning. Refuses the whole run instead

@@ -16,6 +16,7 @@ use config::receipt::Receipt;
 use config::resolve::Cluster;
 use facts::history::{StoredRecord, digest_of_members};
 use facts::{Facts, FactsQuery, Question};
+use planner::checks::record_secrets;
 use planner::plan::{self, HostPlan};
 
 /// The maximum number of times that a host's state is checked after execution. The limit keeps a service that fails
@@ -145,19 +146,19 @@ impl Confirm<'_> {
         let Some(receipt) = self.mission.receipt(&self.cluster.name, target, facts) else { return Ok(()) };
         let origin = self.mission.origin(&target.desired.host).unwrap_or(&self.cluster.origin);
         let before = facts.receipt.as_ref();
-        let is_of_other_origin = before.is_some_and(|before| before.origin != *origin);
-        // Compare the old and new receipts without their `origin` (the tool version and input digest). A change of
-        // origin alone does not warrant a run record for `rollback`.
+        // Compare the receipts before updating the origin and the history of secrets, which alone do not warrant a run
+        // record for `rollback`.
         let earlier = before.map_or(origin, |before| &before.origin).clone();
         let mut receipt = Receipt { members: Some(self.members), origin: earlier, ..receipt };
         let is_new = before != Some(&receipt);
         receipt.origin = origin.clone();
+        record_secrets(&mut receipt, self.cluster, &target.desired);
         // If the run changed the host, the receipt on the host is still the one that was stored before the changes, and
         // is marked as unconfirmed. Replace that receipt, even if its contents are otherwise the same.
         let has_record = is_new || changes > 0;
         if has_record {
             host.keep_with_next_change(&receipt)?;
-        } else if is_of_other_origin {
+        } else if before != Some(&receipt) {
             host.keep(&receipt)?;
         }
         // Also put the new receipt into the host's cached `facts`, because the run's next plan is computed from them.

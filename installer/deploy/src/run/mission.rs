@@ -59,6 +59,8 @@ pub struct Switches {
     pub installs: bool,
     /// Whether the command kills Mesos tasks on purpose. If so, agents are not drained beforehand.
     pub ends_tasks: bool,
+    /// Whether `[rollout] strict` refuses to kill the tasks of other frameworks.
+    pub can_be_strict: bool,
     /// Whether a package may be missing on the operator's machine, provided that it has already been uploaded to the
     /// host that needs it.
     pub takes_uploaded: bool,
@@ -73,6 +75,7 @@ impl Default for Switches {
             finishes_interrupted_runs: false,
             installs: true,
             ends_tasks: false,
+            can_be_strict: false,
             takes_uploaded: false,
         }
     }

@@ -7,6 +7,7 @@ use model::RoleName;
 use super::host_run::UNKNOWN_REMEDY;
 use super::{HostRun, Run};
 use facts::finding::{Finding, Level};
+use planner::checks::UNKNOWN;
 use planner::plan;
 
 impl Run<'_> {
@@ -30,7 +31,7 @@ impl Run<'_> {
         self.hosts.iter().filter_map(|host| {
             let facts = host.facts()?;
             let all: Vec<String> = host.unknown.iter().cloned().chain(facts.all_unknown()).collect();
-            let finding = || Finding::new("unknown", Some(host.name()), Level::Warned, all.join("; "));
+            let finding = || Finding::new(UNKNOWN, Some(host.name()), Level::Warned, all.join("; "));
             (!all.is_empty()).then(|| finding().with_remedy(UNKNOWN_REMEDY))
         })
     }

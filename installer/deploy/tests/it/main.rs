@@ -28,6 +28,7 @@ mod scripts;
 mod set_aside;
 mod shuffle;
 mod simulator;
+mod strict;
 mod system;
 mod taking_back;
 mod unfinished;

@@ -181,3 +181,19 @@ fn a_killed_reboot_is_completed_by_the_next_and_ends_no_task() {
     assert!(steps > 3 * before.len(), "each host is patched, reboots and is waited for: {steps}");
     assert!(site.bench.hosts.all().all(|host| host.boots == 1));
 }
+
+#[test]
+fn the_manuals_condition_tells_a_missing_plugin_from_a_needed_reboot() {
+    let manual = include_str!("../../../../docs/maintenance.md");
+    let line = manual.lines().find(|line| line.contains("needs-restarting")).unwrap();
+    let condition = line.split('\'').nth(1).unwrap();
+    for (dnf, status) in [
+        ("echo Reboot is required; return 1", 0),
+        ("echo Reboot should not be necessary", 1),
+        ("echo No such command >&2; return 1", 2),
+    ] {
+        let script = format!("dnf() {{ {dnf}; }}\n{condition}");
+        let output = std::process::Command::new("bash").args(["-c", &script]).output().unwrap();
+        assert_eq!(output.status.code(), Some(status), "{dnf}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Backups and restores on hosts in memory, with the built-in roles.
 
 mod copies;
+mod refusals;
 mod volumes;
 
 use std::cell::Cell;

@@ -17,8 +17,9 @@ const PREFIX: std::ops::Range<usize> = 345..500;
 const SET_ID: u32 = 0o6000;
 
 /// Reads one gzipped tarball of a backup to its end. Fails unless the tarball contains only files, directories and
-/// symlinks that stay inside the target directory.
-pub(super) fn check(part: impl BufRead) -> io::Result<()> {
+/// symlinks that stay inside the target directory. Returns the size of its files.
+pub(super) fn check(part: impl BufRead) -> io::Result<u64> {
+    let mut total = 0_u64;
     let mut archive = tar::Archive::new(MultiGzDecoder::new(part));
     archive.set_ignore_zeros(true);
     // Raw mode exposes every header, including extension headers. This lets us reject extensions that the `tar` on a
@@ -26,6 +27,7 @@ pub(super) fn check(part: impl BufRead) -> io::Result<()> {
     for entry in archive.entries()?.raw(true) {
         let mut entry = entry?;
         let (header, size) = (entry.header().clone(), entry.size());
+        total = total.saturating_add(size);
         let path = header.path_bytes();
         stays_inside(&path)?;
         // Python's tar reader treats this header field as a prefix of the path, as in the ustar format, so check it
@@ -44,7 +46,7 @@ pub(super) fn check(part: impl BufRead) -> io::Result<()> {
             _ => return Err(refusal(&path, "is a special file, a hard link or a setuid or setgid program")),
         }
     }
-    Ok(())
+    Ok(total)
 }
 
 fn stays_inside(path: &[u8]) -> io::Result<()> {

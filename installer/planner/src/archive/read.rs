@@ -25,6 +25,8 @@ pub struct Archive {
     pub whole: Section,
     /// The content and digest of each part, in the order of `manifest.parts`.
     contents: Vec<(Section, Digest)>,
+    /// The unpacked size of each part, by its name.
+    pub(crate) unpacked: BTreeMap<String, u64>,
 }
 
 impl Archive {
@@ -86,15 +88,16 @@ impl Archive {
         take_verified(MANIFEST)?;
         let manifest: Manifest =
             serde_json::from_slice(&text).map_err(|error| Flaw::Altered(format!("{MANIFEST}: {error}")))?;
-        let mut contents = Vec::new();
+        let (mut contents, mut unpacked) = (Vec::new(), BTreeMap::new());
         for part in manifest.parts.iter().map(Part::name) {
             let (content, digest) = take_verified(&part)?;
-            paths::check(content.buffered()).map_err(|cause| Flaw::Unsafe { part, cause })?;
+            let checked = paths::check(content.buffered());
+            unpacked.insert(part.clone(), checked.map_err(|cause| Flaw::Unsafe { part, cause })?);
             contents.push((content, digest));
         }
         match entries.into_keys().next() {
             Some(name) => Err(Flaw::Altered(format!("unexpected entry `{name}`"))),
-            None => Ok(Self { manifest, size, whole, contents }),
+            None => Ok(Self { manifest, size, whole, contents, unpacked }),
         }
     }
 }

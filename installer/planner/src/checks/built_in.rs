@@ -1,8 +1,9 @@
 //! The table of the built-in checks, which apply to every host regardless of its roles.
 
 use super::{
-    Check, Input, Problem, downgrade, firewall, flags, host, identity, images, left_out, membership, mounts,
-    other_clusters, peers, policy, ports, remaining, restore, secrets, security, tls, transaction, update,
+    Check, Input, Problem, downgrade, firewall, flags, frameworks, host, identity, images, left_out,
+    membership, mounts, other_clusters, peers, policy, ports, remaining, restore, secrets, security, tls,
+    transaction, update,
 };
 use facts::finding::{Finding, Level};
 
@@ -24,6 +25,8 @@ pub(super) enum Judge {
     Answers(fn(&Input<'_>) -> Vec<Problem>),
     /// The check has no code of its own, and only evaluates the `[[requires]]` entries in role files.
     Requirements,
+    /// The engine runs the check after the others, for `reboot` and `rollback` too.
+    Engine,
     /// The check uses the findings of all checks that ran before it.
     Findings(fn(&Input<'_>, &[Finding]) -> Vec<Problem>),
 }
@@ -277,6 +280,27 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "get the cluster's secrets file from a backup or from another operator",
         level: Level::Failed,
         judge: Judge::Facts(secrets::secrets),
+    },
+    BuiltIn {
+        name: "old-secrets",
+        about: "no secret returns to a value that an earlier run replaced (only a warning without `[rollout] \
+             strict`)",
+        looks_at: "the digests of earlier secrets in the host's receipt",
+        why: "the old value may have leaked",
+        remedy: "get the current secrets",
+        level: Level::Failed,
+        judge: Judge::Facts(secrets::old),
+    },
+    BuiltIn {
+        name: frameworks::CHECK,
+        about: "the run kills no task of a framework other than Marathon (only a warning without `[rollout] \
+             strict`)",
+        looks_at: "the tasks of each agent that the run restarts, drains or stops",
+        why: "a drain moves only Marathon's tasks, and a task without checkpointing does not survive its \
+             agent's restart",
+        remedy: "wait for the tasks to finish, or exclude their agents with `--limit`",
+        level: Level::Failed,
+        judge: Judge::Engine,
     },
     BuiltIn {
         name: "tls-authority",

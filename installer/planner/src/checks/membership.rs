@@ -1,14 +1,16 @@
 //! Checks of membership changes in running ensembles.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::registry::refuse_new_registry;
 use super::{Input, Problem, Subject};
 use crate::ensemble::{Refusal, Roster, in_receipt};
+use crate::plan::{Action, Step};
 use config::resolve::{Cluster, ListedMember};
-use config::roles::{PathRef, Role};
+use config::roles::{PathRef, Role, Where};
 use facts::finding::{Finding, Level};
 use facts::{Answer, Facts, Question};
-use model::diagnostic::{Spanned, commas};
+use model::diagnostic::{Spanned, commas, few};
 use model::{HostName, UnitName};
 
 impl Input<'_> {
@@ -29,10 +31,33 @@ pub(super) fn membership(input: &Input<'_>) -> Vec<Problem> {
         match problems.is_empty() {
             false => problems,
             true if roster.old().is_empty() => would_start_empty(input, roster),
-            true => roster.refusal().into_iter().map(failed).collect(),
+            true => {
+                roster.refusal().or_else(|| unsafe_new_log(input, roster)).into_iter().map(failed).collect()
+            }
         }
     };
     input.rosters().iter().flat_map(of_roster).collect()
+}
+
+/// Refuses what cannot accompany the growth of a single master, which starts a new replicated log.
+fn unsafe_new_log(input: &Input<'_>, roster: &Roster<'_>) -> Option<Refusal> {
+    let (role, single) = (roster.role, input.subject(&roster.discards_log()?.name)?);
+    // The new members need the new secret to work before the old member applies any setting. But only the old member
+    // knows the secret that it replaces.
+    let replaced_secret = |step: &Step| match &step.action {
+        Action::Set(set) if set.fingerprint && set.before.is_some() => {
+            role.units.iter().any(|unit| unit.name.value == set.unit).then(|| set.setting.clone())
+        }
+        _ => None,
+    };
+    let Some(setting) = single.plan.ok()?.steps.iter().find_map(replaced_secret) else {
+        return refuse_new_registry(input.cluster, &role.name);
+    };
+    Some(Refusal {
+        host: single.host.name.clone(),
+        seen: format!("cannot change {setting} while members join the only {}", role.name),
+        remedy: "Run `apply` without the new hosts in the inventory first, then add them.".to_owned(),
+    })
 }
 
 /// Reports ensembles whose current members differ from the inventory. Used by commands that cannot change membership.
@@ -94,15 +119,55 @@ fn would_start_empty(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem> {
     };
     let emptied = input.hosts.iter().find(was_member).map(|subject| {
         let seen = format!("all {role} members have lost their data, so the ensemble would start empty");
-        if ensemble.role.backup.as_ref().is_some_and(|backup| backup.omits.is_none()) {
+        if is_restorable(ensemble.role) {
             let remedy = "Run `restore` with a backup (docs/emergencies.md#erased-masters). To start without the \
                  data, pass `--skip-check membership`.";
             subject.problem(Level::Failed, seen, remedy)
         } else {
-            subject.warn(seen, "If you have a copy of the data, put it back before the run.")
+            let warning = || subject.warn(seen, "If you have a copy of the data, put it back before the run.");
+            refuse_new_registry(input.cluster, role).map_or_else(warning, failed)
         }
     });
-    former.chain(emptied).collect()
+    let problems: Vec<Problem> = former.chain(emptied).collect();
+    if problems.is_empty() { Vec::from_iter(all_replaced(input, ensemble.role)) } else { problems }
+}
+
+fn is_restorable(role: &Role) -> bool {
+    role.backup.as_ref().is_some_and(|backup| backup.omits.is_none())
+}
+
+/// Reports an ensemble whose members are all new, although installed hosts already use it.
+fn all_replaced(input: &Input<'_>, role: &Role) -> Option<Problem> {
+    let cluster = input.cluster;
+    let needs_it = |client: &Role| {
+        let mut needs =
+            client.needs.iter().filter(|need| need.on == Where::Cluster && need.containerizer.is_none());
+        needs.any(|need| need.role.value == role.name)
+    };
+    let is_client = |subject: &&Subject<'_>| {
+        let receipts = subject.facts.receipt.iter().filter(|receipt| receipt.cluster == cluster.name);
+        // An unconfirmed receipt has the roles and members of the last completed run, if there was one.
+        let completed = receipts.filter(|receipt| !receipt.unconfirmed || receipt.members.is_some());
+        completed
+            .flat_map(|receipt| &receipt.roles)
+            .filter_map(|name| cluster.roles.get(name.as_str()))
+            .any(needs_it)
+    };
+    let clients = few(input.hosts.iter().filter(is_client).map(|subject| &subject.host.name));
+    if clients.is_empty() {
+        return None;
+    }
+    if !is_restorable(role) {
+        return refuse_new_registry(cluster, &role.name).map(failed);
+    }
+    let seen = format!(
+        "all {} members are new and would start empty, but its data is in use on {clients}",
+        role.name
+    );
+    let remedy = "Run `restore` with a backup (docs/emergencies.md#on-new-hosts). If an old member still works, \
+         keep it in the inventory until new ones have joined. To start without the data, pass `--skip-check \
+         membership`.";
+    Some(Problem { host: None, level: Level::Failed, seen, remedy: remedy.to_owned() })
 }
 
 /// Reports running members of an ensemble whose data is not in the directory that the inventory configures. Such a
@@ -173,7 +238,7 @@ pub(super) fn questions(
     questions
 }
 
-/// Reports removed members that are still running.
+/// Reports removed members that are still running, or else those that could start again.
 pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
     let of_roster = |roster: &Roster<'_>| {
         let (role, asked) = (&roster.role.name, input.subject(&roster.old().first()?.name)?);
@@ -197,5 +262,28 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
         );
         (!running.is_empty()).then(|| asked.problem(Level::Failed, seen, remedy))
     };
-    input.rosters().iter().filter_map(of_roster).collect()
+    let rosters = input.rosters();
+    let running: Vec<Problem> = rosters.iter().filter_map(of_roster).collect();
+    if running.is_empty() { Vec::from_iter(may_return(input, &rosters)) } else { running }
+}
+
+/// Warns about removed members whose services the run cannot disable. Mesos masters do not list each other, so the
+/// other ensembles' lists stand for theirs.
+fn may_return(input: &Input<'_>, rosters: &[Roster<'_>]) -> Option<Problem> {
+    let is_absent = |known: &&ListedMember| !input.hosts.iter().any(|subject| known.is_on(subject.host));
+    let describe =
+        |known: &ListedMember| match rosters.iter().find_map(|roster| roster.name_at(&known.address)) {
+            Some(name) => format!("{name:.100} ({})", known.address),
+            None => known.address.clone(),
+        };
+    let absent: BTreeSet<String> =
+        rosters.iter().flat_map(Roster::leaving).filter(is_absent).map(describe).collect();
+    (!absent.is_empty()).then(|| Problem {
+        host: None,
+        level: Level::Warned,
+        seen: format!("the run removes members that it cannot stop: {}", few(&absent)),
+        remedy: "Keep these hosts down until their disks are erased. A master that returns with its old \
+             replicated log could form a second quorum."
+            .to_owned(),
+    })
 }

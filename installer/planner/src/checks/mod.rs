@@ -13,6 +13,7 @@ mod data_space;
 mod downgrade;
 mod firewall;
 mod flags;
+pub mod frameworks;
 mod host;
 mod identity;
 mod images;
@@ -25,6 +26,7 @@ mod peers;
 mod policy;
 mod ports;
 mod reboot;
+mod registry;
 mod remaining;
 mod requirements;
 mod restore;
@@ -38,6 +40,9 @@ pub use membership::other_members;
 pub use mounts::MOUNTS;
 pub use peers::Surroundings;
 pub use reboot::before_reboots;
+pub use secrets::record_secrets;
+
+pub(crate) use registry::refuse_new_registry;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,6 +57,9 @@ use facts::{Answer, Facts, Question};
 use model::diagnostic::{beginning, quantity};
 use model::{HostName, HostPath};
 use repository::PackageSet;
+
+/// The name under which unreadable settings are reported.
+pub const UNKNOWN: &str = "unknown";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
@@ -105,6 +113,11 @@ impl Problem {
     fn finding(self, check: &str) -> Finding {
         Finding::new(check, self.host.as_ref(), self.level, self.seen).with_remedy(beginning(self.remedy))
     }
+}
+
+/// The level of a problem that only `[rollout] strict` refuses.
+fn strict_level(is_strict: bool) -> Level {
+    if is_strict { Level::Failed } else { Level::Warned }
 }
 
 /// All built-in checks and all checks that `roles` define, in the order of their output. The checks that roles define
@@ -173,6 +186,7 @@ pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
             Some(Judge::Facts(judge)) => (judge(input), input.hosts.len()),
             Some(Judge::Answers(judge)) => (judge(input), input.asked().count()),
             Some(Judge::Findings(judge)) => (judge(input, &findings), input.hosts.len()),
+            Some(Judge::Engine) => continue,
             Some(Judge::Requirements) | None => (Vec::new(), input.hosts.len()),
         };
         problems.extend(requirements::of_check(input, &check.name));

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use secrecy::ExposeSecret as _;
 
-use super::{Input, Problem, Subject};
+use super::{Input, Problem, Subject, strict_level};
 use config::desired::{DesiredHost, ManagedFile};
+use config::receipt::Receipt;
 use config::resolve::{Cluster, LoginContext};
 use facts::finding::Level;
 use model::diagnostic::few;
@@ -56,6 +57,41 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
         });
     }
     problems
+}
+
+/// Reports the secrets that the run would set back to an earlier value, which may have leaked.
+pub(super) fn old(input: &Input<'_>) -> Vec<Problem> {
+    let cluster = input.cluster;
+    let problem = |subject: &Subject<'_>| {
+        let (file, receipt) = (cluster.secrets_file.as_ref()?, subject.facts.receipt.as_ref()?);
+        let is_old =
+            |(name, value): &(&VarName, &str)| receipt.has_replaced(name, value) && !has(subject, value);
+        let old = few(used(cluster, subject.desired).filter(is_old).map(|(name, _)| name));
+        (!old.is_empty()).then(|| {
+            subject.problem(
+                strict_level(cluster.rollout.strict),
+                format!("the run restores secrets that an earlier run replaced: {old}"),
+                format!(
+                    "{file} or the environment is outdated: get the current secrets. To return to the old \
+                     ones, pass `--skip-check old-secrets`."
+                ),
+            )
+        })
+    };
+    input.hosts.iter().filter_map(problem).collect()
+}
+
+/// Adds the host's secrets to the history that the `old-secrets` check reads.
+pub fn record_secrets(receipt: &mut Receipt, cluster: &Cluster, desired: &DesiredHost) {
+    used(cluster, desired).for_each(|(name, value)| receipt.add_secret(name, value));
+}
+
+/// The roles' secrets that are in the host's desired files.
+fn used<'a>(cluster: &'a Cluster, desired: &'a DesiredHost) -> impl Iterator<Item = (&'a VarName, &'a str)> {
+    let all = cluster.secrets.iter().map(|(name, secret)| (name, secret.expose_secret()));
+    all.filter(move |(name, value)| {
+        cluster.roles.variable(name.as_str()).is_some() && files_with(desired, value).next().is_some()
+    })
 }
 
 /// Compares the secrets file with the secrets on one host. Returns a pair: whether at least one secret matches, and the

@@ -240,6 +240,21 @@ impl<'a> Roster<'a> {
         self.known().into_iter().filter(|known| !self.is_wanted(known)).filter(is_usual).collect()
     }
 
+    /// The name of the member at `address`, if the service stores names.
+    pub(crate) fn name_at(&self, address: &str) -> Option<&str> {
+        self.trusted().into_iter().find_map(|report| {
+            let known = report.knows.iter().find(|known| known.address == address)?;
+            report.ids.iter().find(|(_, id)| **id == known.id).map(|(name, _)| name.as_str())
+        })
+    }
+
+    /// The only member with a replicated log, if it must discard that log because others join.
+    pub(crate) fn discards_log(&self) -> Option<&'a Member> {
+        let [single] = self.old()[..] else { return None };
+        (matches!(self.protocol, Protocol::FixedQuorum { .. }) && !self.joining().is_empty())
+            .then_some(single)
+    }
+
     /// The leaving members that must no longer be running once the remaining members have switched to a member list
     /// without them.
     pub fn must_stop(&self) -> Vec<&ListedMember> {

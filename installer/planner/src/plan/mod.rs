@@ -14,6 +14,7 @@ mod guard;
 mod hold;
 mod identity;
 mod inert;
+mod interruption;
 mod keys;
 mod packages;
 mod peers;
@@ -53,7 +54,7 @@ pub use units::unhealthy;
 pub use unknown::take_unknown;
 pub use update::with_update;
 
-pub(crate) use {step::stops, tasks::restarts};
+pub(crate) use {interruption::Interruption, step::stops, tasks::restarts};
 
 use config::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
 use config::receipt::Receipt;
@@ -210,6 +211,7 @@ pub fn receipt(
         }
     }
     receipt.data = facts.receipt.as_ref().map(|before| before.data.clone()).unwrap_or_default();
+    receipt.secrets = facts.receipt.as_ref().map(|before| before.secrets.clone()).unwrap_or_default();
     receipt.mounts = facts.receipt.as_ref().map(|before| before.mounts.clone()).unwrap_or_default();
     for directory in &desired.data {
         receipt.data.entry(directory.clone()).or_insert_with(|| facts.has_data(directory));

@@ -54,7 +54,7 @@ fn gets_new_identity(unit: &ManagedUnit, steps: &[Step]) -> bool {
     unit.identity.iter().any(|identity| !identity::changes(steps, identity).is_empty())
 }
 
-fn is_drained(steps: &[Step]) -> bool {
+pub(super) fn is_drained(steps: &[Step]) -> bool {
     steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
 }
 
@@ -176,7 +176,7 @@ pub(crate) fn restarts(step: &Step, unit: &UnitName) -> bool {
 
 /// If restarting the unit will kill the tasks that it runs, returns the cause, such as a change to certain files.
 /// Returns `None` if the tasks survive the restart.
-fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> Option<String> {
+pub(super) fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> Option<String> {
     let mut changed = identity::changed(steps, &tasks.ended_by);
     changed.extend(unit.identity.iter().flat_map(|identity| identity::changes(steps, identity)));
     if !changed.is_empty() {

@@ -8,6 +8,7 @@ use model::{HostName, RoleName};
 
 use super::scope::Restoration;
 use crate::backup::fingerprints;
+use crate::checks::refuse_new_registry;
 use crate::ensemble::Roster;
 use config::resolve::ClusterHost;
 use config::roles::requires::Requirement;
@@ -131,13 +132,14 @@ impl<'a> Restoration<'a> {
         Finding::new("left-members", None, Level::Failed, seen).with_remedy(remedy)
     }
 
-    /// Refuses unsafe changes of the ensembles that are not restored.
-    pub fn other_ensembles(&self, facts: &BTreeMap<&HostName, &Facts>) -> Vec<Finding> {
+    /// Refuses unsafe changes of the ensembles that are not restored, and a registry that would reject the agents.
+    pub fn membership(&self, facts: &BTreeMap<&HostName, &Facts>) -> Vec<Finding> {
         let mut rosters = Roster::all(self.cluster, facts);
         rosters.retain(|roster| !self.restored.contains_key(&roster.role.name) && !roster.old().is_empty());
         let refusals =
             rosters.iter().flat_map(|roster| roster.conflicts().into_iter().chain(roster.refusal()));
         refusals
+            .chain(self.restored.keys().filter_map(|role| refuse_new_registry(self.cluster, role)))
             .map(|it| {
                 Finding::new("membership", Some(&it.host), Level::Failed, it.seen).with_remedy(it.remedy)
             })

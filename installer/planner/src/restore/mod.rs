@@ -12,6 +12,8 @@
 mod findings;
 mod phase;
 mod scope;
+mod space;
 mod steps;
 
 pub use scope::Restoration;
+pub use space::Demand;

@@ -17,6 +17,8 @@ pub(super) type Stored<'a> = (&'a Part, &'a (Section, Digest));
 pub struct Restoration<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) manifest: &'a Manifest,
+    /// The unpacked size of each part, by its name.
+    pub(super) unpacked: &'a BTreeMap<String, u64>,
     /// The name of the run.
     pub(super) run: &'a str,
     /// For each restored role, the hosts whose data is replaced, each with the data that it loads from the backup. A
@@ -60,7 +62,16 @@ impl<'a> Restoration<'a> {
             concerned.contains(&it.name) && !restored.contains_key(&it.name) && !it.units.is_empty()
         };
         let first = those(&|role| restored.contains_key(&role.name) && !relies_on(role, &is_client));
-        Self { cluster, manifest: &archive.manifest, run, restored, concerned, last, first }
+        Self {
+            cluster,
+            manifest: &archive.manifest,
+            unpacked: &archive.unpacked,
+            run,
+            restored,
+            concerned,
+            last,
+            first,
+        }
     }
 
     /// The restored ensembles. They get the inventory's members, regardless of their earlier membership.

@@ -380,3 +380,24 @@ fn a_server_that_an_interrupted_run_has_started_is_not_stopped_again() {
     facts.units.insert(unit, UnitFacts::running());
     assert_eq!(servers(&bench), 4);
 }
+
+#[test]
+fn a_replaced_master_that_the_run_cannot_stop_is_listed() {
+    const WARNING: &str =
+        "warn left-members the cluster: the run removes members that it cannot stop: 10.0.0.3 | Keep";
+    let findings =
+        |leaving: &[u8]| changed(1, &masters(&[1, 2, 3], &[]), &masters(&[1, 2, 4], leaving)).findings();
+    assert!(findings(&[]).contains(WARNING), "{}", findings(&[]));
+    assert!(!findings(&[3]).contains("left-members"));
+}
+
+#[test]
+fn a_single_master_with_a_strict_registry_does_not_grow() {
+    let strict =
+        |hosts: &[u8]| format!("vars.mesos_master_flags.registry_strict = true\n{}", masters(hosts, &[]));
+    let is_refused = |before: &[u8], after: &[u8]| {
+        let findings = changed(1, &strict(before), &strict(after)).findings();
+        findings.contains("fail membership m1: the masters start a new registry")
+    };
+    assert!(is_refused(&[1], &[1, 2, 3]) && !is_refused(&[1], &[1]) && !is_refused(&[1, 2, 3], &[1, 2, 4]));
+}

@@ -14,6 +14,7 @@ mod etcd;
 mod masters;
 mod models;
 mod site;
+mod traps;
 mod whole;
 mod world;
 mod zookeeper;

@@ -5,19 +5,19 @@ use crate::simulator::engine::{Applied, Files, Inventory};
 use crate::simulator::site::Site;
 use crate::simulator::world::{Course, Fault, World};
 
-const MASTER: &[&str] = &["master"];
-const AGENT: &[&str] = &["agent"];
-const NONE: &[&str] = &[];
+pub(super) const MASTER: &[&str] = &["master"];
+pub(super) const AGENT: &[&str] = &["agent"];
+pub(super) const NONE: &[&str] = &[];
 
 /// A cluster that goes from one inventory to the next.
-struct Life {
-    site: Site,
-    world: World,
+pub(super) struct Life {
+    pub(super) site: Site,
+    pub(super) world: World,
 }
 
 impl Life {
     /// Installs hosts with these roles, and launches a task of each containerizer on the agents.
-    fn new(roles: &[&[&str]]) -> Self {
+    pub(super) fn new(roles: &[&[&str]]) -> Self {
         let mut life = Self { site: Site::new(), world: World::new() };
         life.apply(roles);
         for at in (0..roles.len()).filter(|at| roles[*at].contains(&"agent")) {
@@ -47,7 +47,7 @@ impl Life {
 
 /// Asserts that steps with these beginnings were taken in this order.
 #[track_caller]
-fn assert_order(begun: &[String], steps: &[&str]) {
+pub(super) fn assert_order(begun: &[String], steps: &[&str]) {
     let place = |step: &&str| begun.iter().position(|begun| begun.starts_with(step));
     let places: Vec<Option<usize>> = steps.iter().map(place).collect();
     assert!(places[0].is_some() && places.is_sorted(), "{places:?} in {begun:#?}");

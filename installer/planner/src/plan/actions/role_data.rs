@@ -45,11 +45,15 @@ impl RoleData {
 
     /// The paths that hold the data. Some of them may not exist.
     pub fn paths(&self) -> Vec<String> {
-        let in_directory = |(_, directory): &(String, HostPath)| match self.entries.is_empty() {
-            true => vec![directory.to_string()],
-            false => self.entries.iter().map(|entry| format!("{directory}/{entry}")).collect(),
-        };
-        self.directories.iter().flat_map(in_directory).collect()
+        self.by_directory().flat_map(|(_, paths)| paths).collect()
+    }
+
+    /// Each data directory with its share of [`Self::paths`].
+    pub(crate) fn by_directory(&self) -> impl Iterator<Item = (&HostPath, Vec<String>)> {
+        self.directories.iter().map(|(_, directory)| match self.entries.is_empty() {
+            true => (directory, vec![directory.to_string()]),
+            false => (directory, self.entries.iter().map(|entry| format!("{directory}/{entry}")).collect()),
+        })
     }
 
     /// The temporary archive on the host through which data is transferred to or from a backup.

@@ -1,0 +1,145 @@
+//! What `[rollout] strict` refuses, on hosts in memory.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::desired::DesiredHost;
+use config::inventory::Drain;
+use deploy::mission::{Converge, Reboot};
+use deploy::run::RunError;
+use facts::finding::Finding;
+use planner::checks;
+use planner::plan::reboot::RebootOptions;
+use serde_json::json;
+
+use crate::bench::{Bench, Done, Packages, path, three};
+
+/// The findings of a check: `Err` if they refused the run.
+fn outcome(run: Result<Done, RunError>, check: &str) -> Result<String, String> {
+    let texts = |mut findings: Vec<Finding>| {
+        findings.retain(|finding| finding.name == check);
+        findings.dedup_by(|one, other| one.seen == other.seen);
+        for refusal in findings.iter().filter(|finding| finding.fails()) {
+            assert!(refusal.remedy.as_ref().unwrap().contains(&format!("--skip-check {check}")));
+        }
+        Vec::from_iter(findings.into_iter().map(|finding| finding.seen)).join("\n")
+    };
+    match run {
+        Ok(done) => {
+            assert!(done.all_well(), "{done:?}");
+            Ok(texts(done.findings))
+        }
+        Err(RunError::Checks(findings) | RunError::Whole(findings)) => Err(texts(findings)),
+        Err(error) => panic!("{error}"),
+    }
+}
+
+fn with_secret(bench: &mut Bench, secret: &str) -> Vec<DesiredHost> {
+    bench.cluster.secrets_file = Some("secrets.toml".into());
+    bench.cluster.secrets.insert("marathon_secret".parse().unwrap(), secret.into());
+    let mut desired = three(&[]);
+    for host in &mut desired {
+        let file = Arc::make_mut(host.files.get_mut(&path(&1)).unwrap());
+        (file.content, file.secret) = (secret.into(), true);
+    }
+    desired
+}
+
+fn apply_secret(bench: &mut Bench, packages: &Packages, secret: &str) -> Result<String, String> {
+    let desired = with_secret(bench, secret);
+    outcome(bench.try_apply(&desired, packages), "old-secrets")
+}
+
+#[test]
+fn a_replaced_secret_returns_only_with_consent() {
+    const OLD: &str = "the run restores secrets that an earlier run replaced: marathon_secret";
+    let (mut bench, packages) = Bench::settled();
+    bench.cluster.rollout.strict = true;
+    // These hosts have no second secret by which to recognise the file.
+    bench.skip.insert("secrets");
+    for secret in ["leaked", "second", "third", "third"] {
+        assert_eq!(apply_secret(&mut bench, &packages, secret).unwrap(), "");
+    }
+    let before = bench.states();
+    assert_eq!(apply_secret(&mut bench, &packages, "leaked").unwrap_err(), OLD);
+    assert!(bench.states() == before);
+
+    // A rollback does not make the newest secret an old one.
+    let newest = with_secret(&mut bench, "third");
+    assert!(!bench.rollback(&newest, None).is_empty());
+    assert_eq!(apply_secret(&mut bench, &packages, "third").unwrap(), "");
+
+    bench.cluster.rollout.strict = false;
+    assert_eq!(apply_secret(&mut bench, &packages, "second").unwrap(), OLD);
+    bench.cluster.rollout.strict = true;
+    bench.skip.insert("old-secrets");
+    assert_eq!(apply_secret(&mut bench, &packages, "leaked").unwrap(), "");
+}
+
+const CHECK: &str = "other-frameworks";
+const BATCH: &str = "the run kills 1 task of the framework `batch` (no checkpointing): batch.1";
+const CRON: &str = "the run kills 1 task of the framework `cron`: cron.1";
+
+/// An agent with a task of each of three frameworks.
+fn shared_agent() -> (Bench, Vec<DesiredHost>) {
+    let (mut bench, desired) = Bench::installed(
+        r#"cluster = { name = "demo", release = "lab", containerizers = ["mesos", "docker"] }
+        rollout.strict = true
+        hosts = [
+            { name = "m", address = "10.0.0.1", roles = ["master"] },
+            { name = "a", address = "10.0.0.2", roles = ["agent"] },
+        ]"#,
+    );
+    // The other checks need the responses of real services.
+    let names = checks::all(&bench.cluster.roles).into_iter().map(|check| &*check.name.leak());
+    bench.skip = names.filter(|name| *name != CHECK).collect();
+    let frameworks = [("marathon", true), ("batch", false), ("cron", true)].map(|(name, checkpoint)| {
+        let id = format!("{name}.1");
+        let executor = json!({"id": id, "tasks": [{"id": id}], "queued_tasks": []});
+        json!({"name": name, "checkpoint": checkpoint, "executors": [executor]})
+    });
+    bench.hosts.host("a").lines.insert("/state".to_owned(), json!({"frameworks": frameworks}).to_string());
+    (bench, desired)
+}
+
+fn restart(bench: &Bench, desired: &[DesiredHost], unit: &str) -> Result<String, String> {
+    bench.hosts.host("a").pending = [unit.parse().unwrap()].into();
+    outcome(bench.run(desired, |_| Converge { repository: None }), CHECK)
+}
+
+#[test]
+fn a_restart_kills_the_tasks_of_other_frameworks_only_with_consent() {
+    const AGENT: &str = "mesos-slave.service";
+    let (mut bench, desired) = shared_agent();
+    assert_eq!(restart(&bench, &desired, AGENT).unwrap_err(), BATCH);
+    assert_eq!(restart(&bench, &desired[1..], AGENT).unwrap_err(), BATCH, "without the master");
+    assert!(bench.hosts.all().all(|host| host.done.is_empty()));
+    assert_eq!(restart(&bench, &desired, "calico.service").unwrap(), "");
+
+    bench.cluster.rollout.strict = false;
+    assert_eq!(restart(&bench, &desired, AGENT).unwrap(), BATCH);
+    bench.cluster.rollout.strict = true;
+    bench.skip.insert(CHECK);
+    assert_eq!(restart(&bench, &desired, AGENT).unwrap(), BATCH);
+
+    bench.skip.remove(CHECK);
+    bench.hosts.host("a").lines.clear();
+    assert!(restart(&bench, &desired, AGENT).unwrap_err().contains("does not list its tasks"));
+}
+
+#[test]
+fn docker_kills_its_containers_and_a_drain_or_a_reboot_all_tasks() {
+    let (mut bench, desired) = shared_agent();
+    let both = format!("{BATCH}\n{CRON}");
+    bench.hosts.host("a").values.insert("docker_tasks".parse().unwrap(), "1 cron.1".to_owned());
+    assert_eq!(restart(&bench, &desired, "docker.service").unwrap_err(), both);
+    bench.cluster.rollout.drain = Drain::Never;
+    assert_eq!(restart(&bench, &desired, "docker.service").unwrap_err(), CRON);
+
+    let reboot = bench.run(&desired, |run| {
+        let agent = &run.hosts[1];
+        let options = RebootOptions { command: None, within: Duration::from_secs(60) };
+        Reboot::new(&bench.cluster, [(agent.desired().as_ref(), agent.facts().unwrap())], options, None)
+    });
+    assert_eq!(outcome(reboot, CHECK).unwrap(), both);
+}
