@@ -7,6 +7,7 @@ use crate::line::Answer;
 use crate::report::{json_line, println, show_addresses, show_verbatim};
 use crate::support::change::{Change, change};
 use crate::support::checks::CheckArgs;
+use crate::support::drain::DrainArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::mixed_builds::MixedBuildsArgs;
@@ -35,10 +36,13 @@ pub struct Args {
     mixed: MixedBuildsArgs,
     #[command(flatten)]
     volumes: VolumeArgs,
+    #[command(flatten)]
+    drain: DrainArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    let prepared = Prepared::load(common, &args.hosts)?;
+    let mut prepared = Prepared::load(common, &args.hosts)?;
+    args.drain.apply_to(&mut prepared);
     let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
     skip.extend(args.volumes.skipped());
     args.mixed.check(&prepared)?;

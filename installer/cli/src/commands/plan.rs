@@ -8,6 +8,7 @@ use super::{Common, Exit, Failure};
 use crate::report::Changes;
 use crate::support::change::{Change, Terminal};
 use crate::support::checks::CheckArgs;
+use crate::support::drain::DrainArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::mixed_builds::MixedBuildsArgs;
@@ -32,12 +33,15 @@ pub struct Args {
     mixed: MixedBuildsArgs,
     #[command(flatten)]
     volumes: VolumeArgs,
+    #[command(flatten)]
+    drain: DrainArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
     load::check_output(&args.hosts.inventory, "--out", args.out.as_deref())?;
-    let prepared = Prepared::load(common, &args.hosts)?;
+    let mut prepared = Prepared::load(common, &args.hosts)?;
+    args.drain.apply_to(&mut prepared);
     let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
     skip.extend(args.volumes.skipped());
     args.mixed.check(&prepared)?;

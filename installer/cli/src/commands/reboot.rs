@@ -6,10 +6,10 @@ use clap::builder::NonEmptyStringValueParser;
 
 use super::{Common, Exit, Failure};
 use crate::support::change::{Change, change};
+use crate::support::drain::DrainArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::volumes::VolumeArgs;
-use config::inventory::Drain;
 use deploy::mission::Reboot;
 use deploy::run::Run;
 use facts::BOOT_ID;
@@ -31,9 +31,8 @@ pub struct Args {
     /// The timeout for a host to become reachable again, for example 90s or 20m.
     #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = parse_duration)]
     timeout: Duration,
-    /// Reboot agents without draining their tasks first, like `[rollout] drain = "never"`.
-    #[arg(long)]
-    no_drain: bool,
+    #[command(flatten)]
+    drain: DrainArgs,
     /// Show the plan without changing anything.
     #[arg(long)]
     dry_run: bool,
@@ -48,9 +47,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     // Also lock the hosts that run other members of a selected host's ensembles. A concurrent run then cannot take one
     // of those members down.
     let mut prepared = Prepared::load_with_quorums(common, &args.hosts)?;
-    if args.no_drain {
-        prepared.cluster.rollout.drain = Drain::Never;
-    }
+    args.drain.apply_to(&mut prepared);
     let how = Change {
         command: "reboot",
         yes: args.yes,

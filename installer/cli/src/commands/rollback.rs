@@ -6,6 +6,7 @@ use super::{Common, Exit, Failure};
 use crate::line::{Answer, Summary};
 use crate::report::{Format, eprintln, json_line, print, println, show_earlier_runs, show_summary};
 use crate::support::change::{Change, change};
+use crate::support::drain::DrainArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::volumes::VolumeArgs;
@@ -32,10 +33,13 @@ pub struct Args {
     yes: bool,
     #[command(flatten)]
     volumes: VolumeArgs,
+    #[command(flatten)]
+    drain: DrainArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    let mut prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    args.drain.apply_to(&mut prepared);
     if args.list {
         return list(common, &prepared);
     }

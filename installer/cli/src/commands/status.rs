@@ -11,6 +11,7 @@ use crate::report::{
 use crate::support::finish;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
+use crate::support::strict::StrictArgs;
 use config::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::host::{relevant_lines, until_last_failure};
@@ -30,32 +31,40 @@ const JUST_STARTED: Duration = Duration::from_secs(15);
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
+    #[command(flatten)]
+    strict: StrictArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    args.strict.validate(&prepared.cluster.roles)?;
     let reporter = common.reporter()?;
     let mut run = prepared.gather_facts(&reporter)?;
-    let status = ClusterStatus::of(&prepared, &mut run)?;
+    let mut status = ClusterStatus::of(&prepared, &mut run)?;
+    args.strict.raise(&mut status.findings);
+    args.strict.raise(&mut status.of_applications);
     drop(run);
     let format = reporter.finish();
     if format == Format::Json {
-        status.events().for_each(|event| json_line(&event));
+        status.events(&args.strict).for_each(|event| json_line(&event));
     } else {
         print!("{}", status.text(&prepared, common.verbose > 0));
     }
-    let totals = Totals::count(status.reports().map(|report| report.outcome));
+    let totals = Totals::count(status.reports(&args.strict).map(|report| report.outcome));
+    let rejected = status.findings.iter().filter(|it| args.strict.rejects(it)).count();
     let (hosts, failed) = (status.hosts, status.of_applications.iter().filter(|it| it.fails()).count());
     let drift = |status: &Result<HostStatus, Explanation>| status.as_ref().ok()?.drift.as_ref().ok().copied();
     let changes = hosts.iter().filter_map(|(_, status)| drift(status)).sum();
     let summary = Summary::new("status", totals, changes, begun);
     let mut text = count_services(&hosts, changes);
-    if failed > 0 {
-        text.push_str(&format!(", {}", quantity(failed, "task problem")));
+    for (count, what) in [(failed, "task problem"), (rejected, "failed check")] {
+        if count > 0 {
+            text.push_str(&format!(", {}", quantity(count, what)));
+        }
     }
     show_summary_as(format, &summary, &text);
-    Ok(finish::exit(&prepared, totals.all_well() && failed == 0))
+    Ok(finish::exit(&prepared, totals.all_well() && failed + rejected == 0))
 }
 
 /// The data that `status` shows: the services of all hosts, and the problems of the cluster.
@@ -100,22 +109,22 @@ impl ClusterStatus {
         [table, self.leaders.concat(), problems, show_findings(&findings, &address_of)].concat()
     }
 
-    fn reports(&self) -> impl Iterator<Item = HostReport> {
+    fn reports(&self, strict: &StrictArgs) -> impl Iterator<Item = HostReport> {
         self.hosts.iter().map(|(name, status)| {
             let mut report = report(name, status);
             // Mark the host as failed if one of its mounts is missing. Its services can look healthy while they run on
             // the empty directory beneath the mount point.
-            let mounts = self.findings.iter().filter(|finding| finding.name == MOUNTS);
-            if mounts.chain(&self.of_applications).any(|it| it.fails() && it.host.as_ref() == Some(name)) {
+            let counted = self.findings.iter().filter(|it| it.name == MOUNTS || strict.rejects(it));
+            if counted.chain(&self.of_applications).any(|it| it.fails() && it.host.as_ref() == Some(name)) {
                 report.outcome = Outcome::Failed;
             }
             report
         })
     }
 
-    fn events(&self) -> impl Iterator<Item = Event> {
+    fn events(&self, strict: &StrictArgs) -> impl Iterator<Item = Event> {
         let findings = self.findings.iter().chain(&self.of_applications);
-        self.reports().map(Event::Host).chain(findings.cloned().map(Event::Check))
+        self.reports(strict).map(Event::Host).chain(findings.cloned().map(Event::Check))
     }
 }
 

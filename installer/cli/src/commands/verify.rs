@@ -10,6 +10,7 @@ use crate::report::{
 };
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
+use crate::support::strict::StrictArgs;
 use crate::support::{finish, load};
 use apps::tasks;
 use deploy::event::Event;
@@ -24,6 +25,8 @@ use model::diagnostic::{Explanation, parse_duration};
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
+    #[command(flatten)]
+    strict: StrictArgs,
     /// Also write the results to this file as JUnit XML, for CI systems.
     #[arg(long, value_name = "FILE")]
     junit: Option<camino::Utf8PathBuf>,
@@ -44,6 +47,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
     load::check_output(&args.hosts.inventory, "--junit", args.junit.as_deref())?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    args.strict.validate(&prepared.cluster.roles)?;
     let reporter = prepared.reporter(common, "verify")?;
     // Lock the hosts if this run launches test tasks. Two runs with test tasks would remove each other's tasks, and a
     // concurrent `apply` would make the cluster look broken.
@@ -57,7 +61,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let is_verbose = format != Format::Json && common.verbose > 0;
     let is_brief = format != Format::Json && !is_verbose;
     let mut checks = Vec::new();
-    let mut show = |found: Vec<Finding>| {
+    let mut show = |mut found: Vec<Finding>| {
+        args.strict.raise(&mut found);
         found.iter().for_each(|check| reporter.send(Event::Check(check.clone())));
         reporter.flush();
         if is_verbose {

@@ -27,15 +27,20 @@ impl CheckArgs {
     /// One of the names is not the name of a check.
     pub(crate) fn skipped(&self, roles: &Catalogue) -> Result<BTreeSet<&str>, Failure> {
         let checks = checks::all(roles);
-        let names = || checks.iter().map(|check| check.name.as_str());
-        match self.skip.iter().find(|name| names().chain(FORMER).all(|known| known != name.as_str())) {
-            None => Ok(self.skip.iter().map(String::as_str).collect()),
-            Some(unknown) => {
-                let help = suggestion(unknown, "checks", names());
-                Err(Failure::usage(Explanation::new(format!("unknown check `{unknown}`"), help)))
-            }
-        }
+        let known: Vec<&str> = checks.iter().map(|check| check.name.as_str()).collect();
+        require_known(self.skip.iter().filter(|name| !FORMER.contains(&name.as_str())), &known)?;
+        Ok(self.skip.iter().map(String::as_str).collect())
     }
+}
+
+/// Rejects a name that is not among the `known` checks.
+pub(super) fn require_known<'a>(
+    names: impl IntoIterator<Item = &'a String>,
+    known: &[&str],
+) -> Result<(), Failure> {
+    let Some(unknown) = names.into_iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
+    let help = suggestion(unknown, "checks", known.iter().copied());
+    Err(Failure::usage(Explanation::new(format!("unknown check `{unknown}`"), help)))
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ Examples:
   calico-mesos-install reboot inventory.toml --dry-run
   calico-mesos-install reboot inventory.toml --limit @agent
   calico-mesos-install reboot inventory.toml --yes --run 'dnf -y upgrade'
-  calico-mesos-install reboot inventory.toml --if '! dnf needs-restarting -r'
+  calico-mesos-install reboot inventory.toml --if 'uname -r | grep -q ^4.18'
 
 Agents are drained and rebooted first, and leaders are rebooted last. The run
 stops as soon as a host fails.";

@@ -8,6 +8,7 @@ pub(crate) mod dash;
 mod data;
 pub(crate) mod defaults;
 pub(crate) mod diagnostics;
+pub(crate) mod drain;
 pub(crate) mod examples;
 mod exit;
 pub(crate) mod finish;
@@ -23,6 +24,7 @@ pub(crate) mod saved_plan;
 pub(crate) mod selection;
 pub(crate) mod source_args;
 mod ssh;
+pub(crate) mod strict;
 pub(crate) mod tunnel;
 pub(crate) mod volumes;
 

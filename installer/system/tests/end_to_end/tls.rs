@@ -96,7 +96,7 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
     refused.assert_check("left-hosts", "master-1", &["agent-1 still runs", "roles = []"]);
     refused.assert_check("left-hosts", "master-1", &["has agents that are not in the inventory: agent-1 ("]);
     assert!(lab.try_on("master-1", &format!("{FORGET} agent-1")).1.contains("still runs"));
-    lab.set_hosts(hosts);
+    lab.set_hosts(hosts.clone());
 
     // A host that is gone, with two blocks, in one of which the agent has an address; and a former name of the agent.
     let etcd = "cd /etc/etcd/tls; key() { curl -sS --cacert ca.pem --cert cert.pem --key key.pem \"https://master-1:2379/v2/keys/calico/$@\"; }";
@@ -120,9 +120,18 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
     lab.run("verify", &[]).exit(0).assert_check(
         "left-hosts",
         "master-1",
-        &[&format!(": gone ({gone})"), FORGET],
+        &[&format!(": gone ({gone})"), "roles = []"],
     );
-    lab.on("master-1", &format!("{FORGET} gone"));
+    for command in ["status", "verify"] {
+        lab.run(command, &["--strict"]).exit(1).assert_check("left-hosts", "master-1", &[": gone ("]);
+        lab.run(command, &["--strict", "--except", "left-hosts"]).exit(0);
+    }
+    // The host is listed for one run, which leaves it out. A script that also forgets it by hand still works.
+    let retired = toml::toml! { name = "gone" address = gone roles = [] };
+    lab.set_hosts([&hosts[..], &[retired.into()]].concat());
+    lab.run("apply", &["--yes", "--limit", "master-1"]).exit(0);
+    lab.set_hosts(hosts);
+    assert_eq!(lab.on("master-1", &format!("{FORGET} gone")), "Calico has no records of gone.");
     let left = lab.on("master-1", &format!("{etcd}\nkey '?recursive=true'"));
     assert!(
         left.contains("block/10.77.0.64-26") && !left.contains("10.77.0.0") && !left.contains("/gone"),

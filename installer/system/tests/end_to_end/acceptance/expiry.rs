@@ -16,10 +16,8 @@ pub(crate) fn renew_expired_certificates(lab: &mut Lab) {
     let status = lab.run("status", &[]).exit(1);
     assert!(status.host("master-2").to_string().contains("expired"), "{status}");
     let tasks = lab.tasks();
-    lab.set("rollout", "drain", "never");
     let procedure = Procedure::of("expired-certificates").until(lab, "apply");
     assert_ne!(lab.await_tasks(tasks.len()), tasks, "Docker has restarted");
-    lab.unset("rollout", "drain");
     procedure.finish(lab);
 }
 
