@@ -107,7 +107,10 @@ def request_address(etcd, args):
     if address:
         ipam.reserve(etcd, tree, [model.address_of(address)], None)
     else:
-        address = ipam.take(etcd, tree, networks_of(tree, args["PoolID"]), 1, None)[0]
+        taken = ipam.take(etcd, tree, None if args["PoolID"] == ANY_POOL else networks_of(tree, args["PoolID"]), 1, None)
+        if not taken:
+            raise Failed("There are no available IP addresses in the configured Calico IP pools")
+        address = taken[0]
     return {"Address": f"{address}/32", "Data": {}}
 
 

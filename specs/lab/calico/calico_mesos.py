@@ -39,7 +39,7 @@ def allocate(args):
         raise Failed("the stand-in has no IPv6 addresses")
     etcd = Etcd()
     tree, _ = etcd.tree()
-    return {"ipv4": ipam.take(etcd, tree, list(model.pools(tree)), args.get("num_ipv4", 0), args["uid"]), "ipv6": []}
+    return {"ipv4": ipam.take(etcd, tree, None, args.get("num_ipv4", 0), args["uid"]), "ipv6": []}
 
 
 def reserve(args):

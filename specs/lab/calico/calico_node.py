@@ -1,5 +1,6 @@
 """The programs of a host's node, by the name that they are called with: its start, confd and Felix."""
 
+import ipaddress
 import json
 import os
 import pathlib
@@ -49,10 +50,14 @@ def register(etcd, host, address):
         etcd.ask("PUT", folder.replace("v4", "v6"), "?dir=true")
     values = {key: value for key, value in DEFAULTS.items() if key not in tree}
     values |= {"v1/Ready": "true", f"v1/host/{host}/bird_ip": address, f"{model.HOSTS}{host}/ip_addr_v4": address}
+    if os.environ.get("AS"):
+        values[f"{model.HOSTS}{host}/as_num"] = os.environ["AS"]
+    else:
+        etcd.remove(f"{model.HOSTS}{host}/as_num")
     # The address of the tunnel has neither a handle nor an endpoint.
     tunnel = f"v1/host/{host}/config/IpInIpTunnelAddr"
     tunnelled = [network for network, pool in model.pools(tree).items() if pool.get("ipip")]
-    if tunnel not in tree:
+    if tunnel not in tree or not any(ipaddress.IPv4Address(tree[tunnel]) in network for network in tunnelled):
         values |= {tunnel: one for one in ipam.take(etcd, tree, tunnelled, 1, None)}
     for key, value in values.items():
         etcd.ask("PUT", key, value=value)

@@ -6,6 +6,7 @@ import re
 import socket
 import sys
 
+import ipam
 import model
 import program
 import rules
@@ -16,6 +17,7 @@ DOCKER = "/var/run/docker.sock"
 USAGE = """Usage: calicoctl pool (add|remove) <CIDRS>... [--ipip] [--nat-outgoing] | pool show
        calicoctl profile (add|remove) <PROFILES>... | profile show
        calicoctl profile <PROFILE> rule (add|remove) (inbound|outbound) [--at=<N>] <RULE> | rule show
+       calicoctl [node] bgp peer add <IP> as <AS> | bgp node-mesh [on|off]
        calicoctl status | version
 The stand-in knows no other commands."""
 
@@ -45,10 +47,20 @@ def command(etcd, words, options):
     elif verb == "pool add" and names:
         for cidr in names:
             add_pool(etcd, tree, cidr, options)
-    elif verb in ("pool remove", "profile remove") and names:
+    elif verb == "pool remove" and names:
         for name in names:
-            if not etcd.remove(model.pool_key(name) if words[0] == "pool" else model.PROFILES + name):
-                raise Failed(f"there is no {words[0]} {name}")
+            ipam.remove_pool(etcd, tree, ipaddress.IPv4Network(name))
+    elif verb == "profile remove" and names:
+        for name in names:
+            if not etcd.remove(model.PROFILES + name):
+                raise Failed(f"there is no profile {name}")
+    elif words == ["bgp", "node-mesh"]:
+        print("on" if etcd.read(model.MESH)[0]["enabled"] else "off")
+    elif verb == "bgp node-mesh" and names in (["on"], ["off"]):
+        etcd.put(model.MESH, {"enabled": names == ["on"]})
+    elif peer := re.fullmatch(r"(node )?bgp peer add (\S+) as (\d+)", " ".join(words)):
+        owner = model.HOSTS + socket.gethostname() if peer[1] else "bgp/v1/global"
+        etcd.put(f"{owner}/peer_v4/{model.address_of(peer[2])}", {"ip": peer[2], "as_num": peer[3]})
     elif words == ["profile", "show"]:
         print_table(["Name"], [[name] for name in model.profiles(tree)])
     elif verb == "profile add" and names:

@@ -21,6 +21,10 @@ def affinities(host: str) -> str:
     return f"ipam/v2/host/{host}/ipv4/block/"
 
 
+def claimed(tree: Tree, host: str) -> list[Network]:
+    return sorted(Network(key.rpartition("/")[2].replace("-", "/")) for key in tree if key.startswith(affinities(host)))
+
+
 def owners(block: dict[str, Any]) -> list[Any]:
     """Returns the attributes of each address of a block; a free one has none."""
     return [None if index is None else block["attributes"][index] for index in block["allocations"]]
@@ -34,6 +38,9 @@ def assign(etcd: Etcd, address: str, owner: dict[str, Any] | None, borrow: bool 
     while True:
         there, unchanged = etcd.read(BLOCKS + name)
         block = there or new
+        # The plugins' library cannot parse a block without an owner.
+        if not block["affinity"]:
+            raise Failed("Unhandled error AssertionError")
         given = owners(block)
         if bool(given[place]) == bool(owner) or not (borrow or block["affinity"] == new["affinity"]):
             return False
@@ -57,20 +64,41 @@ def assign(etcd: Etcd, address: str, owner: dict[str, Any] | None, borrow: bool 
     return True
 
 
-def candidates(tree: Tree, pools: list[Network]) -> Iterator[str]:
-    """Yields the free addresses of this host's blocks, and then those of the blocks that no host has."""
+def candidates(tree: Tree, pools: list[Network] | None) -> Iterator[tuple[str, bool]]:
+    """Yields the free addresses of this host's blocks, of new blocks, and of other hosts' blocks, and whether each is borrowed."""
     blocks = {Network(block["cidr"]): block for block in below(tree, BLOCKS).values()}
-    for network, block in blocks.items():
-        if block["affinity"] == f"host:{socket.gethostname()}" and any(map(network.subnet_of, pools)):
-            yield from (str(network[place]) for place in block["unallocated"])
+    for network in claimed(tree, socket.gethostname()):
+        # Unless a pool is requested, a block need not be in one.
+        if network in blocks and (pools is None or any(map(network.subnet_of, pools))):
+            yield from ((str(network[place]), False) for place in blocks[network]["unallocated"])
+    pools = list(model.pools(tree)) if pools is None else pools
     for pool in pools:
-        yield from (str(one) for network in pool.subnets(new_prefix=26) if network not in blocks for one in network)
+        yield from ((str(one), False) for network in pool.subnets(new_prefix=26) if network not in blocks for one in network)
+    for network, block in blocks.items():
+        if any(map(network.subnet_of, pools)):
+            yield from ((str(network[place]), True) for place in block["unallocated"])
 
 
-def take(etcd: Etcd, tree: Tree, pools: list[Network], count: int, handle: str | None) -> list[str]:
-    """Allocates addresses from these pools; fewer if they have no more."""
+def take(etcd: Etcd, tree: Tree, pools: list[Network] | None, count: int, handle: str | None) -> list[str]:
+    """Allocates addresses from these pools, or from any; fewer if they have no more."""
     owner: dict[str, Any] = {"handle_id": handle, "secondary": {}}
-    return [*itertools.islice((one for one in candidates(tree, pools) if assign(etcd, one, owner, False)), count)]
+    taken = (one for one, borrow in candidates(tree, pools) if assign(etcd, one, owner, borrow))
+    return [*itertools.islice(taken, count)]
+
+
+def remove_pool(etcd: Etcd, tree: Tree, pool: Network) -> None:
+    """Removes a pool. Its blocks that are in use remain, without an owner."""
+    if pool not in model.pools(tree):
+        raise Failed(f"{pool} is not a configured pool.")
+    etcd.put(model.pool_key(pool), model.pools(tree)[pool] | {"disabled": True})
+    for name, block in below(tree, BLOCKS).items():
+        if block["affinity"] and Network(block["cidr"]).subnet_of(pool):
+            if any(owners(block)):
+                etcd.put(BLOCKS + name, block | {"affinity": ""})
+            else:
+                etcd.remove(BLOCKS + name)
+            etcd.remove(affinities(block["affinity"].removeprefix("host:")) + name)
+    etcd.remove(model.pool_key(pool))
 
 
 def reserve(etcd: Etcd, tree: Tree, addresses: list[str], handle: str | None) -> None:

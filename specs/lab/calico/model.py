@@ -7,6 +7,7 @@ import re
 from etcd import Failed, below
 
 HOSTS = "bgp/v1/host/"
+MESH = "bgp/v1/global/node_mesh"
 POOLS = "v1/ipam/v4/pool/"
 PROFILES = "v1/policy/profile/"
 ENDPOINTS = "v1/host/"

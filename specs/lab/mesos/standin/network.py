@@ -36,8 +36,11 @@ class Network:
     def allocate(self, container, groups, labels):
         """Allocates an address for a container."""
         own = {"netgroups": groups, "labels": labels, "num_ipv4": 1, "num_ipv6": 0}
-        self.known[container] = self.call("allocate", uid=container, **own, **self.host)["ipv4"]
-        return self.known[container]
+        addresses = self.call("allocate", uid=container, **own, **self.host)["ipv4"]
+        if not addresses:
+            raise Failure("No IPv4 addresses received from IPAM.")
+        self.known[container] = addresses
+        return addresses
 
     def isolate(self, container, groups, labels, pid, addresses):
         """Connects the network namespace of a process."""
