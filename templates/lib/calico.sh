@@ -1,14 +1,50 @@
 # shellcheck shell=bash
 # Calico's data in etcd.
 
+# read_node_settings: sets $node_name, $node_address, $node_as and $node_etcd from the environment file of the host's node.
+# shellcheck disable=SC2034
+read_node_settings() {
+    local name value scheme=http authority=''
+    node_as=''
+    while IFS='=' read -r name value; do
+        case $name in
+        ETCD_SCHEME) scheme=$value ;;
+        ETCD_AUTHORITY) authority=$value ;;
+        HOSTNAME) node_name=$value ;;
+        IP) node_address=$value ;;
+        AS) node_as=$value ;;
+        esac
+    done 2>/dev/null </etc/sysconfig/calico
+    node_etcd=$scheme://$authority
+    [ -n "$authority" ] || no_answer 'Calico is not installed'
+}
+
 # ask_calico KEY [CURL ARGUMENT…]: `ask_etcd` for a key below /calico, at the address that the host's node uses.
 ask_calico() {
-    local name value scheme=http authority=''
-    while IFS='=' read -r name value; do
-        case $name in ETCD_SCHEME) scheme=$value ;; ETCD_AUTHORITY) authority=$value ;; esac
-    done 2>/dev/null </etc/sysconfig/calico
-    [ -n "$authority" ] || no_answer 'Calico is not installed' || return
-    ETCD_TLS=/etc/calico/tls ask_etcd "$scheme://$authority/v2/keys/calico/$1" "${@:2}"
+    read_node_settings && ETCD_TLS=/etc/calico/tls ask_etcd "$node_etcd/v2/keys/calico/$1" "${@:2}"
+}
+
+# put_calico KEY VALUE
+put_calico() {
+    ask_calico "$1" -X PUT --data-urlencode "value=$2" >/dev/null
+}
+
+# delete_calico KEY: succeeds if the key is missing.
+delete_calico() {
+    ask_calico "$1" -X DELETE >/dev/null || [ $? = 4 ]
+}
+
+# calico_tree DIRECTORY: prints etcd's response for everything below a directory, or `{}` if it is missing.
+calico_tree() {
+    ask_calico "$1?recursive=true&sorted=true" || { [ $? = 4 ] && echo '{}'; }
+}
+
+# calico_objects KEY PATH ROW: `json_rows ROW` for the JSON in the values of the etcd nodes at PATH; nothing if the key is missing.
+calico_objects() {
+    local values
+    values=$(ask_calico "$1?sorted=true") || { [ $? = 4 ]; return; }
+    values=$(printf %s "$values" | json_field "$2/value") || return
+    [ -z "$values" ] || printf %s "$values" | json_rows "$3"
 }
 
 # calico_keys FOLDER: prints the keys in a folder below /calico; none if it is missing.

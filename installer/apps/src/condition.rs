@@ -19,7 +19,7 @@ const RECENT: Duration = Duration::from_secs(120);
 const STARTING: Duration = Duration::from_secs(60);
 
 /// Substrings of launch failure messages that indicate a host problem rather than a bad definition.
-const HOST_FAULTS: [&str; 2] = ["No space left on device", "Cannot connect to the Docker daemon"];
+const HOST_FAULTS: [&str; 2] = ["space left on device", "Cannot connect to the Docker daemon"];
 
 /// The condition of an application.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, schemars::JsonSchema)]
@@ -151,6 +151,13 @@ impl View {
     /// Returns the reason why Marathon cannot launch the tasks that `app` is missing. Returns `None` if no task is
     /// missing, or if no reason is known.
     pub(super) fn obstacle(&self, app: &App) -> Option<Obstacle> {
+        // A task that is being launched will fail in the same way, so only running tasks count here.
+        let running = app.tasks.iter().filter(|task| task.is_running()).count() as u64;
+        if let Some(failure) = app.own_failure().filter(|_| running < app.instances || app.is_deploying())
+            && let Some(shortage) = self.shortages.behind(app, failure)
+        {
+            return Some(Obstacle::Cluster(format!("{shortage}, and {}", failure.cause())));
+        }
         let master = self.master.as_ref().filter(|_| app.missing() > 0)?;
         if let Some(task) = app.tasks.iter().find(|task| self.misses_volume(task)) {
             return Some(Obstacle::Volume(format!(

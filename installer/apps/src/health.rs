@@ -8,6 +8,7 @@ use std::time::Duration;
 pub use super::condition::Condition;
 
 use super::condition::Obstacle;
+use super::shortage::Shortages;
 use super::view::{App, Master, Task, View, task_names};
 use super::{addresses, framework, store, volumes};
 use config::desired::DesiredHost;
@@ -55,6 +56,7 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     let mut questions = View::questions(cluster, host, desired);
     questions.extend(containers_question(host, desired));
     questions.extend(store::endpoints_question(cluster, host, desired));
+    questions.extend(Shortages::questions(host, desired));
     if cluster.has("marathon") { questions } else { Vec::new() }
 }
 

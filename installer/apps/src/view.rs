@@ -20,6 +20,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::records::RECOVERIES;
+use super::shortage::Shortages;
 use super::store::{self, Endpoint};
 use super::unfinished;
 use config::desired::{DesiredHost, HealthCheck, Probe};
@@ -57,6 +58,8 @@ pub struct View {
     pub(crate) has_no_role: bool,
     /// The IDs of the applications for which an `apps recover` command was started but has not finished.
     pub(crate) recovering: BTreeSet<String>,
+    /// Empty unless the agents were queried.
+    pub(crate) shortages: Shortages,
 }
 
 impl View {
@@ -112,6 +115,7 @@ impl View {
             volumes,
             has_no_role,
             recovering,
+            shortages: Shortages::of(proof),
         })
     }
 

@@ -444,9 +444,35 @@ pub struct Setting {
     /// Whether `wanted` holds the fingerprint of a secret rather than a plain value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fingerprint: bool,
+    /// Whether an empty `wanted` removes what earlier runs applied.
+    #[serde(skip)]
+    pub removable: bool,
+    /// The value that waits for the role's units and other settings on all hosts.
+    #[serde(skip)]
+    pub last_value: Option<String>,
+    #[serde(skip)]
+    pub guard: Option<SettingGuard>,
+}
+
+/// A script that prints why a setting must not be written.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SettingGuard {
+    pub script: Text,
+    pub remedy: String,
 }
 
 impl Setting {
+    /// Whether the tool is to leave no value of its own. Receipts and run records omit such a setting.
+    pub fn is_unset(&self) -> bool {
+        self.removable && self.wanted.is_empty()
+    }
+
+    /// The guard's script for a change from `before`, the value that an earlier run applied.
+    pub fn guard_script(&self, before: &str) -> Option<String> {
+        let script = self.script(&self.guard.as_ref()?.script);
+        Some(format!("set -- {}\n{script}", shlex::try_quote(before).unwrap_or_default()))
+    }
+
     /// Prepends the shell assignment of `$wanted`, the desired value, to the read or write script in `text`.
     pub fn script(&self, text: &str) -> String {
         // Quoting fails only for a NUL byte, which no setting contains.

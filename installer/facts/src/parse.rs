@@ -360,6 +360,9 @@ mod tests {
             after: None,
             recurs: false,
             fingerprint: false,
+            removable: false,
+            last_value: None,
+            guard: None,
         }
     }
 

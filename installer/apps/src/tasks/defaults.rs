@@ -82,6 +82,7 @@ impl Test<'_> {
             .filter_map(|pair| Attempt::new(&self.declared, running, pair, SERVICE))
             .collect();
         try_all(hosts, &mut attempts);
+        let unrouted = unrouted(&attempts);
         let reached = pairs(self.tasks).map(|(from, to)| {
             match attempts.iter().find(|attempt| (attempt.from, attempt.to) == (from, to)) {
                 Some(attempt) => {
@@ -90,7 +91,8 @@ impl Test<'_> {
                         reaches: attempt.reached,
                         ..self.edge(from, to)
                     };
-                    reach(from, to, attempt.agrees(), &attempt.outcome(&self.declared)).of_edge(edge)
+                    let own = || reach(from, to, attempt.agrees(), &attempt.outcome(&self.declared));
+                    unrouted.clone().filter(|_| !attempt.agrees()).unwrap_or_else(own).of_edge(edge)
                 }
                 None => not_tried(from, to, running).of_edge(self.edge(from, to)),
             }
@@ -123,6 +125,24 @@ impl Test<'_> {
         let named = names::has_dns(self.setup).then(|| skip("dns-task", why));
         runs.chain(reached).chain(unsupported_address_checks()).chain(named).collect()
     }
+}
+
+/// The common finding of all failed connections, if no packet passes between hosts while the policy holds within each.
+fn unrouted(attempts: &[Attempt<'_>]) -> Option<Finding> {
+    let (local, remote): (Vec<_>, Vec<_>) = attempts.iter().partition(|it| it.from.agent == it.to.agent);
+    let is_unrouted = local.iter().all(|it| it.agrees())
+        && local.iter().any(|it| it.must_reach())
+        && remote.iter().all(|it| it.reached == Some(false));
+    let example = remote.first().filter(|_| is_unrouted)?;
+    let (one, other) = (example.from.agent.as_ref()?, example.to.agent.as_ref()?);
+    let seen = format!(
+        "tasks reach each other on the same host, but no connection between {one} and {other} works: the cause is \
+         routing, not the policy"
+    );
+    Some(Finding::proof("task-reach", None, false, seen).with_remedy(
+        "Check `bgp-established`. Hosts in different subnets need `calico_bgp_peers` or `ip_pool_ipip`: \
+         docs/routing.md#routers-and-route-reflectors",
+    ))
 }
 
 fn reach(from: &Task, to: &Task, holds: bool, seen: &str) -> Finding {

@@ -87,7 +87,7 @@ fn value(cluster: &Cluster, host: &str, var: &str) -> Result<String, Failure> {
         let help = suggestion(var, "variables", names);
         return Err(Failure::usage(Explanation::new(format!("unknown variable `{var}`"), help)));
     };
-    let value = host.vars.get(name).map(ToString::to_string).unwrap_or_default();
+    let value = host.vars.get(name).map_or_else(|| "(unset)".to_owned(), ToString::to_string);
     let mut text = format!("{name} = {value}\n  {}", variable.description);
     let places: Vec<String> = host.places_of(cluster, name).map(ToString::to_string).collect();
     match places.as_slice() {

@@ -94,7 +94,7 @@ impl ClusterStatus {
         Ok(Self {
             hosts,
             leaders,
-            findings: run.standing(),
+            findings: [run.standing(), run.service_warnings()?].concat(),
             of_applications: run.problems_of_applications()?,
         })
     }

@@ -1,6 +1,6 @@
 //! Formats findings, which are the results of checks, as text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::screen::{Paint as _, indented};
@@ -25,6 +25,8 @@ pub(super) fn grouped<'a>(
     }
     many.retain(|_, of_check| of_check.len() > MAX_UNGROUPED_HOSTS);
     let mut shared = Vec::new();
+    // Connections that fail for a common cause have the same message, which is shown once.
+    let mut causes = BTreeSet::new();
     for finding in findings {
         if let Some(of_check) = many.get_mut(finding.name.as_str()).filter(|_| finding.host.is_some()) {
             let texts = |of: &Finding| {
@@ -33,7 +35,7 @@ pub(super) fn grouped<'a>(
             let alike =
                 groups(of_check.drain(..).map(|(host, finding)| (host, finding, texts(finding))), address_of);
             shared.extend(alike.into_iter().map(|group| (group.first, group.hosts)));
-        } else {
+        } else if finding.edge.is_none() || causes.insert((&finding.name, &finding.seen)) {
             shared.push((finding, finding.host.iter().map(|host| host.as_str()).collect()));
         }
     }

@@ -47,6 +47,8 @@ fn label(question: &Question) -> String {
             let words = [
                 "docker info",
                 "birdcl",
+                "stored_pools",
+                "stat -f",
                 "/maps",
                 "member list",
                 "/v2/info",
@@ -63,9 +65,13 @@ fn label(question: &Question) -> String {
 
 impl World {
     fn of(inventory: &str) -> Self {
-        let (cluster, diagnostics) = testkit::fixtures::resolve(inventory, &Data::built_in());
+        Self::with_data(inventory, &Data::built_in())
+    }
+
+    fn with_data(inventory: &str, data: &Data) -> Self {
+        let (cluster, diagnostics) = testkit::fixtures::resolve(inventory, data);
         assert!(diagnostics.is_empty(), "{diagnostics}");
-        let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
+        let templates = Templates::load(data, &cluster.roles).unwrap();
         let desired =
             render::render(&cluster, &templates).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
         let installed = ["mesos-0.28.2-1.x86_64", "marathon-1.1.2-1.noarch"].map(|nevra| {
@@ -100,7 +106,7 @@ impl World {
         }
         world.says("a1", "/state", http(&agent_state()));
         world.says("a1", "/maps", text(&format!("{LIBRARY}\n")));
-        world.says("a1", "birdcl", text("BIRD 1.5.0 ready.\n"));
+        world.says("a1", "birdcl", text("no sessions\n"));
         world.says("a1", "members/leader", text("answered\n"));
         world.says("a1", "iptables-save", text("open\n"));
         world.says("a1", "inet firewalld", text("open\n"));
@@ -385,8 +391,32 @@ fn names_and_leaders_must_be_those_of_the_cluster() {
 }
 
 #[test]
+fn an_older_copy_of_the_node_role_expects_a_line_for_each_host() {
+    let (mut data, path) = (Data::built_in(), "roles/calico-node.toml");
+    let older = data.text(path).unwrap().text().replace("{ sessions =", "{ line_for_each =");
+    data.insert(path, older);
+    let inventory = r#"
+        cluster = { name = "t", release = "lab", containerizers = ["mesos"] }
+        hosts = [
+            { name = "m1", address = "10.0.0.1", roles = ["master"] },
+            { name = "a{1..2}", address = "10.0.0.{11..12}", roles = ["agent"] },
+        ]
+    "#;
+    let mut world = World::with_data(inventory, &data);
+    for (line, passes) in [
+        ("10.0.0.12 (mesh, AS 64511): Established", true),
+        ("10.0.0.12 (mesh, AS 64511): start Idle", false),
+        ("10.0.0.121 (peer, AS 64511): Established", false),
+    ] {
+        world.says("a1", "birdcl", text(line));
+        let check = world.checks().into_iter().find(|check| check.name == "bgp-established").unwrap();
+        assert_eq!(check.ok, passes, "{check:?}");
+    }
+}
+
+#[test]
 fn docker_and_calico_are_judged_by_what_their_programs_print() {
-    let peer = |state: &str| format!("10.0.0.12 BGP master up 23:30:04 {state}\n");
+    let peer = |state: &str| format!("10.0.0.12 (mesh, AS 64511): {state}\n");
     let judged = |store: &str, status: &str| -> Vec<String> {
         let mut world = World::of(
             r#"
@@ -412,13 +442,13 @@ fn docker_and_calico_are_judged_by_what_their_programs_print() {
     assert_eq!(judged(store, &up), Vec::<String>::new());
     assert_eq!(judged("Containers: 0\n", &up), ["`docker info`: no line begins with `Cluster Store:`"]);
     assert_eq!(judged("Cluster Store: consul://x\n", &up).len(), 1);
-    assert!(judged(store, &peer("Idle"))[0].contains("a2: 10.0.0.12 BGP"));
+    assert!(judged(store, &peer("Idle"))[0].contains("a2: 10.0.0.12 (mesh"));
+    let router = "10.0.1.1 (peer, AS 65001): start Idle BGP Error: Bad peer AS";
+    assert_eq!(judged(store, &format!("{up}{router}\n10.0.0.99 (mesh, AS 64511): Idle")), [router]);
+    assert_eq!(judged(store, "10.0.1.1 (peer, AS 65001): Established"), Vec::<String>::new());
     // An address that only begins with this one belongs to another host.
     let longer = up.replace("10.0.0.12", "10.0.0.121");
-    assert_eq!(
-        judged(store, &longer),
-        ["`birdcl show protocols`: a2: this host's address does not appear in the output"]
-    );
+    assert_eq!(judged(store, &longer), ["no session with another host or a peer is configured"]);
     assert_eq!(
         judged(store, "calico.service is not running\n"),
         ["`birdcl show protocols`: a2: this host's address does not appear in the output"]

@@ -161,6 +161,7 @@ pub(super) fn placement(
         containerizers(cluster, inventory, diagnostics);
     }
     collisions::networks(cluster, inventory, diagnostics);
+    super::bgp::check(cluster, diagnostics, &mut notes);
     if !inventory.incomplete && diagnostics.is_empty() {
         quorums(cluster, inventory, diagnostics);
     }
@@ -255,7 +256,7 @@ fn required_vars(
     diagnostics: &mut Diagnostics,
 ) {
     for (var, variable) in cluster.roles.visible(role).flat_map(|role| &role.vars) {
-        let is_needed = variable.default.is_none() && variable.kind != VarKind::Secret;
+        let is_needed = variable.default.is_none() && !variable.optional && variable.kind != VarKind::Secret;
         if is_needed && host.vars.get(var).is_none() {
             diagnostics.push(
                 Diagnostic::new(

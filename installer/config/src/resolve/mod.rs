@@ -1,6 +1,7 @@
 //! Combines inventory and roles: the roles of each host, the values of all variables, and everything derived from all
 //! hosts together, such as ensembles and connection strings.
 
+mod bgp;
 mod check;
 mod collisions;
 mod conflicts;

@@ -171,12 +171,35 @@ pub struct RoleSetting {
     /// not confused with the secret itself.
     #[serde(default)]
     pub fingerprint: bool,
+    /// Whether an empty desired value removes what earlier runs applied, as does a rollback to a run without the
+    /// setting. The scripts then get an empty `$wanted`, and `read` prints nothing if there is nothing to remove.
+    #[serde(default)]
+    pub removable: bool,
+    /// A value that is applied last: once the role's units and its other settings have succeeded on all hosts of the run.
+    #[schemars(extend("examples" = ["off"]))]
+    pub last_value: Option<String>,
+    /// A check that can refuse a run that would write the setting.
+    pub guard: Option<RoleGuard>,
+}
+
+/// A check of a setting's new value. It runs before any change, if the current value is readable and differs.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RoleGuard {
+    /// The template of a read-only shell script that prints why the value must not be applied, or nothing. It gets the
+    /// same values as `write`.
+    #[schemars(extend("examples" = ["web/quota.guard"]))]
+    pub script: Spanned<String>,
+    /// The help text.
+    #[schemars(extend("examples" = ["Delete some pages first."]))]
+    pub remedy: String,
 }
 
 impl RoleSetting {
-    /// The setting's three templates: the desired value, the read script and the write script.
-    pub fn templates(&self) -> [&Spanned<String>; 3] {
+    pub fn templates(&self) -> impl Iterator<Item = &Spanned<String>> {
         [&self.wanted, &self.read, &self.write]
+            .into_iter()
+            .chain(self.guard.iter().map(|guard| &guard.script))
     }
 }
 

@@ -45,6 +45,9 @@ pub struct Declaration {
     pub description: String,
     /// The default value; without one the inventory must set the variable.
     pub(super) default: Option<Value>,
+    /// Whether a variable without a default may stay unset. Templates test it with `is defined`.
+    #[serde(default)]
+    pub optional: bool,
     /// Whether each host can have its own value, or all hosts must have the same.
     #[serde(default)]
     pub scope: Scope,

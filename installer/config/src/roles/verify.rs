@@ -33,6 +33,9 @@ pub struct VerifyRule {
     /// The reason to show if the check is skipped. A check is skipped if its script renders to white space only on
     /// every host.
     pub unasked: Option<String>,
+    /// Whether `status` also runs the rule, and shows a failure as a warning. Such a rule cannot refer to other checks.
+    #[serde(default)]
+    pub in_status: bool,
     /// The query.
     #[schemars(extend("examples" = [{ "kind": "line", "port": 80, "send": "state" }]))]
     pub ask: Ask,
@@ -128,6 +131,10 @@ pub struct Expectation {
     /// The value has one line for every other host that has the given role. Each line contains that host's address,
     /// delimited by spaces or vertical bars.
     pub line_for_each: Option<LineForEach>,
+    /// Each line that begins with an address describes a session, and must contain the given text. A line with `(mesh`
+    /// counts only if it is about a queried host with the role. If there are such hosts, there must be a session. The
+    /// rule's other expectations are ignored.
+    pub sessions: Option<LineForEach>,
     /// The value contains the address of a host with this role.
     pub address_of: Option<AddressOf>,
 }
@@ -225,6 +232,7 @@ impl Expectation {
             self.holds_own.is_some(),
             self.installed.is_some(),
             self.line_for_each.is_some(),
+            self.sessions.is_some(),
             self.address_of.is_some(),
         ]
         .into_iter()

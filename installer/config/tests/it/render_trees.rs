@@ -281,6 +281,7 @@ fn a_certificate_allows_the_keys_of_the_hosts_roles() {
       "/calico/felix/v1/host/both/*",
       "/calico/ipam/v2/assignment/*",
       "/calico/ipam/v2/handle/*",
+      "/calico/ipam/v2/host/*",
       "/calico/ipam/v2/host/both/*",
       "/calico/libnetwork/v1/*",
       "/calico/v1/Ready",

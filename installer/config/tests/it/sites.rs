@@ -1,5 +1,6 @@
 //! Typical inventories: groups, hosts with another address for SSH, and external services.
 
+mod bgp;
 mod daemons;
 mod releases;
 

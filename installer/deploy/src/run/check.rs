@@ -83,8 +83,13 @@ impl Run<'_> {
             true => self.leave_out(findings, operator)?,
             false => self.all_or_nothing(findings, operator)?,
         }
-        let findings =
-            [self.threatened_volumes(mission)?, self.killed_tasks(mission)?, self.refused_drains()?].concat();
+        let findings = [
+            self.refused_settings()?,
+            self.threatened_volumes(mission)?,
+            self.killed_tasks(mission)?,
+            self.refused_drains()?,
+        ]
+        .concat();
         self.all_or_nothing(findings, operator)
     }
 

@@ -8,6 +8,7 @@ mod check;
 mod confirm;
 mod error;
 mod gather;
+mod guards;
 mod host_run;
 mod incomplete;
 mod later;

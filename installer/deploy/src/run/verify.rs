@@ -101,6 +101,21 @@ impl Run<'_> {
         }
     }
 
+    /// Runs the `verify` rules that roles mark for `status`. Hosts with an unhealthy service get no such warnings, which
+    /// would only repeat that problem.
+    ///
+    /// # Errors
+    /// No threads are available.
+    pub fn service_warnings(&mut self) -> Result<Vec<Finding>, RunError> {
+        let mut warnings =
+            self.ask_services(Duration::ZERO, verify::status_questions, verify::status_warnings)?;
+        let unhealthy =
+            self.hosts.iter().filter(|host| host.steps().is_none_or(|plan| !plan.unhealthy.is_empty()));
+        let unhealthy: BTreeSet<&HostName> = unhealthy.map(HostRun::name).collect();
+        warnings.retain(|warning| warning.host.as_ref().is_none_or(|host| !unhealthy.contains(host)));
+        Ok(warnings)
+    }
+
     /// Waits for the running members of ensembles to become healthy. The state of such a service is unknown until its
     /// leader election finishes. A service with stopped members is not waited for, because it may recover only after
     /// this run has started them.

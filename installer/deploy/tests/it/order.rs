@@ -242,6 +242,9 @@ fn what_a_service_stores_itself_is_set_when_it_runs_and_before_others_use_it() {
             after: None,
             recurs: false,
             fingerprint: false,
+            removable: false,
+            last_value: None,
+            guard: None,
         }];
         desired
     };
@@ -276,6 +279,9 @@ fn an_unreadable_setting_that_an_agent_stores_is_set_after_its_restart() {
         after: None,
         recurs: true,
         fingerprint: false,
+        removable: false,
+        last_value: None,
+        guard: None,
     }];
     bench.hosts.host("a").unreadable = 2;
     let done = bench.apply(&desired, &packages);
@@ -299,6 +305,9 @@ fn a_setting_that_cannot_be_read_during_an_election_is_read_again() {
             after: None,
             recurs: false,
             fingerprint: false,
+            removable: false,
+            last_value: None,
+            guard: None,
         }];
         bench.hosts.host("a").unreadable = unreadable;
         let done = bench.apply(&desired, &packages);
@@ -321,6 +330,9 @@ fn one_failed_read_of_a_setting_is_no_drift_and_no_change() {
         after: None,
         recurs: false,
         fingerprint: false,
+        removable: false,
+        last_value: None,
+        guard: None,
     }];
     assert!(bench.apply(&desired, &packages).all_well());
     bench.hosts.host("a").unreadable = 1;
@@ -358,6 +370,9 @@ fn a_setting_that_the_service_undoes_fails_the_run_unless_it_recurs() {
             after: None,
             recurs,
             fingerprint: false,
+            removable: false,
+            last_value: None,
+            guard: None,
         };
         let mut facts = facts::Facts::of_bare_host();
         let undone = facts::SettingFacts::Value("10.0.0.7".to_owned());

@@ -152,7 +152,7 @@ impl Record {
             reads: unit.reads.clone(),
             health: unit.health.iter().filter(|check| !check.is_script()).cloned().collect(),
         };
-        let settings = desired.units.iter().flat_map(|unit| &unit.settings);
+        let settings = desired.units.iter().flat_map(|unit| &unit.settings).filter(|it| !it.is_unset());
         Self {
             format: FORMAT.0,
             origin: origin.clone(),
@@ -421,11 +421,15 @@ impl RecordedUnit {
                 health.clone_from(&now.health);
             }
             let mut unit = ManagedUnit { packages, reads, health, image: None, ..now.clone() };
-            // Roll each setting back to its recorded value. Skip settings that have no recorded value. Also skip
+            // Roll each setting back to its recorded value. Without one, unset or skip the setting. Also skip
             // settings that the service stores in its own data, which all its members share.
             unit.settings.retain_mut(|setting| match settings.get(&setting.name) {
                 Some(wanted) if !setting.stored_by_unit => {
                     setting.wanted.clone_from(wanted);
+                    true
+                }
+                None if setting.removable && !setting.stored_by_unit => {
+                    setting.wanted.clear();
                     true
                 }
                 _ => false,

@@ -97,6 +97,7 @@ pub fn plan(
     steps.extend(restarts.extract_if(.., |step| step.action.after_role().is_none()));
     steps.extend(settings);
     steps.extend(policy::step(desired, facts));
+    restarts.sort_by_key(|step| matches!(&step.action, Action::Set(set) if set.is_last));
     steps.extend(restarts);
     Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }
@@ -203,7 +204,7 @@ pub fn receipt(
     for unit in &desired.units {
         // Do not record a setting in the receipt if its service can revert it at any time (`recurs`). A rollback does
         // not apply such settings, so recording them would make the receipt differ after a rollback.
-        for setting in unit.settings.iter().filter(|setting| !setting.recurs) {
+        for setting in unit.settings.iter().filter(|setting| !setting.recurs && !setting.is_unset()) {
             receipt.settings.insert(setting.name.clone(), setting.wanted.clone());
         }
         for path in &unit.reads {

@@ -100,6 +100,10 @@ fn of_unit(
     for setting in &unit.settings {
         let Setting { name, wanted, write, stored_by_unit, fingerprint, .. } = setting;
         let is_known = matches!(facts.settings.get(name), Some(SettingFacts::Value(_)));
+        let before = facts.receipt.as_ref().and_then(|receipt| receipt.settings.get(name));
+        if setting.is_unset() && !is_known && before.is_none() {
+            continue;
+        }
         let reason = match facts.settings.get(name) {
             Some(SettingFacts::Value(value)) if value == wanted => continue,
             Some(SettingFacts::Value(value)) if value.is_empty() => "it is not set".to_owned(),
@@ -112,10 +116,10 @@ fn of_unit(
             }
             None => "its current value is unknown".to_owned(),
         };
-        let before = facts.receipt.as_ref().and_then(|receipt| receipt.settings.get(name));
         let before = before.filter(|before| *before != wanted).cloned();
         let script = Payload::new(setting.script(write).as_str());
-        let after = setting.after.clone();
+        let is_last = setting.last_value.as_ref() == Some(wanted);
+        let after = if is_last { Some(unit.role.clone()) } else { setting.after.clone() };
         let (setting, to, write) = (name.clone(), wanted.clone(), script);
         let set = Action::Set(Set {
             unit: unit.name.clone(),
@@ -125,6 +129,7 @@ fn of_unit(
             fingerprint: *fingerprint,
             write,
             after,
+            is_last,
         });
         if *stored_by_unit && !is_known {
             later.push(Step::new(set, reason));

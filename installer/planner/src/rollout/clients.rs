@@ -43,7 +43,7 @@ impl Work<'_> {
         (0..self.graph.nodes.len()).filter(stops_one).collect()
     }
 
-    fn steps(&self, node: &Node) -> impl Iterator<Item = &Step> {
+    pub(super) fn steps(&self, node: &Node) -> impl Iterator<Item = &Step> {
         let plan = self.hosts[node.host].plan;
         node.steps.iter().filter_map(move |index| plan?.steps.get(*index))
     }

@@ -152,12 +152,23 @@ impl Work<'_> {
     }
 
     /// Makes each setting that names a role in its `after` key wait until that role's units are healthy on all hosts,
-    /// and have stopped on those that lose the role.
+    /// and have stopped on those that lose the role. A setting's `last_value` also waits for those settings.
     pub(super) fn settings_after_roles(&mut self) {
+        let mut waiting: BTreeMap<RoleName, [Vec<NodeId>; 2]> = BTreeMap::new();
         for (id, role) in std::mem::take(&mut self.waiting) {
-            let nodes = [self.of_role(&role, SETTLING), self.stopping(|unit| unit.role == role)].concat();
-            let gate = (!nodes.is_empty()).then(|| self.graph.gate(nodes, Opens::Done(NOT_SET)));
-            self.graph.add_gates(&[id], gate);
+            let is_last = |step: &Step| matches!(&step.action, Action::Set(set) if set.is_last);
+            let stage = usize::from(self.steps(&self.graph.nodes[id]).any(is_last));
+            waiting.entry(role).or_default()[stage].push(id);
+        }
+        for (role, stages) in waiting {
+            let mut earlier = self.of_role(&role, &[SETTLING, &[Prepare]].concat());
+            earlier.extend(self.stopping(|unit| unit.role == role));
+            for stage in stages.into_iter().filter(|stage| !stage.is_empty()) {
+                let gate =
+                    (!earlier.is_empty()).then(|| self.graph.gate(earlier.clone(), Opens::Done(NOT_SET)));
+                self.graph.add_gates(&stage, gate);
+                earlier.extend(stage);
+            }
         }
     }
 

@@ -8,6 +8,7 @@ mod external;
 mod firewall;
 mod read;
 mod rules;
+mod sessions;
 
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use config::roles::Catalogue;
 use facts::Question;
 use facts::finding::{Finding, NamedCheck};
 pub use facts::proof::{Asked, Proof};
+pub use rules::{status_questions, status_warnings};
 
 /// The `verify` checks that need only the state read from a host itself. This crate only lists their names and
 /// descriptions; the `deploy` crate runs them.

@@ -56,6 +56,22 @@ pub(super) fn questions(cluster: &Cluster, host: &ClusterHost, desired: &Desired
     questions
 }
 
+/// Returns the queries of the rules that `status` runs on `host`.
+pub fn status_questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
+    let rules = cluster.roles_of(host).flat_map(|role| &role.verify);
+    rules
+        .filter(|rule| rule.in_status && concerns(host, rule))
+        .filter_map(|rule| question(rule, host, desired))
+        .collect()
+}
+
+/// Evaluates the responses to [`status_questions`], and returns the failures as warnings.
+pub fn status_warnings(proof: &Proof<'_>) -> Vec<Finding> {
+    let rules = all(&proof.cluster.roles).filter(|(_, rule)| rule.in_status);
+    let failures = rules.flat_map(|(role, rule)| of_rule(proof, role, rule)).filter(Finding::fails);
+    failures.map(|failure| Finding { level: Level::Warned, ..failure }).collect()
+}
+
 fn concerns(host: &ClusterHost, rule: &VerifyRule) -> bool {
     applies(rule.containerizer.as_ref(), &host.containerizers)
         && rule.beside.as_ref().is_none_or(|role| host.has(role.as_str()))
@@ -234,6 +250,9 @@ fn on_host(
         Ok(value) => value,
         Err(why) => return (Level::Failed, format!("{label}: {why}")),
     };
+    if let Some(expected) = rule.expect.iter().find_map(|expected| expected.sessions.as_ref()) {
+        return super::sessions::judge(proof, expected, &text(value), about.host);
+    }
     let mut seen = Vec::new();
     for expected in &rule.expect {
         if let Some(lines) = &expected.line_for_each

@@ -47,6 +47,7 @@ mod own_role;
 mod policy;
 mod refusals;
 mod rights;
+mod routing;
 mod signed;
 mod site_hosts;
 mod steps;

@@ -104,8 +104,8 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
     let records = format!(
         r#"{etcd}
         key bgp/v1/host/gone/ip_addr_v4 -X PUT -d value={gone} && key bgp/v1/host/former/ip_addr_v4 -X PUT -d value={agent}
-        key v1/host/agent-1/config/Borrowed -X PUT -d value=10.77.0.65
-        for block in 10.77.0.0 10.77.0.64; do
+        key v1/host/agent-1/config/Borrowed -X PUT -d value=192.168.77.65
+        for block in 192.168.77.0 192.168.77.64; do
             key ipam/v2/host/gone/ipv4/block/$block-26 -X PUT -d value=
             key ipam/v2/assignment/ipv4/block/$block-26 -X PUT -d "value={{\"cidr\": \"$block/26\", \"affinity\": \"host:gone\"}}"
         done"#
@@ -134,7 +134,7 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
     assert_eq!(lab.on("master-1", &format!("{FORGET} gone")), "Calico has no records of gone.");
     let left = lab.on("master-1", &format!("{etcd}\nkey '?recursive=true'"));
     assert!(
-        left.contains("block/10.77.0.64-26") && !left.contains("10.77.0.0") && !left.contains("/gone"),
+        left.contains("block/192.168.77.64-26") && !left.contains("192.168.77.0") && !left.contains("/gone"),
         "{left}"
     );
 }

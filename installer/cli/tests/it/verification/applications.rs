@@ -116,3 +116,26 @@ fn a_definition_that_will_not_do_what_it_says_is_warned_of() {
     let volume = json!({"type": "MESOS", "volumes": [{"persistent": {"size": 1}}]});
     assert!(said(json!({"container": volume})).contains("`mesos_role`"));
 }
+
+#[test]
+fn a_full_pool_or_disk_fails_only_the_applications_that_it_stops() {
+    let finding = |ip_address: Value, free_addresses: &str, full_directories: &str| {
+        let mut world = World::of(&MASTERS.replace(r#"["mesos"]"#, r#"["mesos", "docker"]"#));
+        let time = "1970-01-01T00:01:50Z";
+        let failure = json!({"host": "a1", "state": "TASK_FAILED", "message": "exited with status 125",
+            "timestamp": time, "version": time});
+        let app = json!({"id": "/web", "instances": 1, "version": time, "ipAddress": ip_address,
+            "lastTaskFailure": failure});
+        world.says("m3", &Call::apps().path, http(&json!({"apps": [app]})));
+        world.says("m3", "date +%s", text("120"));
+        world.says("a1", "stored_pools", text(free_addresses));
+        world.says("a1", "stat -f", text(full_directories));
+        world.checks().into_iter().find(|finding| finding.name == "applications").unwrap()
+    };
+    assert_eq!(finding(json!({}), "10 of 128", "").level, Level::Warned);
+    assert_eq!(finding(Value::Null, "0 of 128", "").level, Level::Warned, "it needs no address");
+    let pool = finding(json!({}), "0 of 128", "");
+    assert!(pool.fails() && pool.seen.starts_with("/web is stuck: the address pool is full"), "{pool:?}");
+    let disk = finding(Value::Null, "enough", "/var/lib/docker\n");
+    assert!(disk.fails() && disk.seen.contains("/var/lib/docker on a1 is full"), "{disk:?}");
+}

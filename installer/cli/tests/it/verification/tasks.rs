@@ -396,7 +396,15 @@ fn a_wall_that_is_missing_and_one_too_many_are_found() {
 
     // No connections between different agents, as if the routes were missing.
     let one_agent = |from: &Value, to: &Value| from["constraints"] == to["constraints"] && truth(from, to);
-    let (checks, fake) = outcome(Fake { reaches: one_agent, ..Fake::new() });
+    let (checks, _) = outcome(Fake { reaches: one_agent, ..Fake::new() });
+    let shown = show_verdict(&checks, &|_| None);
+    assert_eq!(shown.matches("no connection between a1 and a2 works").count(), 1, "{shown}");
+    assert!(broken(&checks).len() > 1 && !shown.contains("should be reachable"), "{shown}");
+
+    let one_pair = |from: &Value, to: &Value| {
+        truth(from, to) && !(from["id"] == "/verify-tasks/one-a" && to["id"] == "/verify-tasks/one-b")
+    };
+    let (checks, fake) = outcome(Fake { reaches: one_pair, ..Fake::new() });
     let found = broken(&checks);
     assert!(found.contains(
         &"task-reach: one-a → one-b on another agent: not reached, but should be reachable: outbound default of netgroup verify-one: \

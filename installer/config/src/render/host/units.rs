@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Work;
 use crate::desired::{
     DesiredHost, DesiredPackage, FirstStart, HealthCheck, HostFact, Identity, ManagedFile, ManagedUnit,
-    Probe, Setting, Tasks, UnitImage,
+    Probe, Setting, SettingGuard, Tasks, UnitImage,
 };
 use crate::resolve::Cluster;
 use crate::roles::{Role, RoleHealth, RoleIdentity, RoleImage, RoleSetting, RoleUnit, Scope, Where, applies};
@@ -177,11 +177,17 @@ impl<'a> Work<'_, 'a> {
         }
         let wanted = self.text(role, &setting.wanted)?.trim().to_owned();
         let (read, write) = (self.script(role, &setting.read)?, self.script(role, &setting.write)?);
-        if wanted.is_empty() {
+        if wanted.is_empty() && !setting.removable {
             return None;
         }
         let name: SettingName = setting.name.value.clone();
-        let RoleSetting { stored_by_unit, recurs, fingerprint, .. } = *setting;
+        let RoleSetting { stored_by_unit, recurs, fingerprint, removable, .. } = *setting;
+        let guard = setting.guard.as_ref().and_then(|guard| {
+            Some(SettingGuard {
+                script: self.script(role, &guard.script)?.into(),
+                remedy: guard.remedy.clone(),
+            })
+        });
         Some(Setting {
             name,
             wanted,
@@ -191,6 +197,9 @@ impl<'a> Work<'_, 'a> {
             after: setting.after.as_ref().map(|role| role.value.clone()),
             recurs,
             fingerprint,
+            removable,
+            last_value: setting.last_value.clone(),
+            guard,
         })
     }
 

@@ -18,7 +18,7 @@ const PAGES: [(&str, &str); 14] = [
     ("/containers/calico-node/", "docker-node"),
     ("/containers/", "docker-task"),
     ("/bgp/v1/host", "etcd-hosts"),
-    ("/pool/192.168.0.0-16", "etcd-pool"),
+    ("/v4/pool", "etcd-pool"),
     ("/policy/profile", "etcd-profiles"),
     ("/v1/config", "etcd-config"),
     ("/workload", "etcd-endpoints"),
@@ -358,14 +358,37 @@ fn json_in_a_string_is_no_field() {
 }
 
 #[test]
+fn blocks_get_an_owner_unless_nothing_needs_them() {
+    let services = Services::new(Form::Recorded, Vec::new());
+    let (inside, outside) = ("10.1.0.0/16", "10.2.0.0/16");
+    for (pool, state, expected) in [
+        (inside, "block B host:a;claim B a", ""),
+        (inside, "block B -;claim B a", "assign B a;"),
+        (inside, "block B -;container 10.1.0.127/32 b", "claim B b;assign B b;"),
+        (inside, "block B -;tunnel 10.1.0.64 b", "claim B b;assign B b;"),
+        (inside, "block B -;container 10.1.0.128/32 b", "delete B;"),
+        (inside, "claim B a", "create B a;"),
+        (inside, "block B host:a;claim B b;claim B a", "unclaim B b;"),
+        (outside, "block B host:a;claim B a;tunnel 10.1.0.64 a", "unclaim B a;delete B;"),
+        (outside, "block B -;container 10.1.0.64/32 b", "assign B b;"),
+    ] {
+        let state = state.replace('B', "10.1.0.64/26").replace(';', "\n");
+        let steps =
+            services.ask(&format!("decide_block_repairs 'pool {pool} -\n{state}' | tr '\\n' ';'")).unwrap();
+        assert_eq!(steps.replace("10.1.0.64/26", "B"), expected, "{state}");
+    }
+}
+
+#[test]
 fn the_pool_is_read_with_its_options() {
     let read = script("calico-node/ip-pool.read", "wanted='10.1.0.0/16 ipip'");
     for (value, expected) in [
         (r#"{"masquerade": true, "cidr": "10.1.0.0/16", "ipip": "tunl0"}"#, "10.1.0.0/16 ipip,nat-outgoing"),
         (r#"{"cidr":"10.1.0.0/16","masquerade":true}"#, "10.1.0.0/16 nat-outgoing"),
+        (r#"{"cidr":"10.1.0.0/16","disabled":true}"#, "10.1.0.0/16 disabled"),
     ] {
-        let page = json!({"action": "get", "node": {"value": value}}).to_string();
-        assert_eq!(Services::new(Form::Recorded, vec![("10.1.0.0-16", page)]).ask(&read).unwrap(), expected);
+        let page = json!({"action": "get", "node": {"nodes": [{"value": value}]}}).to_string();
+        assert_eq!(Services::new(Form::Recorded, vec![("/v4/pool", page)]).ask(&read).unwrap(), expected);
     }
     assert_eq!(Services::new(Form::Recorded, Vec::new()).ask(&read).unwrap(), "", "the key is missing");
 }

@@ -410,6 +410,9 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
                 after: None,
                 recurs: false,
                 fingerprint: false,
+                removable: false,
+                last_value: None,
+                guard: None,
             })
             .into_iter()
             .collect(),

@@ -21,7 +21,7 @@ pub struct Set {
     pub setting: SettingName,
     /// The value that an earlier run applied, if it differs from the new value.
     pub before: Option<String>,
-    /// The new value.
+    /// The new value; empty if the value that earlier runs applied is removed.
     pub to: String,
     /// Whether the values are fingerprints of a secret.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -32,6 +32,9 @@ pub struct Set {
     /// If set, the setting is applied only after this role's units have started or restarted on all hosts.
     #[serde(skip)]
     pub after: Option<RoleName>,
+    /// Whether the setting also waits for the other settings that wait for that role.
+    #[serde(skip)]
+    pub is_last: bool,
 }
 
 impl Set {
@@ -48,6 +51,9 @@ impl Set {
 
 impl fmt::Display for Set {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.to.is_empty() {
+            return write!(f, "unset {}", self.setting);
+        }
         write!(f, "set {} to {}", self.setting, Self::shown(&self.to, self.fingerprint))
     }
 }
