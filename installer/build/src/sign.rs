@@ -23,8 +23,7 @@ pub(super) struct Signer {
     pub(super) fingerprint: String,
     /// The exported public key. The export changes when the key's expiry date is extended or a subkey is added.
     pub(super) public_key: String,
-    /// The time after which the key can no longer sign; `None` if it never expires.
-    expires: Option<Timestamp>,
+    expiry: Expiry,
 }
 
 impl Signer {
@@ -67,7 +66,7 @@ impl Signer {
         Ok(Self {
             fingerprint: fingerprint.to_owned(),
             public_key: gpg(&["--armor", "--export"], "exporting the public key")?,
-            expires: expiry(&gpg(
+            expiry: Expiry::of(&gpg(
                 &["--with-colons", "--fixed-list-mode", "--list-secret-keys"],
                 "reading the key",
             )?),
@@ -92,13 +91,19 @@ impl Signer {
 
     /// A warning if the key expires soon.
     pub(super) fn expiry_warning(&self) -> Option<String> {
-        let expires = self.expires.filter(|expires| Timestamp::now().duration_until(*expires) < NOTICE)?;
-        Some(format!(
-            "the signing key expires on {}, and hosts will then reject the repository: extend it with \
-             `gpg --quick-set-expire {} 2y` and build again (docs/building.md#extending-a-key)",
-            expires.strftime("%Y-%m-%d"),
-            self.fingerprint
-        ))
+        let is_soon = |expires| Timestamp::now().duration_until(expires) < NOTICE;
+        let extend = format!("gpg --quick-set-expire {} 2y", self.fingerprint);
+        let mut commands = Vec::from_iter(is_soon(self.expiry.primary).then(|| extend.clone()));
+        let subkey = self.expiry.subkey.iter().filter(|(expires, _)| is_soon(*expires));
+        commands.extend(subkey.map(|(_, fingerprint)| format!("{extend} {fingerprint}")));
+        (!commands.is_empty()).then(|| {
+            format!(
+                "the signing key expires on {}, and hosts will then reject the repository: extend it with \
+             `{}` and build again (docs/building.md#extending-a-key)",
+                self.expiry.earliest().strftime("%Y-%m-%d"),
+                commands.join(" && ")
+            )
+        })
     }
 
     /// Whether the repository in `directory` contains the current public key.
@@ -140,25 +145,41 @@ impl Signer {
     }
 }
 
-/// Returns the time after which the key in gpg's colon-separated listing can no longer sign, or `None` if it never
-/// expires. This is the expiry of the primary key or of the longest-lived signing key, whichever is earlier.
-fn expiry(listing: &str) -> Option<Timestamp> {
-    let (mut primary, mut signing) = (Timestamp::MAX, None);
-    for line in listing.lines() {
-        let fields: Vec<&str> = line.split(':').collect();
-        let field = |index: usize| fields.get(index).copied().unwrap_or_default();
-        let expires = field(6).parse().ok().and_then(|second| Timestamp::from_second(second).ok());
-        let expires = expires.unwrap_or(Timestamp::MAX);
-        if field(0) == "sec" {
-            primary = expires;
+/// When the parts of a key that signing needs expire; `Timestamp::MAX` for never.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Expiry {
+    primary: Timestamp,
+    /// The longest-lived signing subkey with its fingerprint, unless the primary key itself can sign.
+    subkey: Option<(Timestamp, String)>,
+}
+
+impl Expiry {
+    /// Reads gpg's colon-separated listing, in which each key is followed by its fingerprint.
+    fn of(listing: &str) -> Self {
+        let mut expiry = Self { primary: Timestamp::MAX, subkey: None };
+        for (line, next) in listing.lines().zip(listing.lines().skip(1)) {
+            let field = |index: usize| line.split(':').nth(index).unwrap_or_default();
+            let expires = field(6).parse().ok().and_then(|second| Timestamp::from_second(second).ok());
+            let expires = expires.unwrap_or(Timestamp::MAX);
+            // `#` marks a key whose secret part is not in this keyring.
+            let signs = field(11).contains('s') && !["r", "e", "d"].contains(&field(1)) && field(14) != "#";
+            match field(0) {
+                "sec" if signs => return Self { primary: expires, subkey: None },
+                "sec" => expiry.primary = expires,
+                "ssb" if signs => {
+                    let fingerprint = next.split(':').nth(9).unwrap_or_default().to_owned();
+                    expiry.subkey = expiry.subkey.max(Some((expires, fingerprint)));
+                }
+                _ => {}
+            }
         }
-        // In gpg's listing, `#` marks a key whose secret part is not in this keyring.
-        let signs = field(11).contains('s') && !["r", "e", "d"].contains(&field(1)) && field(14) != "#";
-        if signs && ["sec", "ssb"].contains(&field(0)) {
-            signing = signing.max(Some(expires));
-        }
+        expiry
     }
-    Some(primary.min(signing.unwrap_or(Timestamp::MAX))).filter(|time| *time != Timestamp::MAX)
+
+    /// The time after which the key cannot sign.
+    fn earliest(&self) -> Timestamp {
+        self.subkey.as_ref().map_or(self.primary, |(expires, _)| self.primary.min(*expires))
+    }
 }
 
 /// The fingerprints of valid signing keys in gpg's colon-separated listing.
@@ -201,9 +222,10 @@ mod tests {
     fn a_key_expires_with_its_primary_key_or_its_last_key_for_signing() {
         let expires = |keys: &[(&str, &str, &str, &str)]| {
             let line = |(kind, expires, can, place): &(&str, &str, &str, &str)| {
-                format!("{kind}:u:2048:1:F00:1:{expires}::u:::{can}:::{place}:\n")
+                format!("{kind}:u:2048:1:F00:1:{expires}::u:::{can}:::{place}:\nfpr:::::::::F00:\n")
             };
-            expiry(&keys.iter().map(line).collect::<String>()).map(Timestamp::as_second)
+            let earliest = Expiry::of(&keys.iter().map(line).collect::<String>()).earliest();
+            (earliest != Timestamp::MAX).then(|| earliest.as_second())
         };
         assert_eq!(expires(&[("sec", "", "scSC", "+"), ("ssb", "5", "e", "+")]), None);
         assert_eq!(expires(&[("sec", "9", "cSC", "+"), ("ssb", "", "s", "+")]), Some(9));

@@ -70,6 +70,7 @@ pub(super) struct WantedFile<'a> {
     url: &'a str,
     name: &'a str,
     expected: Option<Digest>,
+    is_pinned_by_release: bool,
     /// The maximum size of the download, in bytes.
     limit: u64,
     store: Store,
@@ -85,7 +86,15 @@ impl<'a> WantedFile<'a> {
         // Let the download exceed the size that the lock file records. If upstream has replaced the file with a larger
         // one, the download then still completes, and the checksum error can report the new digest.
         let limit = locked.map_or(LARGEST, |locked| locked.size.saturating_mul(2).saturating_add(1 << 20));
-        Self { context, url, name, expected, limit, store: Store::new(&options.store) }
+        Self {
+            context,
+            url,
+            name,
+            expected,
+            is_pinned_by_release: sha256.is_some(),
+            limit,
+            store: Store::new(&options.store),
+        }
     }
 
     /// Fails if the file has no known digest and `Context::strict` is set, as it is during a build.
@@ -233,9 +242,17 @@ impl<'a> WantedFile<'a> {
             "{from} does not match the pinned checksum: its SHA-256 is {digest} ({size} bytes) instead of \
              {expected}"
         );
-        let help = "If upstream replaced the file and you trust the new one, update the checksum in the release \
-             or the lock file.";
-        let help = (!matches!(how, SourceLocation::Mirror)).then(|| help.to_owned());
+        let help = if self.is_pinned_by_release {
+            "The release pins this checksum. If you trust the new file, change the checksum in a copy of the \
+             release (docs/building.md#adding-a-release)."
+                .to_owned()
+        } else {
+            format!(
+                "If you trust the new file, delete [files.\"{}\"] from the lock file {}.",
+                self.url, self.context.options.lock_file
+            )
+        };
+        let help = (!matches!(how, SourceLocation::Mirror)).then_some(help);
         Err(self.context.wanted.unavailable(Explanation { help, ..Explanation::from(cause) }))
     }
 

@@ -28,7 +28,7 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
             before.sha256
         );
         let help = format!(
-            "If you trust the new file, delete [\"{key}\"] from the lock file {}.",
+            "If you trust the new file, delete [files.\"{key}\"] from the lock file {}.",
             options.lock_file
         );
         return Err(wanted.unavailable(Explanation::new(cause, help)));

@@ -307,7 +307,7 @@ fn a_given_file_is_pinned_at_its_first_use() {
     place.write("images/image.tar", b"second");
     let refused = place.run("fetch", &["--mirror", "images"]);
     assert_eq!(refused.status, 1);
-    for part in [sha256(b"first"), sha256(b"second"), "given:image.tar".to_owned()] {
+    for part in [sha256(b"first"), sha256(b"second"), "[files.\"given:image.tar\"]".to_owned()] {
         assert!(refused.stderr.contains(&part), "{}", refused.stderr);
     }
     assert_eq!(place.lock(), lock);

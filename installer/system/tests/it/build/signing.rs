@@ -48,3 +48,25 @@ fn a_key_that_cannot_be_unlocked_is_rejected_before_anything_is_built() {
         assert_eq!(rejected.names("package-started"), [""; 0]);
     }
 }
+
+#[test]
+fn the_advice_extends_an_expiring_subkey_and_leaves_the_primary_key() {
+    let (data, keys) = (Data::new(), Keys::new());
+    let tool = Tool::with_data(&data);
+    keys.gpg(&["--passphrase", "", "--quick-generate-key", "sub@example.org", "ed25519", "cert", "5y"])
+        .ended(0);
+    let line = |kind: &str| {
+        let listing = keys.gpg(&["--with-colons", "--list-keys", "sub@example.org"]).ended(0).stdout;
+        listing.lines().find_map(|line| line.strip_prefix(kind)).unwrap().trim_matches(':').to_owned()
+    };
+    let key = line("fpr:");
+    keys.gpg(&["--passphrase", "", "--quick-add-key", &key, "ed25519", "sign", "10d"]).ended(0);
+    let primary = line("pub:");
+
+    let warnings = || sign(&tool, &keys, &key, &["--check"]).ended(0).warnings();
+    let advice = warnings();
+    let command = advice.split('`').find_map(|part| part.strip_prefix("gpg ")).unwrap();
+    keys.gpg(&command.split(' ').collect::<Vec<_>>()).ended(0);
+    assert!(!warnings().contains("expires"));
+    assert_eq!(line("pub:"), primary);
+}
