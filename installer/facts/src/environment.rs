@@ -22,6 +22,11 @@ pub struct Environment {
     pub mounts: Mounts,
     /// The networks of the host's interfaces.
     pub networks: Vec<Network>,
+    /// The source address of the tool's SSH connection, as the host sees it.
+    pub ssh_client: Option<IpAddr>,
+    pub name_servers: Vec<IpAddr>,
+    /// The units and drop-ins in `/etc/systemd/system` that apply to the roles' units, but are not the tool's.
+    pub foreign_unit_files: Vec<String>,
     /// The availability of each kernel module that the query requested.
     pub modules: BTreeMap<String, ModuleState>,
 }
@@ -106,6 +111,9 @@ impl Reader {
                 self.processes.insert(id, Process { id, name, unit: unit_of(&group) });
             }
             "flag-file" => self.environment.flag_files.push(record.text()?),
+            "unit-file" => self.environment.foreign_unit_files.push(record.text()?),
+            "ssh-client" => self.environment.ssh_client = record.text()?.parse().ok(),
+            "name-server" => self.environment.name_servers.extend(record.text()?.parse::<IpAddr>()),
             "read-only" => self.environment.read_only.push(record.text()?),
             "mount" => mounts::read(record, &mut self.environment.mounts)?,
             "network" => {

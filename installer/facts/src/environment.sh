@@ -50,3 +50,26 @@ files() {
     done
     set -f
 }
+
+# needed_addresses: the source address of this SSH connection, and the name servers.
+needed_addresses() {
+    # sudo removes the variable, but an ancestor process still has it.
+    connection=${SSH_CONNECTION-} pid=$PPID
+    while [ -z "$connection" ] && [ "${pid:-0}" -gt 1 ]; do
+        connection=$(sed -zn 's/^SSH_CONNECTION=//p' "/proc/$pid/environ" 2>/dev/null | tr -d '\0')
+        first "/proc/$pid/stat"
+        pid=${first##*') '? } pid=${pid%% *}
+    done
+    record ssh-client "${connection%% *}"
+    while IFS=" $tab" read -r key value _; do
+        [ "$key" != nameserver ] || record name-server "$value"
+    done 2>/dev/null </etc/resolv.conf
+}
+
+# unit_files UNIT: the files in /etc that replace or extend a unit.
+unit_files() {
+    unit_file=/etc/systemd/system/$1
+    # shellcheck disable=SC3013 # bash and dash have -ef
+    [ ! -f "$unit_file" ] || [ "$unit_file" -ef "/usr/lib/systemd/system/$1" ] || record unit-file "$unit_file"
+    files unit-file "$unit_file.d"
+}

@@ -107,7 +107,9 @@ if [ "$extent" = all ]; then
     files pending "$state/pending"
     for unit in $all_unit; do
         [ ! -e "$state/pending/$unit" ] || pending="$pending $unit"
+        unit_files "$unit"
     done
+    needed_addresses
     unfinished
     first "$state/requirements"
     [ -z "$first" ] || record requirements "$first"

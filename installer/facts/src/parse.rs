@@ -267,6 +267,9 @@ fn retain_requested(query: &FactsQuery, facts: &mut Facts) {
         query.flag_folders.iter().any(|asked| Some(asked.as_str()) == directory)
     };
     environment.flag_files.retain(has_directory);
+    environment
+        .foreign_unit_files
+        .retain(|file| !file.parse::<HostPath>().is_ok_and(|path| files.contains_key(&path)));
 }
 
 /// Converts the properties of a unit, as printed by `systemctl show`.

@@ -83,7 +83,8 @@ labels() {
 system() {
     # `systemd-detect-virt` reads the same file, but costs as much as ten other programs.
     ! grep -qzs '^container=.' /proc/1/environ || record container yes
-    [ ! -r /sys/fs/selinux/enforce ] || labels "$1"
+    # Without a loaded policy, every process has the context `kernel`, and SELinux does nothing.
+    [ ! -r /sys/fs/selinux/enforce ] || grep -qs '^kernel' /proc/self/attr/current || labels "$1"
     if command -v firewall-cmd >/dev/null && systemctl is-active -q firewalld.service && firewall-cmd -q --state; then
         unset IFS
         zone=$(zone_of "$2")

@@ -1,6 +1,7 @@
 //! The certificates of a host, as an input of rendering.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 use camino::Utf8PathBuf;
@@ -25,6 +26,8 @@ pub struct Certificate {
     pub note: String,
     /// The time from which the operator should replace the certificate; `None` if the tool renews it automatically.
     pub replace_from: Option<Timestamp>,
+    /// `None` for a revocation list.
+    pub validity: Option<Range<Timestamp>>,
 }
 
 /// The certificates for an external service, the same on all hosts.

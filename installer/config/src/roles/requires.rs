@@ -153,6 +153,9 @@ pub struct OwnNetwork {
     /// Name prefixes of the host's network interfaces that are allowed to have addresses in this network.
     #[serde(default)]
     pub interfaces: Vec<String>,
+    /// The bridge that the role creates for this network, if any. The host then routes the whole network to itself, so
+    /// the source address of the tool's SSH connection and the external services must be outside of it.
+    pub bridge: Option<String>,
 }
 
 /// Files listed in a JSON file.

@@ -126,9 +126,10 @@ fn is_trusted(
 pub(super) fn described(what: &str, pem: String, certificate: &X509Ref) -> Result<Certificate, ErrorStack> {
     let fingerprint = certificate.digest(MessageDigest::sha256())?;
     let pairs: Vec<String> = fingerprint.iter().map(|byte| format!("{byte:02X}")).collect();
-    let until = end(certificate)?.strftime("%Y-%m-%d %H:%M UTC");
+    let validity = beginning(certificate)?..end(certificate)?;
+    let until = validity.end.strftime("%Y-%m-%d %H:%M UTC");
     let note = format!("{what}, SHA-256 {}, valid until {until}", pairs.join(":"));
-    Ok(Certificate { pem, note, replace_from: None })
+    Ok(Certificate { pem, note, replace_from: None, validity: Some(validity) })
 }
 
 /// Parses the certificates in a file from a host. Encrypted files are skipped, because OpenSSL would prompt for a

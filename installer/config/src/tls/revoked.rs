@@ -105,7 +105,7 @@ impl Copies {
                 Unsigned::STAND_IN.to_owned()
             }
         };
-        cluster.revoked = Some(Certificate { pem, note, replace_from: None });
+        cluster.revoked = Some(Certificate { pem, note, replace_from: None, validity: None });
         cluster.revoked_hosts = owners;
         Ok(())
     }

@@ -225,6 +225,7 @@ fn certify(cluster: &mut Cluster) {
         pem: format!("{what}\n"),
         note: format!("{what}, valid for ever"),
         replace_from: None,
+        validity: None,
     };
     for host in &mut cluster.hosts {
         host.credentials = Some(Credentials {

@@ -10,6 +10,7 @@ mod network;
 mod numbers;
 mod policy_host;
 mod replacing;
+mod site;
 mod software;
 mod team;
 mod transaction;
@@ -91,7 +92,7 @@ impl Bench {
             let mut facts = MemoryHost::default().facts(&FactsQuery::about(desired));
             facts.hostname = desired.host.to_string();
             facts.machine_id = format!("{number:032}");
-            facts.offset = Some(SignedDuration::ZERO);
+            (facts.clock, facts.offset) = (jiff::Timestamp::now(), Some(SignedDuration::ZERO));
             // No service is running yet, so none answers.
             facts.answers.iter_mut().for_each(|answer| *answer = facts::Answer::Nothing);
             (desired.host.to_string(), facts)

@@ -1,9 +1,9 @@
 //! The table of the built-in checks, which apply to every host regardless of its roles.
 
 use super::{
-    Check, Input, Problem, downgrade, firewall, flags, frameworks, host, identity, images, left_out,
+    Check, Input, Problem, clock, downgrade, firewall, flags, frameworks, host, identity, images, left_out,
     membership, mounts, other_clusters, peers, policy, ports, remaining, restore, secrets, security, tls,
-    transaction, update,
+    transaction, unit_files, update,
 };
 use facts::finding::{Finding, Level};
 
@@ -68,6 +68,16 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "use another host, or unmask the unit",
         level: Level::Excluded,
         judge: Judge::Facts(host::systemd),
+    },
+    BuiltIn {
+        name: "unit-files",
+        about: "no unit file from another source overrides a packaged unit (the check only warns about a \
+                service that the tool already manages, and about drop-ins)",
+        looks_at: "the files in `/etc/systemd/system`",
+        why: "the service would run another program, or with other settings and data",
+        remedy: "stop and disable the old service, and move its unit file away",
+        level: Level::Excluded,
+        judge: Judge::Facts(unit_files::foreign),
     },
     BuiltIn {
         name: "package-manager",
@@ -164,12 +174,13 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "clock",
-        about: "each host's clock is within 30 s of the median of all hosts' clocks",
+        about: "each host's clock is within 30 s of the median of all hosts' clocks (or the host is \
+                excluded), and so is this machine's (or the check warns); the certificates are valid at that time",
         looks_at: "the time on each host, corrected for how long the query took",
         why: "with a wrong clock, certificates are rejected and logs cannot be compared",
         remedy: "set the clock, and synchronise it with NTP",
-        level: Level::Excluded,
-        judge: Judge::Facts(identity::clock),
+        level: Level::Failed,
+        judge: Judge::Facts(clock::clock),
     },
     BuiltIn {
         name: "time-zone",

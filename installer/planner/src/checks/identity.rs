@@ -1,16 +1,11 @@
-//! Checks that hosts have unique identities and synchronised clocks.
+//! Checks that hosts have unique identities and the same time zone.
 
 use std::collections::{BTreeMap, BTreeSet};
-
-use jiff::SignedDuration;
 
 use super::{Input, Problem, Subject};
 use facts::finding::Level;
 use model::diagnostic::{commas, few};
 use model::{Digest, HostName};
-
-/// The maximum clock skew. The services tolerate more, but certificates and logs do not.
-const SKEW: SignedDuration = SignedDuration::from_secs(30);
 
 pub(super) fn hostname(input: &Input<'_>) -> Vec<Problem> {
     let level = |is_excluded: bool| if is_excluded { Level::Excluded } else { Level::Warned };
@@ -159,58 +154,4 @@ fn shared(
         }
     }
     problems
-}
-
-pub(super) fn clock(input: &Input<'_>) -> Vec<Problem> {
-    let mut offsets: Vec<SignedDuration> =
-        input.hosts.iter().filter_map(|subject| subject.facts.offset).collect();
-    let Some(median) = median(&mut offsets) else { return Vec::new() };
-    let off = |subject: &Subject<'_>| {
-        let skew = subject.facts.offset? - median;
-        let which = if skew.is_negative() { "behind" } else { "ahead of" };
-        let seen = || format!("the host's clock is {} {which} the other hosts' clocks", in_words(skew.abs()));
-        let remedy = "Set the clock, and synchronise it with chronyd or ntpd.";
-        (skew.abs() > SKEW).then(|| subject.exclude(seen(), remedy))
-    };
-    input.hosts.iter().filter_map(off).collect()
-}
-
-/// The median clock offset. With two middle values, picks the one closer to the installer's clock.
-fn median(offsets: &mut [SignedDuration]) -> Option<SignedDuration> {
-    offsets.sort();
-    let middle = offsets.len() / 2;
-    let upper = offsets.get(middle).copied()?;
-    if offsets.len() % 2 == 1 {
-        return Some(upper);
-    }
-    let lower = offsets.get(middle.checked_sub(1)?).copied()?;
-    Some(if lower.abs() <= upper.abs() { lower } else { upper })
-}
-
-fn in_words(skew: SignedDuration) -> String {
-    let seconds = skew.as_secs();
-    match seconds {
-        0..=119 => format!("{seconds} s"),
-        120..=7199 => format!("{} min", seconds / 60),
-        _ => format!("{} h", seconds / 3600),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_median_is_not_moved_by_one_that_is_far_off() {
-        let of = |seconds: &[i64]| {
-            let mut offsets: Vec<SignedDuration> =
-                seconds.iter().map(|s| SignedDuration::from_secs(*s)).collect();
-            median(&mut offsets).map(|median| median.as_secs())
-        };
-        assert_eq!(of(&[0, 3600, 1]), Some(1));
-        assert_eq!(of(&[3600, 0]), Some(0), "of two the one nearer to us");
-        assert_eq!(of(&[-3600, 2]), Some(2));
-        assert_eq!(of(&[7]), Some(7));
-        assert_eq!(of(&[]), None);
-    }
 }

@@ -9,6 +9,7 @@
 //! changes to other hosts, and only cluster-wide problems refuse the run.
 
 mod built_in;
+mod clock;
 mod data_space;
 mod downgrade;
 mod firewall;
@@ -22,6 +23,7 @@ mod membership;
 mod mounts;
 mod named_files;
 mod other_clusters;
+mod own_networks;
 mod peers;
 mod policy;
 mod ports;
@@ -34,6 +36,7 @@ mod secrets;
 mod security;
 mod tls;
 mod transaction;
+mod unit_files;
 mod update;
 
 pub use membership::other_members;

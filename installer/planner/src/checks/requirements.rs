@@ -1,16 +1,14 @@
 //! Checks the requirements in role files (`[[requires]]`).
 
-use super::{Input, Problem, Subject, membership, named_files};
+use super::{Input, Problem, Subject, membership, named_files, own_networks};
 use crate::ensemble::Quorums;
 use crate::plan::{Action, PackageChange};
 use config::resolve::ClusterHost;
 use config::roles::requires::{
-    BuiltFor, FactBounds, LastingFile, Majority, OwnNetwork, Requirement, Severity, Subject as About,
-    VersionBounds,
+    BuiltFor, FactBounds, LastingFile, Majority, Requirement, Severity, Subject as About, VersionBounds,
 };
 use config::roles::{Role, applies};
-use facts::Network;
-use ipnet::IpNet;
+use facts::finding::Level;
 use model::{Nevra, PackageName, UnitName, Version};
 
 /// Evaluates, on every host, the `[[requires]]` entries in role files that belong to the check named `check`. Returns
@@ -67,7 +65,12 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
             About::Majority(majority) => {
                 problems.extend(majority_of(input, subject, requirement, majority));
             }
-            About::Network(network) => problems.extend(overlap(input, subject, network).map(problem)),
+            About::Network(network) => {
+                for overlap in own_networks::overlaps(input, subject, network) {
+                    let level = if overlap.is_fatal { requirement.level.into() } else { Level::Warned };
+                    problems.push(Problem { level, ..problem(overlap.seen) });
+                }
+            }
             About::NamedFiles(named) => {
                 let file = &named.file;
                 for (name, is_certain) in named_files::missing(subject, named) {
@@ -219,34 +222,6 @@ fn majority_of(
         .and_then(|now| quorums.refuses_running(&now, keeps.as_deref(), &requirement.remedy));
     let refused = written.into_iter().chain(running);
     refused.map(|(seen, remedy)| subject.problem(requirement.level.into(), seen, &remedy)).collect()
-}
-
-fn overlap(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNetwork) -> Option<String> {
-    let own: IpNet = subject.host.vars.get(&network.var.value)?.as_str()?.parse().ok()?;
-    let is_own = |other: &&Network| {
-        network.interfaces.iter().any(|beginning| other.interface.starts_with(beginning.as_str()))
-    };
-    let overlaps = |other: &&Network| {
-        let net = other.address.trunc();
-        own.contains(&net) || net.contains(&own)
-    };
-    let mut networks = subject.facts.environment.networks.iter().filter(|network| !is_own(network));
-    if let Some(other) = networks.find(overlaps) {
-        let (interface, net) = (&other.interface, other.address.trunc());
-        return Some(format!(
-            "the interface {interface} is in {net}, which overlaps with `{}` {own}",
-            network.var.value
-        ));
-    }
-    // Shortcut: every host's address is in one of the few `access` networks. If none of those networks overlaps with
-    // `own`, no host address can be in `own`, and the hosts need not be scanned.
-    let mut known = input.cluster.access.iter().map(|known| IpNet::from(*known));
-    known.find(|known| own.contains(known) || known.contains(&own))?;
-    let other = input.cluster.hosts.iter().find(|host| own.contains(&host.address))?;
-    Some(format!(
-        "the address {} of host {} is inside the network `{}` ({own})",
-        other.address, other.name, network.var.value
-    ))
 }
 
 /// Reports a change to a file that must stay the same while an ensemble is running, such as a file that enables TLS

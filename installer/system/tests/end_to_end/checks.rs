@@ -5,6 +5,11 @@ use crate::refusals;
 
 const HOSTS: [&str; 3] = ["master-1", "agent-1", "agent-2"];
 
+const EARLIER_INSTALLATION: &str = r"set -e
+printf '[Service]\nExecStart=/opt/zookeeper/bin/start\n' >/etc/systemd/system/zookeeper.service
+printf '[Service]\nEnvironmentFile=-/etc/sysconfig/marathon\nExecStart=/bin/true\n' >/usr/lib/systemd/system/marathon.service
+mkdir -p /etc/sysconfig && echo MARATHON_HTTP_CREDENTIALS=admin:hunter2 >/etc/sysconfig/marathon";
+
 #[test]
 fn everything_that_is_broken_is_said_at_once_and_no_host_is_changed() {
     let mut lab = Lab::up("checks", 1, 2);
@@ -12,6 +17,8 @@ fn everything_that_is_broken_is_said_at_once_and_no_host_is_changed() {
     let run = lab.run("validate", &["--hosts"]).exit(0);
     assert!(run.events.iter().any(|event| event["type"] == "check" && event["ok"] == true), "{run}");
     assert_eq!(run.totals(), [0, 3, 0, 0, 0], "{run}");
+
+    the_operator_is_not_locked_out(&mut lab);
 
     lab.on("master-1", "systemd-run -q --unit=squatter python3 -m http.server 5050");
     lab.on("agent-1", "hostname agent-2");
@@ -22,6 +29,7 @@ fn everything_that_is_broken_is_said_at_once_and_no_host_is_changed() {
     lab.on("agent-2", &format!("ip route add unreachable {}", lab.address(101)));
     lab.on("agent-2", &format!("echo '{} master-1' >>/etc/hosts", lab.address(199)));
     lab.install_module_for("agent-1", "0.28.1");
+    lab.on("master-1", EARLIER_INSTALLATION);
 
     let before = HOSTS.map(|host| lab.digest(host));
     assert_all_found(&lab.apply().exit(4));
@@ -36,10 +44,37 @@ fn everything_that_is_broken_is_said_at_once_and_no_host_is_changed() {
     assert_eq!(HOSTS.map(|host| lab.digest(host)), before, "no host was changed");
 }
 
+/// An agent sees this machine at an address in the network of Docker's bridge, as it would see an office behind a router.
+fn the_operator_is_not_locked_out(lab: &mut Lab) {
+    let (inventory, gateway) = (lab.inventory.clone(), lab.address(1));
+    lab.set("cluster", "containerizers", vec!["docker"]);
+    let chain = "chain input { type nat hook input priority 100; tcp dport 22 snat to 172.17.5.5; }";
+    lab.on(
+        "agent-1",
+        &format!("ip route add 172.17.5.5 via {gateway} && with-debian nft 'table ip office {{ {chain}; }}'"),
+    );
+    // sudo hides `SSH_CONNECTION`.
+    for user in ["root", "deploy"] {
+        lab.set("ssh", "user", user);
+        let run = lab.run("validate", &["--hosts"]);
+        run.assert_check(
+            "ip-pool",
+            "agent-1",
+            &["172.17.5.5 of this SSH connection", "docker_bridge_network"],
+        );
+    }
+    lab.on("agent-1", "with-debian nft delete table ip office");
+    lab.inventory = inventory;
+    lab.set("ssh", "user", "root");
+}
+
 #[track_caller]
 fn assert_all_found(run: &Run) {
     assert_eq!(run.started(), Vec::<String>::new());
     run.assert_check("ports", "master-1", &["5050", "python3", "systemctl disable --now squatter.service"]);
+    run.assert_check("unit-files", "master-1", &["/etc/systemd/system/zookeeper.service overrides"]);
+    run.assert_check("unit-files", "master-1", &["/etc/sysconfig/marathon", "MARATHON_HTTP_CREDENTIALS"]);
+    assert!(!run.to_string().contains("hunter2"), "{run}");
     run.assert_check("hostname", "agent-1", &["agent-2", "hostnamectl set-hostname agent-1"]);
     run.assert_check("clock", "agent-1", &["ahead", "ntpd"]);
     run.assert_check("stray-flags", "agent-2", &["/etc/mesos-slave/isolation~", "Delete"]);

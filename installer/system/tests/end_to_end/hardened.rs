@@ -10,6 +10,7 @@ mkdir -p /run/sys/kernel /run/sys/crypto && cp /proc/sys/kernel/hostname /proc/s
 echo 1 >/run/sys/crypto/fips_enabled && mount --bind /run/sys /proc/sys
 printf 'MemTotal: 4000000 kB\nSwapTotal: 4000000 kB\nSwapFree: 0 kB\n' >/run/meminfo && mount --bind /run/meminfo /proc/meminfo
 mkdir -p /etc/audit && printf '%s\n' '-f 2' '-a always,exit -F arch=b64 -S chmod' >/etc/audit/audit.rules
+mkdir /etc/fapolicyd && systemd-run -q --unit=fapolicyd sleep infinity
 mkdir -p /etc/cloud /var/lib/cloud/data && echo ip-10-0-0-1 >/var/lib/cloud/data/previous-hostname"#;
 
 const AGENT: &str = r#"set -e
@@ -60,6 +61,7 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
         ("memory", "master-1", "swapped out"),
         ("audit", "master-1", "`-f 2`"),
         ("cloud-init", "master-1", "`ip-10-0-0-1`"),
+        ("executables", "master-1", "dir=/usr/local/libexec/calico-mesos-install/"),
         ("address", "master-2", "no interface on the host has the address"),
         ("transaction", "master-3", "dnf module list"),
         ("control-groups", "agent-1", "freezer"),
@@ -75,9 +77,10 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
         "master-1",
         "sed -i 's/-f 2/-f 1/' /etc/audit/audit.rules; echo 'preserve_hostname: true' >/etc/cloud/cloud.cfg",
     );
+    lab.on("master-1", "echo 'allow perm=any all : dir=/usr/local/libexec/calico-mesos-install/' >/etc/fapolicyd/compiled.rules");
     lab.set("vars", "zookeeper_java_options", vec!["-Dcom.redhat.fips=false"]);
     let run = lab.run("validate", &["--hosts", "--limit", "master-1"]);
-    for check in ["fips", "audit", "cloud-init"] {
+    for check in ["fips", "audit", "cloud-init", "executables"] {
         assert!(
             run.events.iter().any(|event| event["name"] == check && event["ok"] == true),
             "{check}: {run}"

@@ -28,33 +28,40 @@ fn docker_and_what_is_provided_must_be_neither_too_old_nor_too_new() {
             Bench::with(&INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"docker\"]"));
         bench.fact("a1", "docker_version", version);
         assert_eq!(bench.findings().contains("cluster-store a1"), found, "{version}: {}", bench.findings());
+        assert_eq!(bench.findings().contains("cannot load the packaged images"), version.starts_with("1."));
+    }
+    // Only with this flag does the agent call Docker without the wrapper that shortens the version.
+    let provided = INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"docker\"]");
+    for flag in ["", "vars.mesos_agent_flags.docker_mesos_image = 'mesos'"] {
+        let mut bench = Bench::with(&format!("{provided}{flag}"));
         for (version, is_read) in [
             ("20.10.24", true),
             ("17.05.0-ce", true),
-            ("1.9.1.fc22", true),
-            ("20.10.24+dfsg1", false),
-            ("1.9.x", false),
+            ("1.12.1.fc22", true),
+            ("20.10.24+dfsg1", flag.is_empty()),
+            ("1.12.x", flag.is_empty()),
         ] {
             bench.fact("a1", "docker_version", version);
-            assert_eq!(
-                !bench.findings().contains("exclude versions a1"),
-                is_read,
-                "{version}: {}",
-                bench.findings()
-            );
+            let excluded = format!("exclude versions a1: the host's docker_version is {version}");
+            assert_eq!(!bench.findings().contains(&excluded), is_read, "{version}: {}", bench.findings());
         }
-        bench.fact("a1", "docker_version", "20.10.24+dfsg1");
-        assert!(
-            bench.findings().contains("exclude versions a1: the host's docker_version is 20.10.24+dfsg1"),
-            "{}",
-            bench.findings()
-        );
     }
     let mut bench =
         Bench::with(&INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"mesos\"]"));
     bench.facts("m1").packages.insert("mesos".parse().unwrap(), installed("mesos-0.24.1-1.x86_64"));
     bench.facts("a1").packages.insert("mesos".parse().unwrap(), installed("mesos-1.11.0-1.x86_64"));
     insta::assert_snapshot!(bench.findings());
+}
+
+#[test]
+fn a_provided_marathon_may_need_a_newer_mesos() {
+    let mut bench =
+        Bench::with(&INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"marathon\"]"));
+    for (version, is_reported) in [("1.1.7", false), ("1.2.0", true)] {
+        let package = installed(&format!("marathon-{version}-1.x86_64"));
+        bench.facts("m1").packages.insert("marathon".parse().unwrap(), package);
+        assert_eq!(bench.findings().contains("mesos is 0.28.2, but must be at least 1.0"), is_reported);
+    }
 }
 
 #[test]

@@ -102,7 +102,9 @@ put() {
     if [ "$ours" = no ]; then
         # The label is determined by the final path, and set before the file is moved into a
         # directory that others can change.
-        if [ -e /sys/fs/selinux/enforce ] && context=$(matchpathcon -n -m file "$path" 2>/dev/null); then
+        # Without a loaded policy, every process has the context `kernel`, and no label is valid.
+        if [ -e /sys/fs/selinux/enforce ] && ! grep -qs '^kernel' /proc/self/attr/current &&
+            context=$(matchpathcon -n -m file "$path" 2>/dev/null); then
             chcon -h -- "$context" "$new" || fail "cannot set the SELinux label $context"
         fi
         [ -L "$new" ] || on_disk "$new" || fail 'cannot sync the file to disk'
