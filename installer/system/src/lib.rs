@@ -9,7 +9,7 @@
     clippy::panic,
     reason = "a test stops at the first surprise"
 )]
-#![allow(missing_docs, clippy::new_without_default, reason = "only tests use this crate")]
+#![allow(clippy::new_without_default, reason = "only tests use this crate")]
 
 pub mod defaults;
 pub mod packages;

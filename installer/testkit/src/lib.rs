@@ -8,7 +8,6 @@
     clippy::panic,
     reason = "a test stops at the first surprise"
 )]
-#![allow(missing_docs, reason = "only tests use this crate")]
 
 pub mod directory;
 pub mod eventually;

@@ -2,7 +2,7 @@
 //! answers for many hosts that are as the inventory wants them, and a proxy counts. Commands stand for round trips: without
 //! latency, their number depends on how the scheduler divides messages.
 
-#![allow(missing_docs, unreachable_pub, dead_code, reason = "the server is shared with other tests")]
+#![allow(unreachable_pub, dead_code, reason = "the server is shared with other tests")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
