@@ -63,6 +63,8 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     assert_eq!(lab.asked("agent-1", 2379, "-X GET /v2/keys/calico/v1/host"), "200");
     let users = lab.asked_by_member("/v2/auth/users");
     assert!(users.contains("master-3") && !users.contains("agent-2"), "{users}");
+    let records = lab.asked_by_member("/v2/keys/calico/bgp/v1/host");
+    assert!(records.contains("agent-1") && !records.contains("agent-2"), "{records}");
     lab.run("verify", &[]).exit(0);
     assert_eq!(lab.apply().exit(0).totals(), [0, 4, 0, 0, 0]);
     calico_outlives_the_member_that_it_uses(&lab);

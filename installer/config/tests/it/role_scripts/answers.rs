@@ -502,3 +502,23 @@ fn only_the_records_of_the_clusters_own_former_agents_are_to_be_deleted() {
         assert_eq!(services.ask(&read).unwrap(), expected, "{inputs} {in_earlier_run} {runs}");
     }
 }
+
+#[test]
+fn an_unwanted_user_stays_only_for_a_listed_host_that_still_has_records() {
+    for (inputs, role, stays) in [
+        ("RETIRED_HOSTS=a", "a-1", "0"),
+        ("RETIRED_HOSTS=a", "root", "1"),
+        ("RETIRED_HOSTS=a wanted=a", "a-1", "1"),
+        ("RETIRED_HOSTS=b", "a-1", "1"),
+        ("RETIRED_HOSTS=a missing=4", "a-1", "4"),
+    ] {
+        let call = format!(
+            r#"ask_etcd() {{ return ${{missing-0}}; }}; is_retiring URL a '"role":"{role}"'; echo $?"#
+        );
+        assert_eq!(
+            Place::new().says(&(script("lib/left-hosts.sh", inputs) + &call)),
+            stays,
+            "{inputs} {role}"
+        );
+    }
+}
