@@ -13,13 +13,13 @@ use crate::support::checks::CheckArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::{defaults, diagnostics, finish, load};
-use config::resolve::{Cluster, unchecked_settings};
+use config::resolve::{Cluster, ClusterHost, unchecked_settings};
 use data::compatibility;
 use deploy::event::{Event, HostReport};
 use deploy::run::{Ask, HostRun, Run};
 use facts::finding::Level;
 use model::HostName;
-use model::diagnostic::{Diagnostics, Document, quantity};
+use model::diagnostic::{Diagnostics, Document, Explanation, quantity};
 use repository::Repository;
 
 /// Arguments of `validate`.
@@ -98,6 +98,7 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
     }
     super::policy::warn(&cluster.policy);
     warn_of_provided_builds(cluster);
+    warn_of_detected_resources(cluster);
     Ok(checked)
 }
 
@@ -117,6 +118,33 @@ fn warn_of_provided_builds(cluster: &Cluster) {
                 "warning:".yellow()
             );
         }
+    }
+}
+
+/// Warns if an agent with a provided Mesos would detect some of its resources anew at each start. Another package's
+/// start script passes `mesos_agent_resources` as a flag, which overrides the registered sizes that the tool supplies.
+fn warn_of_detected_resources(cluster: &Cluster) {
+    let is_partial = |host: &&ClusterHost| {
+        let keys = |var: &str| {
+            host.vars.get(var).and_then(|map| map.as_object()).into_iter().flat_map(|map| map.keys())
+        };
+        let set: BTreeSet<&str> =
+            keys("mesos_agent_resources").filter_map(|key| key.split('(').next()).collect();
+        let is_flag = !set.is_empty() && keys("mesos_agent_disks").next().is_none();
+        is_flag && !set.is_superset(&["cpus", "disk", "mem"].into())
+    };
+    if cluster.provided.contains("mesos")
+        && let Some(host) = cluster.with_role("mesos-agent").find(is_partial)
+    {
+        let warning = Explanation::new(
+            format!(
+                "{} has a provided Mesos and only some of its resources set, so its agent fails to start after a \
+                 change of hardware",
+                host.name
+            ),
+            "set `cpus`, `mem` and `disk` in `mesos_agent_resources`, or leave it empty",
+        );
+        eprintln!("{} {warning}", "warning:".yellow());
     }
 }
 

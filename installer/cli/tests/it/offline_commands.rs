@@ -43,6 +43,29 @@ fn help_follows_the_cause_and_has_its_own_key() {
 }
 
 #[test]
+fn a_provided_mesos_with_partial_resources_gets_a_warning() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("inventory.toml");
+    for (provided, resources, warns) in [
+        ("'mesos'", "cpus = 2", true),
+        ("'mesos'", "'cpus(prod)' = 2, mem = 1024, disk = 9000", false),
+        ("'mesos'", "", false),
+        ("", "cpus = 2", false),
+    ] {
+        let text = format!(
+            "cluster = {{ name = 'a', release = '0.28', containerizers = ['docker'] }}\n\
+             packages.provided = [{provided}]\n\
+             vars.mesos_agent_resources = {{ {resources} }}\n\
+             hosts = [{{ name = 'a', address = '192.0.2.1', roles = ['master', 'agent'] }}]\n"
+        );
+        fs_err::write(&file, text).unwrap();
+        let output = run(directory.path(), &["validate", "inventory.toml"]);
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert_eq!((output.status.success(), said.contains("change of hardware")), (true, warns), "{said}");
+    }
+}
+
+#[test]
 fn net_modules_with_a_provided_mesos_gets_a_warning() {
     let directory = tempfile::tempdir().unwrap();
     for (containerizer, provided, warns) in [
