@@ -1,4 +1,4 @@
-"""The shop of the manual on a lab with the inventory of `init`, and what it does by this program's own eyes and connections."""
+"""Runs the manual's shop on a lab with `init`'s inventory, and observes it independently of the tool."""
 
 import collections
 import dataclasses
@@ -16,7 +16,7 @@ from lab import ROOT, Violation
 from like_init import ETCD_TUNING, LikeInit
 
 EXAMPLE = ROOT / "docs/examples/shop"
-# By application: how the command line of its process begins, and its port.
+# Each application's command line prefix and port.
 PROGRAMS = {
     "db": (b"python3\0-c", 5432),
     "web": (b"python3\0-c", 8000),
@@ -24,7 +24,7 @@ PROGRAMS = {
     "ledger": (b"busybox\0httpd", 80),
     "workers": (b"sleep\0", 0),
 }
-# By database: the method and the beginning of the path that store an order.
+# Each database's HTTP method and path prefix for storing an order.
 DATABASES = {"db": ("PUT", ""), "ledger": ("GET", "?")}
 # What differs from `init`'s variables.
 SETTINGS: dict[str, Any] = {
@@ -92,14 +92,14 @@ class Shop(LikeInit):
         return found
 
     def ask(self, agent: str, task: Task, path: str = "", method: str = "GET") -> str | None:
-        """The answer of a task to a request from an agent's network."""
+        """A task's response to a request from an agent's network."""
         url = f"http://{task.address}:{PROGRAMS[task.app][1]}/{path}"
         command = ["nsenter", f"--net=/run/netns/{self.id}-{agent}", "curl", "-sf", "--noproxy", "*", "-m", "5", "-X", method, url]
         done = subprocess.run(command, capture_output=True, text=True)
         return done.stdout if done.returncode == 0 else None
 
     def lack(self) -> str:
-        """What keeps the shop from being whole; nothing if each application has its instances, and all agents reach them."""
+        """Why the shop is unhealthy; nothing if each application has its instances, and all agents reach them."""
         tasks = self.tasks()
         counts = collections.Counter(task.app for task in tasks)
         for name, app in self.apps.items():
@@ -148,7 +148,7 @@ class Shop(LikeInit):
 
 
 class Customer(threading.Thread):
-    """Asks the web service all the time. Like a load balancer, it tries each instance, and looks for new ones if none answers."""
+    """Polls the web service. Like a load balancer, it tries each instance, and looks for new ones if none responds."""
 
     def __init__(self, shop: Shop) -> None:
         super().__init__(daemon=True)

@@ -19,13 +19,13 @@ from lab import LIMIT, Violation, failures, set_result
 from like_init import describe
 from shop import DATABASES, SETTINGS, Customer, Shop
 
-# The time for the shop to be whole again by itself. The ten minutes that Mesos and Marathon wait by default must not fit into it.
+# The timeout for the shop to recover by itself. It must be shorter than the ten minutes that Mesos and Marathon wait by default.
 RECOVERY = 300
 # With the shop's settings, the master removes an agent after 75 s.
 SHORT, LONG = 10, 100
 UNITS = {"master": ["zookeeper", "etcd", "mesos-master", "marathon"], "agent": ["mesos-slave", "docker", "calico", "etcd-relay"]}
 ERASE = "systemctl stop marathon mesos-master etcd zookeeper && rm -rf /var/lib/etcd/* /var/lib/zookeeper /var/lib/mesos"
-# By command: about the seconds that it takes, within which it is killed.
+# Each command's approximate duration in seconds, within which it is killed.
 DURATIONS = {"apply": 25, "reboot": 25, "apps launch": 12, "apps recover": 15, "backup": 4, "restore": 40}
 
 
@@ -260,7 +260,7 @@ def settle(events: Events, is_fault: bool) -> None:
 
 
 def take(events: Events, event: Event, seed: int) -> str:
-    """Takes an event and makes the checks. Returns what has happened."""
+    """Runs an event and the checks. Returns what has happened."""
     shop, events.notes, events.abandoned = events.shop, [], set()
     shop.favour_agents()
     customer = Customer(shop)
@@ -296,7 +296,7 @@ def kind_of(seed: int, kinds: list[Event]) -> Event:
 
 
 def campaign(shop: Shop, seeds: range, only: list[str], results: pathlib.Path | None) -> int:
-    """Takes an event for each seed, and prints its row. The first violation ends it, since later events would start from its remains."""
+    """Runs an event for each seed, and prints its row. Stops at the first violation, which would affect later events."""
     kinds = [kind for kind in COMMANDS + FAULTS if kind.__name__ in only] or COMMANDS + FAULTS
     begun = time.time()
     try:

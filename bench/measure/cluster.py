@@ -21,13 +21,13 @@ MASTERS, AGENTS = 3, 7
 RECEIPT = "cat /var/lib/calico-mesos-install/receipt.json"
 # Short runs vary most.
 REPETITIONS = 5
-# Makes an image for tasks of the one that every agent has.
+# Creates an image for tasks from calico-node, which every agent has.
 IMAGE = """docker export calico-node | docker import - bench"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Bed:
-    """Where clusters are booted: the tool, the folder of the lab with `dist` beside it, and the subnet."""
+    """Where clusters are booted: the tool, the lab directory with `dist` beside it, and the subnet."""
 
     program: pathlib.Path
     lab: pathlib.Path
@@ -145,7 +145,7 @@ class Cluster:
         self.seconds[workload][name].append(took)
 
     def apply(self, workload: str, changed: int) -> None:
-        """Times a run, which must change so many hosts."""
+        """Times a run, which must change the given number of hosts."""
         phases, summary = profile(self.bed.command("apply", "--yes", "--json"))
         if summary["hosts"]["changed"] != changed:
             raise Failed(f"{workload}: {summary['hosts']['changed']} hosts were changed instead of {changed}")
@@ -185,7 +185,7 @@ class Cluster:
             call(*self.bed.command("render", "--out", str(rendered)))
             deploy = [rival.venv / "bin/pyinfra", "-y", "cluster_hosts.py", WORK / "pyinfra/cluster.py"]
             self.keep(workload, rival.name, seconds(call, *deploy, cwd=rival.folder))
-            # It ends with 0 only if pyinfra has left what this tool would.
+            # Exits with 0 only if pyinfra has produced the same state as this tool.
             call(*self.bed.command("plan", "--detailed-exitcode"))
 
 

@@ -47,14 +47,15 @@ calico_objects() {
     [ -z "$values" ] || printf %s "$values" | json_rows "$3"
 }
 
-# calico_keys FOLDER: prints the keys in a folder below /calico; none if it is missing.
+# calico_keys DIRECTORY: prints the keys in a directory below /calico, or nothing if it is missing.
 calico_keys() {
     local answer
     answer=$(ask_calico "$1") || { [ $? = 4 ]; return; }
     printf %s "$answer" | json_field '/node/nodes/*/key'
 }
 
-# endpoint_keys: prints the keys of this host's endpoints, a line each: …/workload/ORCHESTRATOR/WORKLOAD/endpoint/ID. Call it with `once`.
+# endpoint_keys: prints the keys of this host's endpoints, one per line: …/workload/ORCHESTRATOR/WORKLOAD/endpoint/ID. Call it
+# with `once`.
 endpoint_keys() {
     local host
     read -r host </proc/sys/kernel/hostname
@@ -84,16 +85,16 @@ hosts_left_in() {
     left_records ask_there < <(printf '%s %s\n' $CALICO_HOSTS)
 }
 
-# hosts_left_in_member ADDRESS:PORT FOLDER: the same for this host's member, which has this data folder. Fails with 3 if it is not running.
+# hosts_left_in_member ADDRESS:PORT DATA_DIR: the same for this host's etcd member. Returns 3 if it is not running.
 hosts_left_in_member() {
     local authority=$1 scheme=http
     was_listening "${authority%:*}" "${authority##*:}" "$2" || return 3
-    # The run that switches TLS on or off finds the member as it was.
+    # In a run that enables or disables TLS, the member still has the old setting.
     [ ! -s /etc/etcd/tls/ca.pem ] || scheme=https
     hosts_left_in "$scheme://$authority"
 }
 
-# name_left_hosts LINES: prints the output of `left_records` for people.
+# name_left_hosts LINES: formats the output of `left_records` for a message.
 # shellcheck disable=SC2154 # set by `split_lines` and `split_fields`
 name_left_hosts() {
     local line names=''

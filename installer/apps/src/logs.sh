@@ -1,8 +1,14 @@
 # shellcheck shell=bash
 # Prints the end of a task's stdout or stderr, or what was added since an earlier call. The first line is `all` or `gap`, and the
 # position for the next call: the run, the file's inode and its size. Prints nothing if the agent has no such sandbox.
-# $1: the file that names the agent's work directory, $2: the task, $3: the file, $4: the last position or nothing, $5: the number of
-# later runs of the task, $6: the number of lines without a position, $7: the most bytes, $8: a sed script that filters the lines.
+#   $1  the file with the path of the agent's work directory
+#   $2  the task
+#   $3  the output file's name
+#   $4  the last position, or empty
+#   $5  the number of later runs of the task
+#   $6  the number of lines to print without a position
+#   $7  the size limit in bytes
+#   $8  a sed script that filters the lines
 read -r work <"$1"
 task=$2 name=$3 later=$5 lines=$6 most=$7 filter=$8
 # shellcheck disable=SC2086 # its three fields

@@ -33,7 +33,7 @@ directory_of() {
     fail "$work/volumes/roles has no directory $1: is its disk mounted?"
 }
 
-# Mesos' health checker can outlive its task for long, and an executor does for some seconds.
+# Mesos' health checker can outlive its task by a long time, and an executor by a few seconds.
 require_stopped() {
     local process until=$((SECONDS + 20))
     while process=$(grep -lsazxF "MESOS_TASK_ID=$1" /proc/[0-9]*/environ | sed 's/environ$/comm/' |
@@ -94,7 +94,7 @@ start_job() {
     spool=$1
     shift
     [ ! -d "$spool" ] || return 0
-    # An earlier job may still be writing, so its spool is taken from under it first.
+    # An earlier job may still be writing, so rename its spool before deleting it.
     for old in "${spool%/*}"/.spool-*; do [ ! -d "$old" ] || mv -T -- "$old" "$old.old" || exit; done
     rm -rf -- "${spool%/*}"/.spool-* 2>/dev/null
     mkdir -p -- "$spool" || exit

@@ -16,7 +16,7 @@ import threading
 import time
 from typing import Dict, List
 
-# A target counts as blocked after so many intervals of seconds. Datagrams are sent again in each.
+# A target counts as blocked after INTERVALS waits of INTERVAL seconds. Datagrams are resent in each.
 INTERVALS, INTERVAL = 4, 0.5
 NOBODY = 65534
 
