@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # records.sh sets $tab, $newline and $records
-# ask_all LENGTH: reads LENGTH bytes of queries from standard input, runs them concurrently, and prints a record for each: `answer
-# ID STATUS ANSWER`, `setting NAME STATUS OUTPUT`, `value NAME LINE` or `unanswered NAME STATUS CAUSE`. A query that times out has
-# status 143. A script that calls `unknown` has status 75, and the cause replaces its output. The tool interprets the responses.
+# ask_all LENGTH: reads LENGTH bytes of queries from standard input, runs them concurrently, and prints a record for each:
+# `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT`, `value NAME LINE` or `unanswered NAME STATUS CAUSE`. A query that times
+# out has status 143. A script that calls `unknown` has status 75, and the cause replaces its output. The tool interprets the responses.
 #   shared FUNCTION                                        declares that later scripts call this function through `once`
 #   connect ID SECONDS ADDRESS PORT                        whether a TCP port is reachable
 #   http | https ID SECONDS ADDRESS PORT REQUEST PATH TLS  a request; over TLS, GET of PATH with ca.pem, cert.pem and

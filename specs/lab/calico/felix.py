@@ -22,7 +22,7 @@ def main() -> None:
     KERNEL.joinpath("default/rp_filter").write_text("1")
     # Felix ignores HOSTNAME.
     host, in_force = socket.gethostname(), None
-    # The last step of Felix's start: a subscription to the changes of interfaces, which the stand-in does not read.
+    # The last step of Felix's start: a subscription to interface changes, which the stub does not read.
     links = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
     links.bind((os.getpid(), RTMGRP_LINK))
 

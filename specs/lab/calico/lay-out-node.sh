@@ -1,5 +1,5 @@
 #!/bin/sh
-# Lays out the node's image in the folder $2 around the program $1, with the paths and services of the real image.
+# Lays out the node's image in the directory $2 around the program $1, with the paths and services of the real image.
 set -eu
 install -D -m 0755 "$1" "$2/sbin/start_runit"
 cd "$2"
