@@ -34,10 +34,10 @@ fn the_commands_of_the_readme_are_those_of_the_tool() {
     assert_eq!(shown, has);
 }
 
-/// Statements in `docs/security.md` name their tests, as (`name_of_the_test`).
+/// `CONTRIBUTING.md` lists the tests behind the statements in `docs/security.md`.
 #[test]
 fn statements_on_security_name_tests_that_exist() {
-    let page = fs_err::read_to_string(root().join("docs/security.md")).unwrap();
+    let page = fs_err::read_to_string(root().join("CONTRIBUTING.md")).unwrap();
     let named: BTreeSet<&str> = page
         .split('`')
         .filter(|word| {
