@@ -66,6 +66,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
+    use model::diagnostic::Explain as _;
 
     #[test]
     #[ignore = "needs root"]
@@ -77,7 +78,7 @@ mod tests {
         assert_eq!(mode(), 0o600);
         fs_err::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).unwrap();
         let before = fs_err::read(&file).unwrap();
-        let refused = Log::open(&file).err().unwrap().to_string();
+        let refused = Log::open(&file).err().unwrap().explanation().to_string();
         assert!(refused.contains("chmod 600"), "{refused}");
         assert_eq!(fs_err::read(&file).unwrap(), before);
         fs_err::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
