@@ -56,9 +56,8 @@ impl Restore<'_> {
         answers.iter().flat_map(|answer| demand.findings(host.name(), answer)).collect()
     }
 
-    /// Finds former members of replicated services, such as ZooKeeper, that are still running. A former member is one
-    /// that the backup lists but that is not part of this run. It counts as running if a current member or an agent can
-    /// connect to its port.
+    /// Finds former members of ensembles that are still running. A former member is one that the backup lists but that
+    /// is not part of this run. It counts as running if a current member or an agent can connect to its port.
     fn running_former_members(&self, run: &mut Run<'_>) -> Vec<Finding> {
         let planned = run.hosts.iter().filter(|host| host.steps().is_some());
         let former = self.restoration.former_members(&planned.map(HostRun::name).collect());

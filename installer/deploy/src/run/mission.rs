@@ -26,16 +26,15 @@ pub struct Target {
     pub packages: Option<Arc<PackageSet>>,
 }
 
-/// How a command changes the membership of ensembles, which are replicated services such as ZooKeeper and etcd.
+/// How a command changes the membership of ensembles.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Members {
-    /// No member joins or leaves any replicated service.
+    /// No member joins or leaves any ensemble.
     Kept,
     /// Members join and leave in stages, until the membership matches the inventory. The run makes a separate plan for
     /// each stage.
     Changed,
-    /// Each of the given replicated services gets the given members in a single plan, regardless of its current
-    /// members.
+    /// Each of the given ensembles gets the given members in a single plan, regardless of its current members.
     Replaced(Ensembles),
 }
 
@@ -96,8 +95,7 @@ pub trait Mission: Sync {
         Ok(())
     }
 
-    /// How this command changes the members of replicated services such as ZooKeeper. By default, it does not change
-    /// them.
+    /// How this command changes the members of ensembles. By default, it does not change them.
     fn members(&self) -> Members {
         Members::Kept
     }
