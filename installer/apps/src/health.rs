@@ -8,7 +8,7 @@ use std::time::Duration;
 pub use super::condition::Condition;
 
 use super::condition::Obstacle;
-use super::shortage::Shortages;
+use super::view::Shortages;
 use super::view::{App, Master, Task, View, task_names};
 use super::{addresses, framework, store, volumes};
 use config::desired::DesiredHost;

@@ -32,7 +32,6 @@ mod records;
 pub mod recovery;
 pub mod reset;
 mod samples;
-mod shortage;
 pub mod store;
 pub mod tasks;
 mod undo;

@@ -6,6 +6,7 @@
 
 mod app;
 mod master;
+mod shortage;
 
 pub use app::App;
 pub(crate) use app::{Failure, Network, Task, Volume};
@@ -20,13 +21,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::records::RECOVERIES;
-use super::shortage::Shortages;
 use super::store::{self, Endpoint};
 use super::unfinished;
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};
 use facts::{Answer, HttpRequest, Question};
+pub(crate) use shortage::Shortages;
 
 /// The Marathon endpoint that lists the applications with their tasks.
 pub(super) const APPS: &str = "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure";

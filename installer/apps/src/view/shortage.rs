@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::view::{App, Failure, Network};
+use super::{App, Failure, Network};
 use config::desired::DesiredHost;
 use config::resolve::ClusterHost;
 use facts::Question;
