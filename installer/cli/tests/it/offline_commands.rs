@@ -131,6 +131,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
       [[hosts]] roles = ["agent", "task-dns", "task-logs"]
       [vars] docker_log_max_size = "10m"
       [vars] marathon_options = { mesos_role = "marathon" }
+      [vars] mesos_hardening = true
       [vars] mesos_dns_refresh = "1s"
       [vars] mesos_dns_timeout = "1s"
       [vars] mesos_dns_ttl = "1s"

@@ -73,7 +73,8 @@ fn every_command_has_examples_and_every_example_is_right() {
                 "`{path}` has no examples in its help"
             );
             for example in examples {
-                let words = shlex::split(example.replace(" | ", " > ").split(" > ").next().unwrap()).unwrap();
+                let words =
+                    shlex::split(example).unwrap().into_iter().take_while(|word| word != "|" && word != ">");
                 let parsed = Cli::try_parse_from(std::iter::once("tool".to_owned()).chain(words));
                 assert!(parsed.is_ok(), "{example}: {}", parsed.err().unwrap());
             }
