@@ -35,6 +35,10 @@ pub struct RoleFile {
     /// Whether the content is secret and never shown.
     #[serde(default)]
     pub secret: bool,
+    /// With `secret`: the role's variable of type bool that the template depends on. The `update` check accepts the
+    /// file's removal if the inventory sets this variable to false.
+    #[schemars(extend("examples" = ["web_tls"]))]
+    pub enabled_by: Option<Spanned<VarName>>,
     /// Whether the content is only a block of lines in a shared file such as /etc/hosts. The rest of that file is left
     /// unchanged, and a changed block restarts no unit.
     #[schemars(extend("default" = false))]

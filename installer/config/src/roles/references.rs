@@ -35,6 +35,9 @@ pub(super) fn check(roles: &BTreeMap<RoleName, Role>, role: &Role) -> Diagnostic
         check.var(&image.var.value, &image.var.place, &[VarKind::Image]);
         check.fact(&image.digest);
     }
+    for name in role.files.iter().flat_map(|file| &file.enabled_by) {
+        check.var(&name.value, &name.place, &[VarKind::Bool]);
+    }
     role.requires.iter().for_each(|requirement| check.requirement(requirement));
     role.verify.iter().for_each(|rule| check.rule(rule));
     for name in role.ports.iter().flat_map(|port| &port.networks) {

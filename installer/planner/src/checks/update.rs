@@ -61,11 +61,13 @@ fn lost_protection(
     receipt: &Receipt,
     role: &Role,
 ) -> Option<Problem> {
-    let mut secrets = role.files.iter().filter(|file| file.secret).filter_map(|file| file.path.fixed());
-    let path = secrets
-        .find(|path| receipt.files.contains_key(*path) && !subject.desired.files.contains_key(*path))?;
-    let off =
-        role.vars.keys().filter(|name| subject.host.vars.get(*name).is_some_and(|value| *value == false));
+    let mut secrets =
+        role.files.iter().filter(|file| file.secret).filter_map(|file| Some((file, file.path.fixed()?)));
+    let (file, path) = secrets
+        .find(|(_, path)| receipt.files.contains_key(*path) && !subject.desired.files.contains_key(*path))?;
+    let switches =
+        role.vars.keys().filter(|name| file.enabled_by.as_ref().is_none_or(|by| by.value == **name));
+    let off = switches.filter(|name| subject.host.vars.get(*name).is_some_and(|value| *value == false));
     let (chosen, defaults): (Vec<_>, Vec<_>) =
         off.partition(|name| subject.host.written(cluster, name).is_some());
     if defaults.is_empty() && !chosen.is_empty() {
