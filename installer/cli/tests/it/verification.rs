@@ -345,7 +345,16 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
     assert_eq!(asked("m1"), of_master);
     assert_eq!(
         asked("a1"),
-        ["/maps", ":5051/state", "birdcl", "inet firewalld", "iptables-save", "members/leader"]
+        [
+            "/maps",
+            ":5051/state",
+            "birdcl",
+            "inet firewalld",
+            "iptables-save",
+            "members/leader",
+            "stat -f",
+            "stored_pools"
+        ]
     );
 }
 
@@ -449,10 +458,8 @@ fn docker_and_calico_are_judged_by_what_their_programs_print() {
     // An address that only begins with this one belongs to another host.
     let longer = up.replace("10.0.0.12", "10.0.0.121");
     assert_eq!(judged(store, &longer), ["no session with another host or a peer is configured"]);
-    assert_eq!(
-        judged(store, "calico.service is not running\n"),
-        ["`birdcl show protocols`: a2: this host's address does not appear in the output"]
-    );
+    let stopped = peer("BIRD does not respond: calico.service is not running");
+    assert_eq!(judged(store, &stopped), [format!("a2: {}", stopped.trim())]);
 }
 
 #[test]

@@ -491,7 +491,8 @@ fn follower(of: Option<&str>) -> String {
 
 /// What the script `rejoined` of a host says if only one master answers, at this address.
 fn rejoined(place: &Place, host: &DesiredHost, master: &str) -> String {
-    let script = host.units.iter().find_map(|unit| unit.rejoined.as_ref()).unwrap();
+    let mut of_mesos = host.units.iter().filter(|unit| unit.role.as_str().starts_with("mesos"));
+    let script = of_mesos.find_map(|unit| unit.rejoined.as_ref()).unwrap();
     place.says(&script.replace("10.0.0.", "127.0.0.").replace(":5050", ":1").replace("127.0.0.2:1", master))
 }
 
