@@ -484,6 +484,7 @@ fn no_function_of_the_library_replaces_another() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn only_the_records_of_the_clusters_own_former_agents_are_to_be_deleted() {
     const LISTED: &str = "agent-1 (172.24.160.102)";
     let services = Services::new(Form::Recorded, Vec::new());
