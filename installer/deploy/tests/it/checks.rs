@@ -227,7 +227,7 @@ fn installed(nevra: &str) -> InstalledPackage {
 
 #[test]
 fn hosts_in_order_give_no_cause() {
-    let mut bench = Bench::new();
+    let mut bench = Bench::with(&format!("{INVENTORY}\naccess.firewall = 'nftables'"));
     bench.skip.clear();
     assert_eq!(bench.findings(), "");
 }

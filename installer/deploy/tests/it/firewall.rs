@@ -69,9 +69,18 @@ fn a_joining_host_is_admitted_first() {
 fn a_host_is_admitted_as_long_as_it_runs_wherever_the_run_is_killed() {
     for (before, after) in [(&[][..], &["mesos-dns"][..]), (&["mesos-dns"], &[])] {
         let site = Site::new(before).with_roles(after);
-        site.bench.kill_at_every_step(|| site.apply().unwrap(), || site.assert_admitted_while_running());
-        assert_eq!(site.is_admitted(), !after.is_empty());
-        assert!(site.apply().unwrap().is_empty());
+        let start = site.bench.states();
+        for steps in 0.. {
+            site.bench.return_to(&start);
+            let is_killed = site.bench.hosts.kill_after(steps, || drop(site.apply()));
+            site.assert_admitted_while_running();
+            assert!(!is_killed || site.apply().unwrap().all_well(), "killed after {steps} steps");
+            assert_eq!(site.is_admitted(), !after.is_empty(), "killed after {steps} steps");
+            assert!(site.apply().unwrap().is_empty(), "killed after {steps} steps");
+            if !is_killed {
+                break;
+            }
+        }
     }
 }
 
