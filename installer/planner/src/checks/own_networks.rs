@@ -56,12 +56,6 @@ pub(super) fn overlaps(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNe
     for address in environment.name_servers.iter().copied().filter(is_hidden) {
         found.push(inside(format!("the host's name server {address}"), false));
     }
-    for role in input.cluster.roles.iter().filter(|role| input.cluster.is_external(role.name.as_str())) {
-        let members = input.cluster.ensemble(role.name.as_str()).into_iter().flat_map(|it| &it.members);
-        for address in members.filter_map(|member| member.address.parse::<IpAddr>().ok()).filter(is_hidden) {
-            found.push(inside(format!("the external {} server {address}", role.name), is_fatal));
-        }
-    }
     found
 }
 

@@ -47,12 +47,6 @@ fn addresses_inside_the_pool_are_named() {
 }
 
 #[test]
-fn an_external_service_must_not_be_behind_dockers_bridge() {
-    let bench = Bench::with(&format!("{INVENTORY}external.zookeeper.servers = ['172.17.0.9:2181']"));
-    assert!(bench.findings().contains("exclude ip-pool a1: the external zookeeper server 172.17.0.9"));
-}
-
-#[test]
 fn a_wrong_clock_on_this_machine_refuses_only_certificates_that_the_hosts_would_reject() {
     let directory = tempfile::tempdir().unwrap();
     let mut bench = Bench::secured(INVENTORY, directory.path().to_str().unwrap());
