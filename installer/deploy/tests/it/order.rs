@@ -621,10 +621,7 @@ fn a_dry_run_refuses_a_cycle_as_the_run_does() {
     hosts.iter_mut().for_each(|host| host.units[1].needs.push("net-modules".parse().unwrap()));
     let planned = bench.plan(&hosts, &Converge { repository: Some(&packages.repository) }).unwrap_err();
     assert!(planned.to_string().contains("dependency cycle: set pool to `pool 0` on a"), "{planned}");
-    assert_eq!(
-        bench.try_apply(&hosts, &packages).unwrap_err().explanation().to_string(),
-        planned.to_string()
-    );
+    assert_eq!(bench.try_apply(&hosts, &packages).unwrap_err().explanation(), planned.explanation());
     assert!(bench.hosts.all().all(|host| host.done.is_empty() && host.receipt.is_none()));
 }
 

@@ -270,7 +270,12 @@ fn two_dead_members_of_five_leave_before_others_take_their_place() {
         assert!(findings.contains("fail membership"), "{findings}");
         assert!(findings.contains("permanently lost, remove them from the inventory"), "{findings}");
     }
-    assert_eq!(with(&[1, 2, 3]), "");
+    let findings = with(&[1, 2, 3]);
+    assert!(
+        findings.starts_with("warn left-members") && findings.contains("stop: 10.0.0.4, 10.0.0.5 |"),
+        "{findings}"
+    );
+    assert_eq!(findings.lines().count(), 1, "{findings}");
 }
 
 #[test]

@@ -70,7 +70,9 @@ fn a_member_keeps_its_number() {
         bench.fact(host, "zookeeper_member", &said);
     }
     assert_eq!(numbers(&bench), [2, 3, 1]);
-    assert_eq!(bench.findings(), "");
+    let findings = bench.findings();
+    assert!(findings.starts_with("warn left-members") && findings.contains("stop: 10.0.0.1 |"), "{findings}");
+    assert_eq!(findings.lines().count(), 1, "{findings}");
     // A member that claims the number of another one changes nothing for the others.
     let list = "1@10.0.0.1 2@10.0.0.2 3@10.0.0.3";
     bench.fact("m2", "zookeeper_member", &format!("member follower number=3 {list}"));

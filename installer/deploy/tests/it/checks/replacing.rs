@@ -196,7 +196,11 @@ fn an_authority_is_replaced_in_three_steps_or_at_once() {
     let keys =
         ["'ca'", "'ca', 'ca_2'", "'ca_2', 'ca'", "'ca_2'"].map(|names| format!("authorities = [{names}]"));
     let steps = keys.each_ref().map(|key| operator.saved(0, key));
-    let go = |from: usize, to: usize| Bench::of(steps[to].cluster.clone()).after(&steps[from]);
+    let go = |from: usize, to: usize| {
+        let mut bench = Bench::of(steps[to].cluster.clone());
+        bench.facts.values_mut().for_each(|facts| facts.clock = steps[to].facts["m1"].clock);
+        bench.after(&steps[from])
+    };
     for from in 0..3 {
         let next = go(from, from + 1);
         assert_eq!(next.of_check("tls-authority", "m1") + &next.of_check("tls-revocation", "m1"), "");
