@@ -245,7 +245,7 @@ impl Course {
         self.world.lost[at] = false;
         let host = &self.world.hosts[at];
         for name in host.units.iter().filter(|(_, unit)| unit.is_enabled()).map(|(name, _)| name.as_str()) {
-            let service = service_of(name);
+            let Some(service) = model_of(name) else { continue };
             // A service without its files does not start.
             MODELS[service].start(&mut self.world.ensembles[service], at, host, None).unwrap_or_default();
         }
