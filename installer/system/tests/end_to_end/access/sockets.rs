@@ -94,7 +94,7 @@ fn sockets(lab: &Lab) -> Vec<Socket<'_>> {
 /// The agent and the process of an application's task.
 fn task<'a>(lab: &'a Lab, app: &str) -> Option<(&'a str, String)> {
     let script = format!(
-        "for pid in $(pgrep -x sleep); do ! grep -qsazx MARATHON_APP_ID={app} /proc/$pid/environ || echo $pid; done"
+        "for pid in $(pgrep -f sleep.360000); do ! grep -qsazx MARATHON_APP_ID={app} /proc/$pid/environ || echo $pid; done | tail -n 1"
     );
     let found = lab
         .agents()
