@@ -77,8 +77,10 @@ fn endpoints_need_a_credential(lab: &mut Lab) {
 }
 
 fn no_user_reads_secrets(lab: &mut Lab) {
+    // Unlike Mesos, its stub runs each task as a transient unit, whose file has the environment.
     let search = format!(
-        "grep -rlsF -D skip -e {PASSWORD} -e {} /etc /run /tmp /var/log /var/lib/{{mesos,zookeeper,calico}}*",
+        "grep -rlsF -D skip --exclude='mesos-????????-*.service' -e {PASSWORD} -e {} \
+         /etc /run /tmp /var/log /var/lib/{{mesos,zookeeper,calico}}*",
         secret(lab, "mesos_zookeeper_secret")
     );
     assert_ne!(lab.try_on("master-1", &search).1, "");
@@ -118,13 +120,13 @@ fn a_host_joins_and_leaves(lab: &mut Lab) {
 }
 
 fn switching_disturbs_nothing(lab: &mut Lab) {
-    let tasks = lab.tasks();
+    let (tasks, balancer) = (lab.tasks(), lab.on("agent-2", "hostname -I | cut -d ' ' -f 1"));
     for (firewall, is_on) in [("host", false), ("nftables", true)] {
         lab.set("access", "firewall", firewall);
         lab.set("vars", "mesos_hardening", is_on);
         let mut running = lab.begin();
         assert!(
-            !running.until(|_| TcpStream::connect((lab.address(101), 8123)).is_err()),
+            !running.until(|_| TcpStream::connect((balancer.as_str(), 9090)).is_err()),
             "a connection failed"
         );
         assert_eq!(running.end().exit(0).problems("exposure").len(), usize::from(!is_on));
@@ -140,8 +142,8 @@ fn add_firewalld_and_reboot(lab: &mut Lab) {
         // The start of firewalld deletes Docker's rules.
         lab.on(host, "systemctl enable --now firewalld && firewall-cmd --state");
         lab.on(host, "! command -v docker || systemctl restart docker");
+        lab.run("apply", &["--yes", "--limit", &format!("@master,{host}")]).exit(0);
     }
-    lab.apply().exit(0);
     lab.lose_power(None);
     let started = |unit: &str| -> u64 {
         lab.on("master-1", &format!("systemctl show --value -p ActiveEnterTimestampMonotonic {unit}"))
