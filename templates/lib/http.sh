@@ -5,7 +5,7 @@
 # For https, DIR contains ca.pem, and optionally cert.pem and key.pem. HEADERS, each ending in CRLF, are sent only over plain
 # HTTP, and never appear on a command line.
 http_ask() {
-    local from line status='' tls_options place=${1#*://} timeout=${HTTP_TIMEOUT:-5}
+    local from line response status='' tls_options place=${1#*://} timeout=${HTTP_TIMEOUT:-5}
     # In a UTF-8 locale, the `read` of bash 4.4 stops at the first character that is not ASCII.
     local authority=${place%%/*} path=/${place#*/} LC_ALL=C
     http_status='' http_body=''
@@ -19,7 +19,9 @@ http_ask() {
         # write only from its second call on.
         printf -v line 'GET %s HTTP/1.0\r\nHost: %s\r\n%s\r\n' "$path" "$authority" "${3-}"
         echo >/dev/null
-        exec <>"/dev/tcp/${authority%:*}/${authority##*:}" && echo -n "$line" >&0 && exec cat
+        exec <>"/dev/tcp/${authority%:*}/${authority##*:}" && echo -n "$line" >&0 || exit
+        IFS= read -r -N 1000000000 response
+        printf %s "$response"
     )
     while IFS=$'\r' read -r -u "$from" -t "$timeout" line || { [ $? -le 128 ] || kill $!; false; }; do
         [ -n "$line" ] || { http_status=$status && break; }
