@@ -122,6 +122,8 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
         "master-1",
         &[&format!(": gone ({gone})"), "roles = []"],
     );
+    // This lab has no firewall, which would be a second warning.
+    lab.set("access", "firewall", "external");
     for command in ["status", "verify"] {
         lab.run(command, &["--strict"]).exit(1).assert_check("left-hosts", "master-1", &[": gone ("]);
         lab.run(command, &["--strict", "--except", "left-hosts"]).exit(0);
