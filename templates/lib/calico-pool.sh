@@ -23,9 +23,12 @@ stored_blocks() {
 
 # stored_claims: prints `claim NETWORK HOST` for each claim.
 stored_claims() {
-    local keys
+    local keys key
     keys=$(calico_tree ipam/v2/host | json_field '/node/nodes/*/nodes/*/nodes/*/nodes/*/key') || return
-    printf '%s\n' "$keys" | awk -F / '$7 == "ipv4" { sub("-", "/", $9); print "claim", $9, $6 }'
+    split_lines "$keys"
+    for key in "${lines[@]}"; do
+        [[ ! $key =~ /([^/]+)/ipv4/block/([0-9.]+)-([0-9]+)$ ]] || echo "claim ${BASH_REMATCH[2]}/${BASH_REMATCH[3]} ${BASH_REMATCH[1]}"
+    done
 }
 
 # used_addresses: prints `container ADDRESS HOST` and `tunnel ADDRESS HOST` for each address in use.
